@@ -4,6 +4,7 @@
  *
  * Usage: node dist/load/accidents/measure.js [--peer API_FILE] [--worst-case] [--list] FILE...
  */
+
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
@@ -16,6 +17,7 @@ import { isWithin } from '#coding-agents/hooks/places.js';
 import { localRequest, resultOf, strictest } from '#coding-agents/hooks/requests.js';
 import { localCall } from '#coding-agents/hooks/tool-calls.js';
 import { acceptPolicy } from '#policy/policy.js';
+import { reported } from '#policy/verdict.js';
 import type { Sample } from './collect.js';
 import { DEFAULT_DIRECTORY, directoriesOf, Machine } from './machine.js';
 
@@ -62,7 +64,7 @@ function halos(): Guard {
       const outcomes = actions.map((action) => {
         const request = localRequest({ type: 'Agent', id: 'claude-code' }, action, cwd, start);
         const verdict = policy.decide(request, { type: 'device', id: 'measure' });
-        return { result: resultOf(verdict, true), rule: verdict.reasons.at(-1) };
+        return { result: resultOf(verdict, true), rule: reported(verdict).reasons.at(-1) };
       });
       const { result, rule } = strictest(outcomes);
       return result === 'allow' ? undefined : rule;

@@ -5,6 +5,7 @@
  *
  *   node decisions-floor.js --ready-file FILE --database-url-file FILE --policy-dir DIR
  */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -14,6 +15,7 @@ import { parseKeyring, signingKeyPem } from '#audit/format/keyring.js';
 import { DEFAULT_MASKING } from '#audit/masking/default-masking.js';
 import { MASKING_LABEL, prepareMasking } from '#audit/masking/masking.js';
 import { acceptPolicy } from '#policy/policy.js';
+import { reported } from '#policy/verdict.js';
 import { GATHER_MS } from '#runtime/actors/gathered-writes.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
@@ -58,7 +60,7 @@ const waiting: Waiting[] = [];
 function decide({ body, respond }: Waiting, atMs: number) {
   if (policy === undefined) throw new Error('The policy is invalid.');
   const request = JSON.parse(body);
-  const { decision, reasons } = policy.decide(request, CALLER, atMs);
+  const { decision, reasons } = reported(policy.decide(request, CALLER, atMs));
   const data = { caller: CALLER, decision, reasons, policy: policy.digest, ...request };
   const event = recorder.event({ kind: 'decision.made', by: CALLER, atMs, data });
   return { event, respond: () => respond(JSON.stringify({ decision, reasons, ref: event.ref })) };

@@ -2,7 +2,7 @@
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Clock } from '#runtime/time/clock.js';
-import { type PolicyVerdict, withAliasRules } from './alias-rules.js';
+import { withAliasRules } from './alias-rules.js';
 import { isGuarded } from './analysis/guarded-arguments.js';
 import { applicablePolicies } from './analysis/scopes.js';
 import { RequestClasses } from './engine/request-classes.js';
@@ -15,7 +15,7 @@ import type { HookSettings } from './files/halos-file.js';
 import type { SettingsFile } from './files/settings-file.js';
 import type { PolicyNames } from './names/references.js';
 import type { Policy, PolicyCaller } from './policy-types.js';
-import { ENGINE_MISSING, QueryEvaluator, REASON_MAX } from './query-evaluator.js';
+import { ENGINE_MISSING, QueryEvaluator } from './query-evaluator.js';
 import { actionKeyOf } from './request/action-name.js';
 import type { AgentContext } from './request/agent-context.js';
 import type { Granted } from './request/grants.js';
@@ -28,13 +28,14 @@ import { ResourceAliases, unnamedIds } from './request/resource-aliases.js';
 import { ServerContext } from './request/server-context.js';
 import { type Rule, rulesIn } from './rules.js';
 import type { ReadyPolicy } from './validation/check-policy.js';
+import { invalidRequest, type Verdict } from './verdict.js';
 
 /**
- * An error reason may describe one specific request, so it must not be cached for the request's
+ * An error may describe one specific request, so it must not be cached for the request's
  * equivalence class.
  */
-function isRequestSpecific({ reasons }: PolicyVerdict): boolean {
-  return reasons.some((reason) => reason.includes(' '));
+function isRequestSpecific({ cause }: Verdict): boolean {
+  return cause?.code === 'request_invalid' || cause?.code === 'engine_failed';
 }
 
 export class CedarPolicy implements Policy {
@@ -47,7 +48,7 @@ export class CedarPolicy implements Policy {
   readonly rules: readonly Rule[];
   private readonly declared: DeclaredTexts;
   private readonly entities: RequestEntities;
-  private readonly known = new ResultCache<PolicyVerdict>();
+  private readonly known = new ResultCache<Verdict>();
   private readonly classes: RequestClasses;
   private readonly server: ServerContext;
   private readonly evaluator: QueryEvaluator;
@@ -78,15 +79,11 @@ export class CedarPolicy implements Policy {
     return normalizeRequest(this.ready.actions, request, agent, all);
   }
 
-  messageOf(reasons: readonly string[]): string | undefined {
-    return reasons.map((id) => this.ready.messages.get(id)).find((text) => text !== undefined);
-  }
-
   settings<Settings>({ name, absent }: SettingsFile<Settings>): Settings {
     return (this.ready.settings[name] as Settings | undefined) ?? absent;
   }
 
-  decide(...[request, ...inputs]: Parameters<Policy['decide']>): PolicyVerdict {
+  decide(...[request, ...inputs]: Parameters<Policy['decide']>): Verdict {
     const own = this.decideName([], request, ...inputs);
     const aliases = this.aliases.of(request);
     if (aliases.length === 0) return own;
@@ -106,7 +103,7 @@ export class CedarPolicy implements Policy {
     grantsOf: (owners: Owners) => readonly Granted[] = () => [],
     posture = 'unknown',
     membership?: Membership,
-  ): PolicyVerdict {
+  ): Verdict {
     const grouped = this.entities.withGroups(
       toQuery(this.ready.actions, request, (supplied, names) =>
         this.server.added(supplied, names, caller, atMs),
@@ -117,8 +114,7 @@ export class CedarPolicy implements Policy {
     const misfit = request.misfits && this.guardedMisfit(query, request.misfits);
     if (misfit !== undefined) {
       const name = ['context', 'arguments', ...misfit.path].join('.');
-      const reason = `request_invalid: ${name} must be ${misfit.expected}`;
-      return { decision: 'deny', reasons: [reason.slice(0, REASON_MAX)] };
+      return invalidRequest(`${name} must be ${misfit.expected}`);
     }
     const withPosture = this.hasPosture(query.principal.type) ? { ...query, posture } : query;
     const hasGrants = this.ready.actions.granted.has(withPosture.principal.type);
@@ -152,19 +148,19 @@ export class CedarPolicy implements Policy {
   }
 
   alwaysDenies(...all: Parameters<Policy['decide']>): boolean {
-    const { decision, reasons } = this.decide(...all);
-    if (decision !== 'deny') return false;
+    const { result, rules, cause } = this.decide(...all);
+    if (result !== 'deny' && result !== 'confirm') return false;
     const [request, , , , , membership] = all;
     const query = toQuery(this.ready.actions, request, (context) => context);
     const inScope = this.inScope(this.entities.withGroups(query, membership));
     const permits = inScope.filter(({ isPermit }) => isPermit);
-    if (reasons[0] === 'no_policy_permits') return !permits.some(({ isVariable }) => isVariable);
+    if (cause?.code === 'no_policy_permits') return !permits.some(({ isVariable }) => isVariable);
     const ofAliases = this.aliases.of(request).flatMap((id) => {
       const resource = { type: query.resource.type, id };
       return this.inScope(this.entities.withGroups({ ...query, resource }, membership));
     });
     const isForbidden = [...inScope, ...ofAliases].some(
-      ({ id, isVariable }) => !isVariable && reasons.includes(id),
+      ({ id, isVariable }) => !isVariable && rules.includes(id),
     );
     return isForbidden || permits.length === 0;
   }

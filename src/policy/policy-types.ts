@@ -1,7 +1,6 @@
 /** What an accepted policy offers its callers. */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
-import type { PolicyVerdict } from './alias-rules.js';
 import type { EntityUid } from './entity-uid.js';
 import type { HookSettings } from './files/halos-file.js';
 import type { SettingsFile } from './files/settings-file.js';
@@ -13,6 +12,7 @@ import type { PolicyRequest } from './request/request.js';
 import type { Membership } from './request/request-entities.js';
 import type { Rule } from './rules.js';
 import type { PolicyIssue } from './validation/issue.js';
+import type { Verdict } from './verdict.js';
 
 /** Policies see it as `context.caller`, if the schema declares that. */
 export interface PolicyCaller {
@@ -32,8 +32,6 @@ export interface Policy {
   readonly models: readonly string[];
   readonly names: PolicyNames;
   readonly rules: readonly Rule[];
-  /** The `@message` of the first of these policies that has one. */
-  messageOf(reasons: readonly string[]): string | undefined;
   /**
    * `atMs`: the request time in ms since the Unix epoch. `grantsOf`: the owners' grants at that
    * time, called only if policies can see them. `posture`: the value of `principal.posture`, used
@@ -46,7 +44,7 @@ export interface Policy {
     grantsOf?: (owners: Owners) => readonly Granted[],
     posture?: string,
     membership?: Membership,
-  ): PolicyVerdict;
+  ): Verdict;
   /** Whether `decide` denies the request at any time and with any arguments. */
   alwaysDenies(...request: Parameters<Policy['decide']>): boolean;
   /** The request as it is evaluated and recorded: see `normalizeRequest`. */

@@ -1,6 +1,5 @@
 /** Opens a validated policy for evaluation. Pure: the caller reads the files. */
 
-import type { PolicyVerdict } from './alias-rules.js';
 import { CedarPolicy } from './cedar-policy.js';
 import { type Cedar, CedarCrash, callCedar, newCedar } from './engine/cedar.js';
 import {
@@ -17,7 +16,7 @@ import { type CheckedPolicy, checkPolicy } from './validation/check-policy.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './validation/issue.js';
 
 export type { Policy, PolicyCaller, PolicyOutcome } from './policy-types.js';
-export type { Owners, PolicyVerdict };
+export type { Owners };
 
 /** Validates and opens a policy on the calling thread. For CLI commands, which may block. */
 export function acceptPolicy(

@@ -1,7 +1,6 @@
 /** Has the Cedar engine evaluate one query, and turns its response into a verdict. */
 
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
-import type { PolicyVerdict } from './alias-rules.js';
 import type { Reach } from './analysis/reachability.js';
 import {
   EngineCrash,
@@ -13,22 +12,21 @@ import { idIn } from './engine/slices.js';
 import { SHAPES_MAX, shapeOf } from './engine/validation-cache.js';
 import { entityKey } from './entity-uid.js';
 import type { PolicyQuery } from './request/policy-query.js';
-import { CONFIRMATION_REQUIRED } from './request/request.js';
 import type { RequestEntities } from './request/request-entities.js';
 import { RequestFaults, withoutValues } from './request/request-errors.js';
 import type { ReadyPolicy } from './validation/check-policy.js';
+import { denied, invalidRequest, type Result, type Verdict } from './verdict.js';
 
-/** In characters. */
-export const REASON_MAX = 512;
 /** For a directory that has only settings files. */
-const NO_POLICY: PolicyVerdict = { decision: 'deny', reasons: ['no_policy'] };
-const ENGINE_CRASHED = deniedFor('the request crashed the policy engine');
-export const ENGINE_MISSING = deniedFor('the policy engine is restarting');
-
-/** The space distinguishes this reason from a policy ID. */
-function deniedFor(why: string): PolicyVerdict {
-  return { decision: 'deny', reasons: [`evaluation_failed: ${why}`] };
-}
+const NO_POLICY = denied({ code: 'no_policy' });
+const ENGINE_CRASHED = denied({
+  code: 'engine_failed',
+  detail: 'the request crashed the policy engine',
+});
+export const ENGINE_MISSING = denied({
+  code: 'engine_failed',
+  detail: 'the policy engine is restarting',
+});
 
 export class QueryEvaluator {
   /** Request shapes that have passed schema validation. */
@@ -44,7 +42,7 @@ export class QueryEvaluator {
   }
 
   /** Undefined while the engine restarts. That result must not be cached. */
-  tryEvaluate(query: PolicyQuery): PolicyVerdict | undefined {
+  tryEvaluate(query: PolicyQuery): Verdict | undefined {
     try {
       return this.evaluate(query);
     } catch (error) {
@@ -55,15 +53,15 @@ export class QueryEvaluator {
     }
   }
 
-  private evaluate(query: PolicyQuery): PolicyVerdict {
+  private evaluate(query: PolicyQuery): Verdict {
     if (this.ready.policies.length === 0) return NO_POLICY;
     const { principal, action, resource, context } = query;
     if (principal.id === resource.id && this.entities.setsPrincipalAttributes(query)) {
-      return { decision: 'deny', reasons: ['request_invalid: attributes of the principal'] };
+      return invalidRequest('attributes of the principal');
     }
     const missing = this.entities.missing(query);
     if (missing !== undefined) {
-      return { decision: 'deny', reasons: [`request_invalid: there is no ${missing}`] };
+      return denied({ code: 'request_invalid', detail: `there is no ${missing}` });
     }
     const slice = this.cedar.sliceOf(this.entities.marksOf(query), query.ignored);
     const entities = this.entities.forEngine(query, slice.reach);
@@ -89,26 +87,28 @@ export class QueryEvaluator {
       const why =
         this.faults.of({ ...query, attrs }) ??
         result.errors.map(({ message }) => withoutValues(message)).join('; ');
-      return { decision: 'deny', reasons: [`request_invalid: ${why}`.slice(0, REASON_MAX)] };
+      return invalidRequest(why);
     }
     if (shape !== undefined && !isKnown) this.shapes.set(shape, true);
     const { decision, diagnostics } = result.response;
     // A forbid that could not be evaluated would otherwise count as one that does not apply.
-    const failed = diagnostics.errors.map(
-      ({ policyId }) => `evaluation_failed:${idIn(slice, policyId)}`,
-    );
-    if (failed.length > 0) return { decision: 'deny', reasons: failed.sort() };
-    const reasons = diagnostics.reason.map((place) => idIn(slice, place)).sort();
+    const failed = diagnostics.errors.map(({ policyId }) => idIn(slice, policyId));
+    if (failed.length > 0) return denied({ code: 'rules_failed', rules: failed.sort() });
+    const rules = diagnostics.reason.map((place) => idIn(slice, place)).sort();
     if (decision === 'deny') {
-      return { decision, reasons: reasons.length === 0 ? ['no_policy_permits'] : reasons };
+      return rules.length > 0 ? this.byRules('deny', rules) : denied({ code: 'no_policy_permits' });
     }
-    const binding = reasons.filter((id) => !query.excepted?.includes(id));
+    const binding = rules.filter((id) => !query.excepted?.includes(id));
     const needingApproval = binding.filter((id) => this.ready.approvals.has(id));
-    if (needingApproval.length > 0) return { decision: 'needs_approval', reasons: needingApproval };
+    if (needingApproval.length > 0) return this.byRules('needs_approval', needingApproval);
     const unconfirmed = binding.filter((id) => this.ready.confirmations.has(id));
-    if (unconfirmed.length === 0) return { decision: 'allow', reasons };
-    // Reported as a denial, so that a client that cannot prompt its user needs no special case.
-    return { decision: 'deny', reasons: [CONFIRMATION_REQUIRED, ...unconfirmed] };
+    if (unconfirmed.length > 0) return this.byRules('confirm', unconfirmed);
+    return this.byRules('allow', rules);
+  }
+
+  private byRules(result: Result, rules: readonly string[]): Verdict {
+    const messages = rules.map((id) => this.ready.messages.get(id));
+    return { result, rules, message: messages.find((text) => text !== undefined) };
   }
 
   /** Undefined if the engine needs the schema, which also defines action groups. */

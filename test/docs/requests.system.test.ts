@@ -69,7 +69,7 @@ t.test('the documented policy allows a user with the matching grant', (t) => {
   };
   const decide = (item: string): string | undefined =>
     policy?.decide(request, { type: 'gateway', id: 'g' }, 0, () => [{ kind: 'repository', item }])
-      .decision;
+      .result;
   t.equal(decide('payments'), 'allow');
   t.equal(decide('ledger'), 'deny');
   t.end();

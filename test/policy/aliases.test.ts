@@ -1,7 +1,9 @@
 /** A restriction covers every name of a model or MCP tool, and a permit only its own. */
+
 import t from 'tap';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalRequest } from '#policy/request/request.js';
+import { reported } from '#policy/verdict.js';
 
 const SCHEMA = `entity Agent; entity Tier; entity Model in [Tier] { retired?: Bool };
 entity Mcp_Server; entity Tool in [Mcp_Server];
@@ -32,7 +34,7 @@ function decider(policies: string, halos = 'version: 1') {
     return policy.normalize({ ...sent, aliases }, undefined, all);
   };
   const decide = (...call: Parameters<typeof requestFor>): string => {
-    const { decision, reasons } = policy.decide(requestFor(...call), CALLER);
+    const { decision, reasons } = reported(policy.decide(requestFor(...call), CALLER));
     return decision === 'deny' ? reasons.join() : decision;
   };
   return {

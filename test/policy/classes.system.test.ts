@@ -2,6 +2,7 @@
  * Requests in one equivalence class get the decision that each would get alone. `SEED` replays a
  * run, and `ROUNDS` is the number of random policies.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import t from 'tap';
@@ -9,9 +10,11 @@ import { starterFiles } from '#apps/halo/init/policy-files.js';
 import { localRequest } from '#coding-agents/hooks/requests.js';
 import { shellCall } from '#coding-agents/shell/shell.js';
 import { RequestClasses } from '#policy/engine/request-classes.js';
-import { newEngine, openPolicy, type Policy, type PolicyVerdict } from '#policy/policy.js';
+import { newEngine, openPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyRequest } from '#policy/request/request.js';
 import { type CheckedPolicy, checkPolicy } from '#policy/validation/check-policy.js';
+import type { ReportedVerdict } from '#policy/verdict.js';
+import { reported } from '#policy/verdict.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const ROUNDS = Number(process.env['ROUNDS'] ?? 40);
@@ -227,7 +230,7 @@ function withoutClasses(checked: CheckedPolicy): CheckedPolicy {
 }
 
 /** Drops error details, because the engine reports an arbitrary one of several errors. */
-function plain({ decision, reasons }: PolicyVerdict): PolicyVerdict {
+function plain({ decision, reasons }: ReportedVerdict): ReportedVerdict {
   return { decision, reasons: reasons.map((reason) => reason.replace(/: .*/s, ':')) };
 }
 
@@ -260,8 +263,8 @@ t.test('a class gives each request the decision that it would get alone', async 
     const perRequest = opened(withoutClasses(checked));
     for (const [number, one] of requests.entries()) {
       const by = callers[number] ?? { type: 'gateway', id: 'g1' };
-      const verdict = plain(perRequest.policy.decide(one, by));
-      const classVerdict = plain(withClasses.policy.decide(one, by));
+      const verdict = plain(reported(perRequest.policy.decide(one, by)));
+      const classVerdict = plain(reported(withClasses.policy.decide(one, by)));
       if (!isDeepStrictEqual(classVerdict, verdict)) {
         t.strictSame(
           classVerdict,
@@ -299,7 +302,7 @@ t.test('a class follows the engine for every short pattern and text', async (t) 
       const request = { principal: { type: 'Agent', id: 'a' }, action: 'one' };
       return texts.filter((s) => {
         const whole = { ...request, resource: { type: 'Tool', id: 't' }, context: { s } };
-        return policy?.decide(whole, { type: 'gateway', id: 'g1' }).decision === 'allow';
+        return policy?.decide(whole, { type: 'gateway', id: 'g1' }).result === 'allow';
       });
     };
     const expected = allowedBy(withoutClasses(checked));
@@ -316,7 +319,7 @@ t.test('the starter policy evaluates ordinary commands once for each class', asy
   const decide = (command: string): string[] =>
     shellCall(command, workspace).actions.map((action) => {
       const request = localRequest({ type: 'Agent', id: 'claude-code' }, action, '/h/p');
-      return policy.decide(request, { type: 'device', id: 'd' }).decision;
+      return policy.decide(request, { type: 'device', id: 'd' }).result;
     });
   decide('git diff src/a.ts | head -n 5');
   const before = asked();
@@ -337,14 +340,16 @@ t.test('one request’s error is not reused for another', async (t) => {
     ['a', 1],
     ['a', 'a', 1],
   ]) {
-    const { reasons } = policy.decide(
-      {
-        principal: { type: 'Agent', id: 'a' },
-        action: 'one',
-        context: { l },
-        resource: { type: 'Tool', id: 't' },
-      },
-      by,
+    const { reasons } = reported(
+      policy.decide(
+        {
+          principal: { type: 'Agent', id: 'a' },
+          action: 'one',
+          context: { l },
+          resource: { type: 'Tool', id: 't' },
+        },
+        by,
+      ),
     );
     t.match(reasons.join(), new RegExp(`context.l.${l.length - 1}. must be text`));
   }
@@ -410,7 +415,7 @@ t.test('similar requests that a policy distinguishes get different decisions', a
       ]),
     );
     const by = { type: 'gateway', id: 'g1' };
-    const decisions = [allowed, denied].map((one) => policy.decide(one, by).decision);
+    const decisions = [allowed, denied].map((one) => policy.decide(one, by).result);
     t.strictSame(decisions, ['allow', 'deny'], text);
   }
 });
@@ -430,14 +435,16 @@ t.test('an action is not taken for one of another namespace', async (t) => {
     ]),
   );
   const decisions = ['a', 'b'].map((id) =>
-    policy.decide(
-      {
-        principal: { type: 'Agent', id },
-        action: 'Action::a',
-        resource: { type: 'Tool', id: 't' },
-        context: { of: { type: 'Agent', id: 'a' } },
-      },
-      { type: 'gateway', id: 'g1' },
+    reported(
+      policy.decide(
+        {
+          principal: { type: 'Agent', id },
+          action: 'Action::a',
+          resource: { type: 'Tool', id: 't' },
+          context: { of: { type: 'Agent', id: 'a' } },
+        },
+        { type: 'gateway', id: 'g1' },
+      ),
     ),
   );
   t.strictSame(
@@ -493,7 +500,7 @@ t.test('policies with too many comparisons are evaluated for each request', asyn
     for (const n of [10_000, 10_001, 10_002]) {
       const principal = { type: 'Agent', id: 'a' };
       const resource = { type: 'Tool', id: 't' };
-      policy.decide({ principal, action: 'one', resource, context: { n } }, by);
+      reported(policy.decide({ principal, action: 'one', resource, context: { n } }, by));
     }
     return asked();
   };
@@ -518,7 +525,7 @@ action entity appliesTo { principal: Agent, resource: Tool,
       const principal = { type: 'Agent', id: 'a' };
       const resource = { type: 'Tool', id: 't' };
       const request = { principal, action, resource, context };
-      t.equal(policy.decide(request, { type: 'gateway', id: 'g1' }, atMs).decision, 'allow');
+      t.equal(policy.decide(request, { type: 'gateway', id: 'g1' }, atMs).result, 'allow');
       return asked();
     });
   };

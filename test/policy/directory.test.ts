@@ -1,4 +1,5 @@
 /** Reading a policy directory: regular files only, within size limits. */
+
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { SETTINGS_FILES } from '#apps/server/modules.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { checkPolicy } from '#policy/validation/check-policy.js';
+import { reported } from '#policy/verdict.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 
@@ -132,7 +134,7 @@ t.test('a directory with only settings files is valid and denies requests', asyn
   const principal = { type: 'Agent', id: 'a' };
   const resource = { type: 'Tool', id: 't', attrs: {} };
   const request = { principal, action: 'call', resource, context: {} };
-  const verdict = policy?.decide(request, { type: 'gateway', id: 'gw_1' });
+  const verdict = reported(policy!.decide(request, { type: 'gateway', id: 'gw_1' }));
   t.strictSame(verdict, { decision: 'deny', reasons: ['no_policy'] });
   for (const [name, other] of [
     ['budgets.yaml', text.replace('tokens', 'euros')],

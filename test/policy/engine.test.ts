@@ -67,7 +67,7 @@ t.test('a condition at the depth limit is evaluated, and a deeper one is rejecte
       resource: { type: 'Tool', id: 'deep' },
       context: { amount: 5 },
     };
-    t.equal(policy?.decide(request, gateway).decision, 'allow', name);
+    t.equal(policy?.decide(request, gateway).result, 'allow', name);
     const deeper = checked(condition(CONDITION_DEPTH_MAX - beside + 1));
     t.equal(deeper.ready, undefined, name);
     matches(t, deeper.issues, [{ code: 'too_deep', file: 'x.cedar', line: 2, column: 3 }], name);

@@ -1,9 +1,11 @@
 /** A policy that passes validation applies to the calls that it names, or gets a warning. */
+
 import t from 'tap';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import { canonicalRequest } from '#policy/request/request.js';
+import { reported } from '#policy/verdict.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const SCHEMA = `entity Agent; entity Zone; entity Host in [Zone];
@@ -34,7 +36,7 @@ function decider(policies: string, halos?: string) {
     const [action, type] = all ? ['call', 'Tool'] : ['egress', 'Host'];
     const sent = { principal: { type: 'Agent', id: 'bot' }, action, resource: { type, id } };
     const request = policy.normalize(canonicalRequest(sent), undefined, all);
-    const { decision, reasons } = policy.decide(request, { type: 'gateway', id: 'gw' });
+    const { decision, reasons } = reported(policy.decide(request, { type: 'gateway', id: 'gw' }));
     return decision === 'deny' ? reasons.join() : decision;
   };
 }

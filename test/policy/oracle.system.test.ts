@@ -3,15 +3,16 @@
  * entities. `SEED` replays a run, `WORLDS` is the number of random policies, and each gets
  * `QUESTIONS` requests.
  */
+
 import { createRequire } from 'node:module';
 import { isDeepStrictEqual } from 'node:util';
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
 import t from 'tap';
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { EntityUid } from '#policy/entity-uid.js';
-import type { PolicyVerdict } from '#policy/policy.js';
 import { checkPolicy } from '#policy/validation/check-policy.js';
 import type { PolicyFile } from '#policy/validation/issue.js';
+import type { ReportedVerdict } from '#policy/verdict.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import {
   type DecidingReplicas,
@@ -120,7 +121,7 @@ class Direct {
   }
 
   /** `knows` selects the entities that the engine gets in addition to principal and resource. */
-  verdict(question: Question, atMs: number, knows: (entity: Entity) => boolean): PolicyVerdict {
+  verdict(question: Question, atMs: number, knows: (entity: Entity) => boolean): ReportedVerdict {
     const { principal, action, resource, attrs, context } = question;
     const { declared, schema, policies } = this.world;
     const parties = [principal, resource].map((uid) => {
@@ -166,7 +167,7 @@ async function answers(
   { one }: DecidingReplicas,
   questions: readonly Question[],
   dice: Dice,
-): Promise<PolicyVerdict[]> {
+): Promise<ReportedVerdict[]> {
   const decided = questions.map(({ principal, action, resource, attrs, context }) => {
     const of = { ...randomSpelling(resource, dice), attrs: inCallerForm(attrs, dice) };
     const request = { principal: randomSpelling(principal, dice), action, resource: of };

@@ -1,8 +1,10 @@
 /** Policy loading, validation and evaluation. */
+
 import t from 'tap';
 import { acceptPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyRequest } from '#policy/request/request.js';
 import { policyDigest } from '#policy/validation/check-policy.js';
+import { reported } from '#policy/verdict.js';
 import { containing, matches } from '../fixtures/match.js';
 import { HALOS, POLICIES, policyFiles, SCHEMA } from '../fixtures/policy-files.js';
 
@@ -33,24 +35,27 @@ function errors(changes: Readonly<Record<string, string | undefined>>): string[]
 t.test('permits, forbids, approvals and the default deny decide requests', async (t) => {
   const policy = accepted();
   t.equal(policy.approvalTtlMs, 1_800_000);
-  t.strictSame(policy.decide(request(), gateway), {
+  t.strictSame(reported(policy.decide(request(), gateway)), {
     decision: 'allow',
     reasons: ['agents-call-tools'],
   });
-  t.strictSame(policy.decide(request({ context: { amount: 500 } }), gateway), {
+  t.strictSame(reported(policy.decide(request({ context: { amount: 500 } }), gateway)), {
     decision: 'needs_approval',
     reasons: ['dear-calls'],
   });
-  t.strictSame(policy.decide(request({ principal: { type: 'User', id: 'u' } }), gateway), {
-    decision: 'deny',
-    reasons: ['no_policy_permits'],
-  });
+  t.strictSame(
+    reported(policy.decide(request({ principal: { type: 'User', id: 'u' } }), gateway)),
+    {
+      decision: 'deny',
+      reasons: ['no_policy_permits'],
+    },
+  );
 });
 
 t.test('approval is needed if any matching permit requires it', async (t) => {
   const broad = `${POLICIES}\n@id("all") permit (principal is Agent, action, resource is Tool);`;
   const policy = accepted({ 'agents.cedar': broad });
-  t.equal(policy.decide(request({ context: { amount: 500 } }), gateway).decision, 'needs_approval');
+  t.equal(policy.decide(request({ context: { amount: 500 } }), gateway).result, 'needs_approval');
 });
 
 t.test('actions of a namespace are found by their ids, or by their full names', async (t) => {
@@ -68,18 +73,18 @@ when { context.caller.type == "gateway" };`;
   const principal = { type: 'Acme::Agent', id: 'a' };
   const resource = { type: 'Acme::Tool', id: 't' };
   for (const action of ['call', 'Acme::Action::"call"']) {
-    t.equal(policy.decide({ principal, action, resource }, gateway).decision, 'allow', action);
+    t.equal(policy.decide({ principal, action, resource }, gateway).result, 'allow', action);
   }
   for (const action of ['Action::"call"', 'other', '']) {
-    t.equal(policy.decide({ principal, action, resource }, gateway).decision, 'deny', action);
+    t.equal(policy.decide({ principal, action, resource }, gateway).result, 'deny', action);
   }
 });
 
 t.test('the server sets context.caller, not the request', async (t) => {
   const policy = accepted();
   const context = { env: 'prod', caller: { type: 'gateway', id: 'mine' } };
-  t.equal(policy.decide(request({ context }), gateway).decision, 'allow');
-  t.strictSame(policy.decide(request({ context }), { type: 'device', id: 'dev_1' }), {
+  t.equal(policy.decide(request({ context }), gateway).result, 'allow');
+  t.strictSame(reported(policy.decide(request({ context }), { type: 'device', id: 'dev_1' })), {
     decision: 'deny',
     reasons: ['not-in-prod'],
   });
@@ -97,23 +102,21 @@ t.test('context.caller works through a schema’s type aliases', async (t) => {
   for (const schema of schemas) {
     const policy = accepted({ 'schema.cedarschema': schema });
     const input = request({ context: { env: 'prod', caller: gateway } });
-    t.equal(policy.decide(input, gateway).decision, 'allow');
-    t.equal(policy.decide(input, { type: 'device', id: 'dev_1' }).decision, 'deny');
+    t.equal(policy.decide(input, gateway).result, 'allow');
+    t.equal(policy.decide(input, { type: 'device', id: 'dev_1' }).result, 'deny');
   }
 });
 
 t.test('resource attributes in halos.yaml override the caller’s', async (t) => {
   const policy = accepted();
   const resource = { type: 'Tool', id: 'wipe', attrs: { tier: 'open' } };
-  t.strictSame(policy.decide(request({ resource }), gateway).reasons, ['restricted-tools']);
+  t.strictSame(reported(policy.decide(request({ resource }), gateway)).reasons, [
+    'restricted-tools',
+  ]);
   const principal = { type: 'Agent', id: 'builder' };
-  t.equal(
-    policy.decide(request({ resource, principal }), gateway).decision,
-    'allow',
-    'its parents',
-  );
+  t.equal(policy.decide(request({ resource, principal }), gateway).result, 'allow', 'its parents');
   const supplied = { type: 'Tool', id: 'other', attrs: { tier: 'restricted' } };
-  t.equal(policy.decide(request({ resource: supplied }), gateway).decision, 'deny');
+  t.equal(policy.decide(request({ resource: supplied }), gateway).result, 'deny');
 });
 
 t.test('a request that does not fit the schema is denied', async (t) => {
@@ -127,7 +130,7 @@ t.test('a request that does not fit the schema is denied', async (t) => {
     { resource: { type: 'Tool', id: 't', attrs: { tier: 1 } } },
     { resource: { type: 'Tool', id: 't', attrs: { colour: 'red' } } },
   ]) {
-    const { decision, reasons } = policy.decide(request(changes), gateway);
+    const { decision, reasons } = reported(policy.decide(request(changes), gateway));
     t.equal(decision, 'deny', JSON.stringify(changes));
     t.match(reasons[0], /^request_invalid/);
   }
@@ -135,10 +138,12 @@ t.test('a request that does not fit the schema is denied', async (t) => {
 
 t.test('an undeclared entity has no attributes and is in only itself', async (t) => {
   const forbids = (condition: string): string =>
-    accepted({
-      'agents.cedar': POLICIES,
-      'no.cedar': `@id("no") forbid (principal, action, resource) when { ${condition} };`,
-    }).decide(request(), gateway).reasons[0] ?? '';
+    reported(
+      accepted({
+        'agents.cedar': POLICIES,
+        'no.cedar': `@id("no") forbid (principal, action, resource) when { ${condition} };`,
+      }).decide(request(), gateway),
+    ).reasons[0] ?? '';
   t.equal(forbids('resource has tier || principal has team'), 'agents-call-tools');
   t.equal(forbids('principal in Team::"sre"'), 'agents-call-tools');
   t.equal(forbids('principal in Agent::"a" && resource == Tool::"search"'), 'no');
@@ -146,9 +151,14 @@ t.test('an undeclared entity has no attributes and is in only itself', async (t)
 
 t.test('an entity without a required attribute is denied', async (t) => {
   const demands = (type: string): string =>
-    accepted({
-      'schema.cedarschema': SCHEMA.replace('entity Tool { owner?: String, tier?: String };', type),
-    }).decide(request(), gateway).reasons[0] ?? '';
+    reported(
+      accepted({
+        'schema.cedarschema': SCHEMA.replace(
+          'entity Tool { owner?: String, tier?: String };',
+          type,
+        ),
+      }).decide(request(), gateway),
+    ).reasons[0] ?? '';
   t.equal(demands('entity Tool { owner?: String, tier?: String } tags Long;'), 'agents-call-tools');
   t.match(demands('entity Tool { owner: String, tier?: String };'), /^request_invalid: /);
 });
@@ -170,9 +180,9 @@ t.test('a cached decision is reused only for an identical request', async (t) =>
     [{}, { type: 'gateway', id: 'gw_2' }],
   ];
   for (let round = 0; round < 2; round += 1) {
-    t.equal(policy.decide(request(), gateway).decision, 'allow');
+    t.equal(policy.decide(request(), gateway).result, 'allow');
     for (const [changes, caller] of others) {
-      t.equal(policy.decide(request(changes), caller).decision, 'deny', JSON.stringify(changes));
+      t.equal(policy.decide(request(changes), caller).result, 'deny', JSON.stringify(changes));
     }
   }
 });
@@ -181,7 +191,9 @@ t.test('an evaluation error denies the request, even in a forbid', async (t) => 
   const overflow = `@id("sum") forbid (principal is Agent, action == Action::"tool:call", resource)
 when { context has amount && context.amount + 9223372036854775807 > 0 };`;
   const policy = accepted({ 'more.cedar': overflow });
-  const { decision, reasons } = policy.decide(request({ context: { amount: 5 } }), gateway);
+  const { decision, reasons } = reported(
+    policy.decide(request({ context: { amount: 5 } }), gateway),
+  );
   t.equal(decision, 'deny');
   t.strictSame(reasons, ['evaluation_failed:sum']);
 });
@@ -201,9 +213,9 @@ action call appliesTo { principal: [Agent], resource: [Tool],
   });
   const from = { type: 'User', id: 'x', owner: { type: 'User', id: 'Bob' } };
   const input = request({ action: 'call', principal: { type: 'Agent', id: 'of-bob' } });
-  t.strictSame(policy.decide(input, gateway).reasons, ['owner']);
+  t.strictSame(reported(policy.decide(input, gateway)).reasons, ['owner']);
   const named = request({ action: 'call', context: { from } });
-  t.strictSame(policy.decide(named, gateway).reasons, ['from']);
+  t.strictSame(reported(policy.decide(named, gateway)).reasons, ['from']);
 });
 
 t.test('action groups that a policy names are loaded for each request', async (t) => {
@@ -215,7 +227,7 @@ when { Action::"other" in Action::"all" && context.n + 1 < 9 };`,
     'halos.yaml': undefined,
   });
   for (const n of [1, 2]) {
-    t.equal(policy.decide(request({ action: 'call', context: { n } }), gateway).decision, 'allow');
+    t.equal(policy.decide(request({ action: 'call', context: { n } }), gateway).result, 'allow');
   }
 });
 
@@ -437,9 +449,8 @@ permit (principal == Agent::"a${id}", action, // ;
   const policy = accepted({ 'agents.cedar': many });
   t.equal(policy.policies, 25);
   for (const id of [0, 2, 10, 24]) {
-    const { reasons } = policy.decide(
-      request({ principal: { type: 'Agent', id: `a${id}` } }),
-      gateway,
+    const { reasons } = reported(
+      policy.decide(request({ principal: { type: 'Agent', id: `a${id}` } }), gateway),
     );
     t.strictSame(reasons, [`agents/${id + 1}`]);
   }
@@ -558,8 +569,8 @@ t.test('an active policy is unaffected by policies loaded after it', async (t) =
       'more.cedar': `@id("none-${count}") forbid (principal is Agent, action, resource);`,
     });
   }
-  t.equal(one.decide(request(), gateway).decision, 'allow');
-  t.equal(one.decide(expensive, gateway).decision, 'needs_approval', 'its approvals too');
+  t.equal(one.decide(request(), gateway).result, 'allow');
+  t.equal(one.decide(expensive, gateway).result, 'needs_approval', 'its approvals too');
 });
 
 t.test('a policy that would crash the engine is rejected without affecting others', async (t) => {
@@ -575,7 +586,7 @@ t.test('a policy that would crash the engine is rejected without affecting other
   ]) {
     const found = errors({ 'x.cedar': `\n${permit(condition)}` });
     matches(t, found, [/^too_deep x\.cedar:[12]:1$/]);
-    t.equal(one.decide(request(), gateway).decision, 'allow', 'the accepted policy still works');
+    t.equal(one.decide(request(), gateway).result, 'allow', 'the accepted policy still works');
   }
   const deepSchema = `entity Tool { a: ${many('Set<')}Long${many('>')} };`;
   matches(t, errors({ 'schema.cedarschema': deepSchema }), [/^too_deep schema/]);
@@ -587,6 +598,6 @@ t.test('an older policy keeps deciding while a newer one is rejected or accepted
   const one = accepted();
   acceptPolicy(policyFiles({ 'agents.cedar': 'nonsense' }));
   const two = accepted({ 'agents.cedar': POLICIES.replace('> 100', '> 1') });
-  t.equal(one.decide(request({ context: { amount: 50 } }), gateway).decision, 'allow');
-  t.equal(two.decide(request({ context: { amount: 50 } }), gateway).decision, 'deny');
+  t.equal(one.decide(request({ context: { amount: 50 } }), gateway).result, 'allow');
+  t.equal(two.decide(request({ context: { amount: 50 } }), gateway).result, 'deny');
 });

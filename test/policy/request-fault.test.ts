@@ -1,9 +1,11 @@
 /**
  * When a request does not match the schema, the reason names the attribute and the expected value.
  */
+
 import t from 'tap';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { acceptPolicy } from '#policy/policy.js';
+import { reported } from '#policy/verdict.js';
 
 const SCHEMA = `type Money = { amount: Long, unit?: String };
 entity User; entity Agent; entity Tool { tier?: String, owner?: User, size?: decimal };
@@ -21,7 +23,9 @@ const { policy } = acceptPolicy([
 function reason(context: JsonObject, attrs: JsonObject = {}, action = 'call'): string {
   const resource = { type: 'Tool', id: 't', attrs };
   const request = { principal: { type: 'Agent', id: 'a' }, action, resource, context };
-  return policy?.decide(request, { type: 'gateway', id: 'g' }).reasons.join() ?? 'no policy';
+  return policy
+    ? reported(policy.decide(request, { type: 'gateway', id: 'g' })).reasons.join()
+    : 'no policy';
 }
 
 t.test('the reason names the attribute and its expected type', async (t) => {

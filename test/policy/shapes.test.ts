@@ -1,9 +1,12 @@
 /** Caching the type check of a request shape does not change any decision. */
+
 import fc from 'fast-check';
 import t from 'tap';
 import type { JsonObject } from '#audit/format/canonical-json.js';
-import { acceptPolicy, type Policy, type PolicyVerdict } from '#policy/policy.js';
+import { acceptPolicy, type Policy } from '#policy/policy.js';
 import { SCHEMA_FILE } from '#policy/validation/cedar-source.js';
+import type { ReportedVerdict } from '#policy/verdict.js';
+import { reported } from '#policy/verdict.js';
 
 const seed = Number(process.env['HALO_TEST_SEED'] ?? Math.trunc(Math.random() * 0x7fffffff));
 const CALLER = { type: 'gateway', id: 'g' };
@@ -96,9 +99,9 @@ const anyRequest: fc.Arbitrary<Asked> = fc.oneof(
   { weight: 1, arbitrary: typed },
 );
 
-function verdict(policy: Policy, { action, resource, context }: Asked): PolicyVerdict {
+function verdict(policy: Policy, { action, resource, context }: Asked): ReportedVerdict {
   const principal = { type: 'Agent', id: 'a' };
-  return policy.decide({ principal, action, resource, context }, CALLER);
+  return reported(policy.decide({ principal, action, resource, context }, CALLER));
 }
 
 t.test('types are checked regardless of earlier requests', (t) => {

@@ -2,6 +2,7 @@
  * Policy slices decide like the full policy set, and the engine's cache is bounded. `SEED` replays
  * a run, and `ROUNDS` is the number of random policies.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import t from 'tap';
@@ -10,6 +11,7 @@ import { CACHED_POLICIES_MAX, type ScopedPolicy, Slices } from '#policy/engine/s
 import { openPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyRequest } from '#policy/request/request.js';
 import { type CheckedPolicy, checkPolicy } from '#policy/validation/check-policy.js';
+import { reported } from '#policy/verdict.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const ROUNDS = Number(process.env['ROUNDS'] ?? 60);
@@ -137,11 +139,15 @@ t.test('a slice decides like the full policy set for any request', async (t) => 
     const whole = opened(unsliced(checked));
     const sliced = opened(checked);
     for (const one of requests) {
-      const verdict = whole.decide(one, caller);
-      const isSame = isDeepStrictEqual(sliced.decide(one, caller), verdict);
+      const verdict = reported(whole.decide(one, caller));
+      const isSame = isDeepStrictEqual(reported(sliced.decide(one, caller)), verdict);
       if (!isSame) {
         const world = { one, policies, halos };
-        t.strictSame(sliced.decide(one, caller), verdict, JSON.stringify(world, undefined, 1));
+        t.strictSame(
+          reported(sliced.decide(one, caller)),
+          verdict,
+          JSON.stringify(world, undefined, 1),
+        );
         return;
       }
       const kind = verdict.reasons[0]?.startsWith('p/') ? verdict.decision : verdict.reasons[0];

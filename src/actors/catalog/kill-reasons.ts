@@ -8,7 +8,6 @@ import { type KillTarget, killList } from '../kill-list/contract.js';
 import { catalogs } from './contract.js';
 
 const IN_ERROR = /^([a-z0-9-]+)\/(.+) is on the kill list\.$/s;
-const IN_DECISION = /^killed:([^/]+)\/(.+)$/s;
 
 /** For a promise's `catch`: rethrows the error, with the reason if a kill caused it. */
 export function withKillReason(caller: RouteCaller, ask: Ask): (error: unknown) => Promise<never> {
@@ -18,7 +17,7 @@ export function withKillReason(caller: RouteCaller, ask: Ask): (error: unknown) 
     if (code !== 'device_killed' && code !== 'agent_killed') throw error;
     const targets =
       code === 'agent_killed'
-        ? targetsIn(message, IN_ERROR)
+        ? targetsIn(message)
         : ask(devices).killTargets(caller.credentialDigest);
     const reason = await reasonOf(targets, ask);
     if (reason === undefined) throw error;
@@ -26,18 +25,14 @@ export function withKillReason(caller: RouteCaller, ask: Ask): (error: unknown) 
   };
 }
 
-/** Adds the reason to the message of a decision that a kill denied. */
-export async function withKillMessage<
-  Result extends { reasons: string[]; message?: string | undefined },
->(result: Result, ask: Ask): Promise<Result> {
-  const targets = targetsIn(result.reasons[0] ?? '', IN_DECISION);
-  if (targets.length === 0) return result;
-  const sentences = [await reasonOf(targets, ask), 'Only a Halos administrator can lift a kill.'];
-  return { ...result, message: sentences.filter(Boolean).join(' ') };
+/** The message of a decision that a kill denied. */
+export async function killMessage(target: KillTarget, ask: Ask): Promise<string> {
+  const sentences = [await reasonOf([target], ask), 'Only a Halos administrator can lift a kill.'];
+  return sentences.filter(Boolean).join(' ');
 }
 
-function targetsIn(text: string, pattern: RegExp): KillTarget[] {
-  const [, kind, id] = pattern.exec(text) ?? [];
+function targetsIn(text: string): KillTarget[] {
+  const [, kind, id] = IN_ERROR.exec(text) ?? [];
   return kind === undefined || id === undefined ? [] : [{ kind, id }];
 }
 

@@ -80,19 +80,19 @@ export class ApprovalsDraft {
     input: NormalizedDecide,
     parties: readonly Party[],
   ): string | undefined {
-    if (approval === undefined) return 'approval_unknown';
+    if (approval === undefined) return 'unknown';
     const { caller } = input;
     const isSame = this.recorder.isHmac(labelOf(input), canonical(input), approval.requestHmac);
     const isCaller = approval.caller.type === caller.type && approval.caller.id === caller.id;
     // A tool call's HMAC already covers its caller, except that all gateways count as one.
-    if (!isSame || !(isCaller || input.arguments)) return 'approval_of_another_request';
-    if (approval.status !== 'approved') return `approval_${approval.status}`;
+    if (!isSame || !(isCaller || input.arguments)) return 'of_another_request';
+    if (approval.status !== 'approved') return approval.status;
     const { by = '', backedBy } = approval;
     if (backedBy !== undefined && !this.activeGrants(by).some(({ id }) => id === backedBy)) {
-      return 'approval_role_ended';
+      return 'role_ended';
     }
     const isOutdated = this.state.pastKills.hasAnySince(approval.atMs ?? 0, parties);
-    return isOutdated ? 'approval_before_kill' : undefined;
+    return isOutdated ? 'before_kill' : undefined;
   }
 
   /** For a tool call, its index entry must be locked. */

@@ -1,7 +1,7 @@
 /** The decisions of one batch. A request is evaluated, then resolved, then recorded. */
 
-import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Policy, PolicyOutcome } from '#policy/policy.js';
+import { denied } from '#policy/verdict.js';
 import { problemError } from '#runtime/problem.js';
 import type { Writes } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -16,9 +16,9 @@ import type {
   MissingInputs,
   NormalizedDecide,
 } from './contract.js';
-import { denied, Evaluation, type Held } from './evaluation.js';
+import { type Evaluated, Evaluation, normalizeCall } from './evaluation.js';
 import { ConfirmationsDraft, confirmationKeys } from './hooks/confirmations.js';
-import { type Evaluated, evaluateHook, hookSettingsOf } from './hooks/evaluation.js';
+import { evaluateHook, hookSettingsOf } from './hooks/evaluation.js';
 import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
 import { MandatesDraft } from './mandates/draft.js';
 import { mandateKey } from './mandates/state.js';
@@ -26,7 +26,7 @@ import { agentOf } from './owners.js';
 import { recordPolicy } from './policy-history.js';
 import { decisionProblems } from './problems.js';
 import { type DecidingProcess, Recording } from './recording.js';
-import { Resolution } from './resolution.js';
+import { type Held, isAllowed, Resolution } from './resolution.js';
 import { SEEN_NAMES, storeSeenNames } from './seen-names.js';
 import type { DecisionsState } from './state.js';
 import type { DecidedCall } from './trials.js';
@@ -63,18 +63,17 @@ export class DecisionsDraft {
     const evaluated = this.evaluate(this.normalize(asked));
     if ('missing' in evaluated) return evaluated;
     const { input, verdict } = evaluated;
-    const locks = 'policy' in verdict ? this.resolution.missingLocks(input) : [];
+    const held = this.held(evaluated);
+    const locks = held ? this.resolution.missingLocks(input) : [];
     if (locks.length > 0) return { missing: { locks } };
-    const outcome = 'policy' in verdict ? this.resolution.outcomeOf(verdict) : verdict;
-    if (input.awaitsHold && 'policy' in verdict && outcome.decision === 'allow') {
+    const outcome = held ? this.resolution.outcomeOf(held) : { verdict };
+    if (input.awaitsHold && held && isAllowed(outcome)) {
       return { missing: { hold: true } };
     }
     // Only an allow grants access, so only an allow is rechecked before it is replayed.
     const isStillValid = (before: Decided): boolean =>
       before.decision !== 'allow' ||
-      ('policy' in verdict
-        ? this.resolution.isRepeated(verdict, before)
-        : verdict.decision === 'allow');
+      (held ? this.resolution.isRepeated(held, before) : verdict.result === 'allow');
     return this.unit.once(
       input.idempotency,
       () => this.recording.record(input, outcome),
@@ -87,8 +86,7 @@ export class DecisionsDraft {
     const evaluated = this.evaluate(this.normalize(asked));
     if ('missing' in evaluated) return evaluated;
     const { input, verdict } = evaluated;
-    if ('policy' in verdict || verdict.decision !== 'allow') return undefined;
-    return this.recording.record(input, verdict);
+    return verdict.result === 'allow' ? this.recording.record(input, { verdict }) : undefined;
   }
 
   listDenied({ resources, ...asked }: ListDenied): number[] | { readonly missing: MissingInputs } {
@@ -109,25 +107,27 @@ export class DecisionsDraft {
 
   private evaluate(input: NormalizedDecide): Evaluated | { readonly missing: MissingInputs } {
     const { evaluation, confirmations } = this;
-    const policy = this.process.holder.active;
     if (input.gatewayToken !== undefined) {
       requireLiveGateway(this.state, input.caller.id, input.gatewayToken, this.unit.nowMs);
     }
     this.requireOwn(input);
     if (input.hook) noteHook(this.unit, input.hook);
-    if (!evaluation || !policy) return { input, verdict: denied('no_policy') };
+    if (!evaluation) return { input, verdict: denied({ code: 'no_policy' }), parties: [] };
     const missing = evaluation.missingFacts(input);
     if (missing !== undefined) return { missing };
-    if (!input.hook) return { input, verdict: evaluation.verdict(input) };
-    const isMandated = (held: Held): boolean =>
-      this.resolution.byMandate(held, false).decision === 'allow';
-    return evaluateHook(input, input.hook, { policy, evaluation, confirmations, isMandated });
+    if (!input.hook) return evaluation.evaluate(input);
+    const isMandated = (held: Evaluated): boolean =>
+      isAllowed(this.resolution.byMandate({ policy: evaluation.policy, ...held }, false));
+    return evaluateHook(input, input.hook, { evaluation, confirmations, isMandated });
+  }
+
+  private held(evaluated: Evaluated): Held | undefined {
+    if (evaluated.verdict.result !== 'needs_approval') return undefined;
+    return this.evaluation && { policy: this.evaluation.policy, ...evaluated };
   }
 
   private normalize(asked: Decide): NormalizedDecide {
-    const { request: sent, arguments: all } = asked;
-    const request = this.process.holder.active?.normalize(sent, agentOf(asked), all) ?? sent;
-    return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
+    return normalizeCall(asked, this.process.holder.active);
   }
 
   private requireOwn(input: NormalizedDecide): void {

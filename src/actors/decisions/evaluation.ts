@@ -1,44 +1,52 @@
 /** Applies kills and policies to a request. Changes nothing. */
 
+import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { Caller } from '#client/admissions/admission-types.js';
-import { type PolicyVerdict, strictness } from '#policy/alias-rules.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { Owners, Policy } from '#policy/policy.js';
 import { isAgentType } from '#policy/request/agent-context.js';
+import type { Membership } from '#policy/request/request-entities.js';
 import { isUserType } from '#policy/request/user-name.js';
+import { denied, strictest, type Verdict } from '#policy/verdict.js';
 import { formerTeamsOf, teamsOf, unconfirmedTeamsOf } from '../directory/teams.js';
 import { EXCEPTION_KIND } from '../requests/exception-kind.js';
 import type { AccessRequest } from '../requests/record.js';
 import { allowsException, requestsFile } from '../requests/settings.js';
-import type { MissingInputs, NormalizedDecide } from './contract.js';
+import type { Decide, MissingInputs, NormalizedDecide } from './contract.js';
 import { withExceptions } from './exceptions.js';
 import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { missingPosture, principalPosture } from './posture.js';
 import { type DecisionsState, partiesOf } from './state.js';
 
-/** A request that the policies permit only with approval. */
-export interface Held {
+export interface Evaluated {
   readonly input: NormalizedDecide;
-  readonly policy: Policy;
-  readonly reasons: readonly string[];
+  readonly verdict: Verdict;
   /** A kill of any of these parties denies the request. */
   readonly parties: readonly Party[];
 }
 
-export interface Final {
-  readonly decision: 'allow' | 'deny';
-  readonly reasons: readonly string[];
+/** What an example of `halo policy test` states in place of stored state. */
+export interface AssumedFacts {
+  readonly membership: Membership;
+  readonly posture: string | undefined;
 }
 
 const NO_OMISSIONS = [[]];
 
+export function normalizeCall(asked: Decide, policy: Policy | undefined): NormalizedDecide {
+  const { request: sent, arguments: all } = asked;
+  const request = policy?.normalize(sent, agentOf(asked), all) ?? sent;
+  return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
+}
+
 export class Evaluation {
   constructor(
     private readonly state: DecisionsState,
-    private readonly policy: Policy,
+    readonly policy: Policy,
     private readonly nowMs: number,
+    private readonly assumed?: AssumedFacts,
   ) {}
 
   /** Inputs that must be looked up before the other methods are called. */
@@ -51,21 +59,16 @@ export class Evaluation {
     return devices.length > 0 || posture !== undefined ? { devices, posture } : undefined;
   }
 
-  verdict(input: NormalizedDecide): Final | Held {
-    const { state, policy } = this;
+  evaluate(input: NormalizedDecide): Evaluated {
     const { request, caller, credential } = input;
-    if (credential && 'rejected' in credential) return denied(`credential:${credential.rejected}`);
+    if (credential && 'rejected' in credential) {
+      const verdict = denied({ code: 'credential', fault: credential.rejected });
+      return { input, verdict, parties: [] };
+    }
     const teams = this.teams(input);
     const parties = [request.principal, ...resourceParties(request), ...partiesOf(caller)];
     parties.push(...this.partiesBehind(input, teams));
-    const killed = killedParty(state.kills, parties, this.nowMs);
-    if (killed !== undefined) return denied(`killed:${killed}`);
-    const gone = deprovisionedParty(state.directory, parties);
-    if (gone !== undefined) return denied(`deprovisioned:${gone}`);
-    const { decision, reasons } = this.policyVerdict(input, teams);
-    return decision === 'needs_approval'
-      ? { input, policy, reasons, parties }
-      : { decision, reasons };
+    return { input, verdict: this.blocked(parties) ?? this.policyVerdict(input, teams), parties };
   }
 
   alwaysDenies(given: NormalizedDecide): boolean {
@@ -90,9 +93,16 @@ export class Evaluation {
     return granteesOf(input, this.policy.ownersOf(input.request.principal)).length > 0;
   }
 
-  private policyVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
+  private blocked(parties: readonly Party[]): Verdict | undefined {
+    const killed = killedParty(this.state.kills, parties, this.nowMs);
+    if (killed !== undefined) return denied({ code: 'killed', kind: killed.kind, id: killed.id });
+    const gone = deprovisionedParty(this.state.directory, parties);
+    return gone && denied({ code: 'deprovisioned', kind: gone.kind, id: gone.id });
+  }
+
+  private policyVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {
     const verdict = this.strictestVerdict(input, teams);
-    if (verdict.decision === 'allow' || this.state.grants.isEmpty) return verdict;
+    if (verdict.result === 'allow' || this.state.grants.isEmpty) return verdict;
     return withExceptions(verdict, this.exceptions(input), (excepted) =>
       this.strictestVerdict(exceptedFrom(input, excepted), teams),
     );
@@ -108,10 +118,12 @@ export class Evaluation {
       .filter(({ kind, item }) => kind === EXCEPTION_KIND && allowsException(offers, item));
   }
 
-  private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
-    return this.omissions(input)
-      .map((omitted) => this.policy.decide(...this.query(input, teams, omitted)))
-      .reduce((strictest, one) => (strictness(one) > strictness(strictest) ? one : strictest));
+  private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {
+    return strictest(
+      this.omissions(input).map((omitted) =>
+        this.policy.decide(...this.query(input, teams, omitted)),
+      ),
+    );
   }
 
   /**
@@ -154,8 +166,8 @@ export class Evaluation {
       { type, id },
       nowMs,
       grantsOf,
-      principalPosture(policy, input),
-      membership,
+      this.assumed?.posture ?? principalPosture(policy, input),
+      this.assumed?.membership ?? membership,
     ];
   }
 
@@ -219,8 +231,4 @@ function memberOf(input: NormalizedDecide) {
   const agent = agentOf(input);
   const user = isUserType(type) ? id : agent?.user;
   return { user, agents: agent?.actors ?? (isAgentType(type) ? [id] : []) };
-}
-
-export function denied(reason: string): Final {
-  return { decision: 'deny', reasons: [reason] };
 }

@@ -1,47 +1,41 @@
 /** Applies users' exceptions to rules. Cedar evaluates the request again without their effect. */
-import { rulesOf } from '#client/calls/call-rules.js';
-import type { PolicyVerdict } from '#policy/alias-rules.js';
+
 import type { Policy } from '#policy/policy.js';
+import type { Verdict } from '#policy/verdict.js';
 import { EXCEPTIONS_PATH } from '../requests/exception-kind.js';
 import type { AccessRequest } from '../requests/record.js';
 import { allowsException, requestsFile } from '../requests/settings.js';
 
-/** Starts the reason `exception:RULE:REQUEST`. No rule's ID contains a colon. */
-const REASON_PREFIX = 'exception:';
-
-export function isExceptionReason(reason: string): boolean {
-  return reason.startsWith(REASON_PREFIX);
+export function usesException({ exceptions = [] }: Verdict): boolean {
+  return exceptions.length > 0;
 }
 
 /**
- * Uses only the exceptions that the request needs, and adds them to the reasons. A rule can hide
+ * Uses only the exceptions that the request needs, and names them in the verdict. A rule can hide
  * another, as an approval hides a confirmation, so this repeats until none applies.
  */
 export function withExceptions(
-  first: PolicyVerdict,
+  first: Verdict,
   exceptions: readonly AccessRequest[],
-  evaluate: (excepted: readonly string[]) => PolicyVerdict,
-): PolicyVerdict {
+  evaluate: (excepted: readonly string[]) => Verdict,
+): Verdict {
   const used = new Map<string, string>();
   let verdict = first;
-  while (verdict.decision !== 'allow') {
-    const { reasons } = verdict;
-    const needed = exceptions.filter(({ item }) => reasons.includes(item) && !used.has(item));
+  while (verdict.result !== 'allow') {
+    const { rules } = verdict;
+    const needed = exceptions.filter(({ item }) => rules.includes(item) && !used.has(item));
     if (needed.length === 0) break;
-    for (const { item, id } of needed) used.set(item, `${REASON_PREFIX}${item}:${id}`);
+    for (const { item, id } of needed) used.set(item, id);
     verdict = evaluate([...used.keys()].sort());
   }
   if (used.size === 0) return first;
-  return { decision: verdict.decision, reasons: [...verdict.reasons, ...used.values()] };
+  return { exceptions: [...used].map(([rule, request]) => ({ rule, request })), ...verdict };
 }
 
 /** The first rule that stopped a call, unless one of the others would stop it regardless. */
-export function exceptableRule(policy: Policy, reasons: readonly string[]): string | undefined {
+export function exceptableRule(policy: Policy, { rules }: Verdict): string | undefined {
   const { offers } = policy.settings(requestsFile);
-  if (offers.length === 0) return undefined;
-  const rules = rulesOf(reasons) ?? [];
-  const isListed = (rule: string) => reasons.includes(rule) && allowsException(offers, rule);
-  return rules.every(isListed) ? rules[0] : undefined;
+  return rules.every((rule) => allowsException(offers, rule)) ? rules[0] : undefined;
 }
 
 /** The link is part of the message, which every release of `halod` and of a gateway shows. */

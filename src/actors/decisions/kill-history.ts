@@ -8,7 +8,7 @@ import { resourceGroups, serverTypeOf } from '#policy/request/resource-groups.js
 import type { DirectoryState } from '../directory/state.js';
 import { isDeprovisioned } from '../directory/user-block.js';
 import type { KillEntry, KillTarget } from '../kill-list/contract.js';
-import { type KillListState, targetKey } from '../kill-list/state.js';
+import type { KillListState } from '../kill-list/state.js';
 
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
   // Kill kinds contain no underscores.
@@ -53,30 +53,26 @@ function killsOf(kills: KillListState, { kind, id }: KillTarget): readonly KillE
   return [...found, ...cached.index.find(kind, id)];
 }
 
-/** The first killed party, as `kind/id`. */
+/** The first killed party. */
 export function killedParty(
   kills: KillListState,
   parties: readonly Party[],
   storeTimeMs: number,
-): string | undefined {
-  const killed = parties
+): KillTarget | undefined {
+  return parties
     .flatMap(targetsOf)
     .flatMap((target) => killsOf(kills, target))
     .find(({ kind, id }) => kills.isKilled(kind, id, storeTimeMs));
-  return killed === undefined ? undefined : targetKey(killed);
 }
 
-/** The first deprovisioned user among the parties, as `user/id`. */
+/** The first deprovisioned user among the parties. */
 export function deprovisionedParty(
   directory: DirectoryState,
   parties: readonly Party[],
-): string | undefined {
+): KillTarget | undefined {
   if (directory.isOpen) return undefined;
   const targets = parties.flatMap(targetsOf);
-  const found = targets.find(
-    ({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)),
-  );
-  return found === undefined ? undefined : targetKey(found);
+  return targets.find(({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)));
 }
 
 const ENTRIES_MAX = 10_000;

@@ -1,5 +1,6 @@
 import { httpProblems } from '#http/problems/problems.js';
 import type { Policy } from '#policy/policy.js';
+import { reported } from '#policy/verdict.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
@@ -9,10 +10,9 @@ import type { CallRounds } from './call-rounds.js';
 import type { Decided, NormalizedDecide } from './contract.js';
 import type { Evaluation } from './evaluation.js';
 import { isMasked, maskedRecord, type RecordedData, recordedData } from './exact-request.js';
-import { exceptableRule, isExceptionReason } from './exceptions.js';
+import { exceptableRule, usesException } from './exceptions.js';
 import type { ConfirmationsDraft } from './hooks/confirmations.js';
 import { recordedHook } from './hooks/evaluation.js';
-import { messageFor } from './hooks/readings.js';
 import { type HookRecord, hidesPart, hookRecord } from './hooks/record.js';
 import { auditLogFile } from './hooks/settings.js';
 import type { MandatesDraft } from './mandates/draft.js';
@@ -53,7 +53,8 @@ export class Recording {
   record(input: NormalizedDecide, outcome: Outcome): Decided {
     const { request, caller } = input;
     const policy = this.process.holder.active;
-    const { decision, reasons, redeems, use, follows } = outcome;
+    const { verdict, redeems, use, follows } = outcome;
+    const { decision, reasons } = reported(verdict);
     const opens = decision === 'needs_approval' && outcome.approval === undefined;
     const expiresAtMs = opens && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
     // Record a hook's command, path or URL, but not other tools' arguments, which can contain file
@@ -106,9 +107,9 @@ export class Recording {
     }
     const approval = input.arguments && (opens ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
-    const message = isExplained ? messageFor(policy, reasons) : undefined;
+    const message = isExplained ? verdict.message : undefined;
     const canRequest = isExplained && policy && this.evaluation?.hasGrantee(input);
-    const exceptable = canRequest ? exceptableRule(policy, reasons) : undefined;
+    const exceptable = canRequest ? exceptableRule(policy, verdict) : undefined;
     const isConfirmable = this.drafts.confirmations.note(input, { ref, decision, message });
     return {
       decision,
@@ -128,16 +129,16 @@ export class Recording {
 
   private hookRecord(
     input: NormalizedDecide,
-    { decision, reasons, approval, use }: Outcome,
+    { verdict, approval, use }: Outcome,
     data: RecordedData,
   ): HookRecord | undefined {
     if (input.hook === undefined) return undefined;
     const { holder, recorder } = this.process;
     const isAllowed =
-      decision === 'allow' &&
+      verdict.result === 'allow' &&
       approval === undefined &&
       use === undefined &&
-      !reasons.some(isExceptionReason);
+      !usesException(verdict);
     const omitsText =
       isAllowed && holder.active?.settings(auditLogFile).allowedCommands === 'programs';
     return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText });

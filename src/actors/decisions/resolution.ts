@@ -1,16 +1,23 @@
-import type { PolicyVerdict } from '#policy/policy.js';
+import type { Policy } from '#policy/policy.js';
 import { requireExactIntegers } from '#policy/request/request.js';
+import { denied, type Verdict } from '#policy/verdict.js';
 import { type DocumentKey, documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { type ApprovalsDraft, type FoundApproval, keyOf } from './approvals.js';
 import type { CallRound, CallRounds } from './call-rounds.js';
 import type { Decided, NormalizedDecide } from './contract.js';
-import type { Held } from './evaluation.js';
+import type { Evaluated } from './evaluation.js';
 import type { MandatesDraft, MandateUse } from './mandates/draft.js';
 import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { type DecisionsState, requestersOf } from './state.js';
 
-export interface Outcome extends PolicyVerdict {
+/** A request that the policies permit only with approval. */
+export interface Held extends Evaluated {
+  readonly policy: Policy;
+}
+
+export interface Outcome {
+  readonly verdict: Verdict;
   /** The ref of the existing approval that it redeems, waits for or is denied by. */
   readonly approval?: string;
   readonly redeems?: FoundApproval;
@@ -52,14 +59,14 @@ export class Resolution {
     if (followUp !== undefined) return followUp;
     if (input.approval !== undefined) return this.byApproval(held, input.approval);
     const ofCall = input.arguments && this.byCall(held);
-    if (ofCall && ofCall.decision !== 'needs_approval') return ofCall;
+    if (ofCall && ofCall.verdict.result !== 'needs_approval') return ofCall;
     const ofMandate = this.byMandate(held, false);
-    return ofMandate.decision === 'allow' ? ofMandate : { ...ofCall, ...ofMandate };
+    return isAllowed(ofMandate) ? ofMandate : { ...ofCall, ...ofMandate };
   }
 
   /** Whether the approval or mandate that the call's earlier result consumed still applies. */
   isRepeated(held: Held, before: Decided): boolean {
-    if (before.mandate !== undefined) return this.byMandate(held, true).decision === 'allow';
+    if (before.mandate !== undefined) return isAllowed(this.byMandate(held, true));
     const { input } = held;
     const ref = before.approval ?? input.approval;
     const approval = ref === undefined ? undefined : this.approvals.live(input, ref);
@@ -67,23 +74,22 @@ export class Resolution {
   }
 
   private byEarlierRound(held: Held): Outcome | undefined {
-    const { input, reasons, parties } = held;
+    const { input, verdict, parties } = held;
     const key = this.followUpKey(input);
     const round = key && this.rounds.find(key);
     if (!round || this.state.pastKills.hasAnySince(round.startedAtMs, parties)) return undefined;
     const follows = { key, round };
-    if (round.approval) return { decision: 'allow', reasons, approval: round.approval, follows };
+    if (round.approval) return { verdict: allowed(verdict), approval: round.approval, follows };
     const outcome = round.mandate === input.mandate ? this.byMandate(held, true) : undefined;
-    return outcome?.decision === 'allow' ? { ...outcome, follows } : undefined;
+    return outcome && isAllowed(outcome) ? { ...outcome, follows } : undefined;
   }
 
-  private byApproval({ input, reasons, parties }: Held, ref: string): Outcome {
+  private byApproval({ input, verdict, parties }: Held, ref: string): Outcome {
     const approval = this.approvals.live(input, ref);
     const unusable = this.approvals.unusable(approval, input, parties);
-    if (unusable !== undefined) return { decision: 'deny', reasons: [unusable], approval: ref };
+    if (unusable !== undefined) return deniedByApproval(ref, unusable);
     return {
-      decision: 'allow',
-      reasons,
+      verdict: allowed(verdict),
       approval: ref,
       ...(approval && { redeems: { ref, approval } }),
     };
@@ -98,18 +104,18 @@ export class Resolution {
     const { nowMs } = this.unit;
     if (status === 'denied' || status === 'withdrawn') {
       if (nowMs >= atMs + held.policy.approvalTtlMs) return undefined;
-      return { decision: 'deny', reasons: [`approval_${status}`], approval: ref };
+      return deniedByApproval(ref, status);
     }
     if (status === 'pending' && nowMs < expiresAtMs) {
-      return { decision: 'needs_approval', reasons: held.reasons, approval: ref };
+      return { verdict: held.verdict, approval: ref };
     }
     const outcome = this.byApproval(held, ref);
-    return outcome.decision === 'allow' ? outcome : undefined;
+    return isAllowed(outcome) ? outcome : undefined;
   }
 
-  byMandate({ input, policy, reasons, parties }: Held, isRetry: boolean): Outcome {
+  byMandate({ input, policy, verdict, parties }: Held, isRetry: boolean): Outcome {
     const { mandate: id, request, caller } = input;
-    if (id === undefined) return { decision: 'needs_approval', reasons };
+    if (id === undefined) return { verdict };
     const requesters = (): readonly string[] => {
       const { users, devices } = ownersOfChain(policy, input);
       const others = [...usersOfDevices(input, devices), ...usersOfAgent(agentOf(input))];
@@ -123,7 +129,19 @@ export class Resolution {
       requesters,
       isRetry,
     });
-    if (typeof use !== 'string') return { decision: 'allow', reasons, use };
-    return { decision: 'needs_approval', reasons: [...reasons, use] };
+    if (typeof use !== 'string') return { verdict: allowed(verdict), use };
+    return { verdict: { mandateFault: use, ...verdict } };
   }
+}
+
+export function isAllowed({ verdict }: Outcome): boolean {
+  return verdict.result === 'allow';
+}
+
+function allowed(verdict: Verdict): Verdict {
+  return { ...verdict, result: 'allow' };
+}
+
+function deniedByApproval(approval: string, fault: string): Outcome {
+  return { verdict: denied({ code: 'approval', fault }), approval };
 }

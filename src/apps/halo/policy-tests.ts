@@ -1,6 +1,9 @@
 /** `halo policy test`: decides example requests as a server that enforces the policy would. */
 
 import { array, define, type Infer, object, optional, refine } from 'superstruct';
+import type { Decide } from '#actors/decisions/contract.js';
+import { Evaluation, normalizeCall } from '#actors/decisions/evaluation.js';
+import { evaluateActions } from '#actors/decisions/hooks/evaluation.js';
 import { DecisionsState } from '#actors/decisions/state.js';
 import { teamsOf } from '#actors/directory/teams.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -13,7 +16,6 @@ import { assumedRepositories } from '#coding-agents/hooks/git.js';
 import { isRooted, resolvePath } from '#coding-agents/hooks/paths.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import {
-  isDecidedBy,
   type LocalResult,
   localRequest,
   RESULTS,
@@ -29,10 +31,16 @@ import type { Policy } from '#policy/policy.js';
 import { isAgentType } from '#policy/request/agent-context.js';
 import { canonicalHost, isEgress } from '#policy/request/egress.js';
 import { entityNamed } from '#policy/request/entity-name.js';
-import { canonicalRequest, type PolicyRequest } from '#policy/request/request.js';
+import {
+  type CanonicalRequest,
+  canonicalRequest,
+  type PolicyRequest,
+} from '#policy/request/request.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
+import { reported } from '#policy/verdict.js';
 import { CodedError } from '#runtime/failure.js';
 import { isRecord } from '#runtime/json.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { instantMs, isInstant } from '#runtime/time/instant.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { name, text, word } from '#runtime/yaml/yaml-values.js';
@@ -160,13 +168,12 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
       const requests = withArgumentFacts(call.actions, call.arguments).map((action) =>
         localRequest(principal, action, directory, one.project),
       );
-      const decided = requests.filter((request) => isDecidedBy(policy, request));
-      return strictest(decided.map((request) => decide(policy, one, request, call.arguments)));
+      return decide(policy, one, requests, call.arguments);
     }
     const { action = '', attrs = {}, context = {} } = one;
     const id = (isEgress(action, resource.type) && canonicalHost(resource.id, 443)) || resource.id;
     const request = { principal, action, resource: { ...resource, id, attrs }, context };
-    return decide(policy, one, canonicalRequest(request), one.arguments);
+    return decide(policy, one, [canonicalRequest(request)], one.arguments);
   } catch (error) {
     if (!(error instanceof UnusableCall || error instanceof CodedError)) throw error;
     return { result: 'deny', reasons: [error.message] };
@@ -213,32 +220,49 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
   return { actions, arguments: one.arguments ?? {} };
 }
 
-function decide(policy: Policy, one: Example, sent: PolicyRequest, all?: JsonObject): Outcome {
-  const { type, id } = sent.principal;
+function decide(
+  policy: Policy,
+  one: Example,
+  requests: readonly CanonicalRequest[],
+  all?: JsonObject,
+): Outcome {
+  const [request] = requests;
+  if (request === undefined) return { result: 'allow', reasons: [] };
+  const { type, id } = request.principal;
   const isAgent = isAgentType(type);
   // Without an explicit `user`, an agent that is given as `principal` is a workload and has no
   // user.
   const named = one.user ?? (one.principal === undefined ? 'ann' : undefined);
   const user = isUserType(type) ? id : named && canonicalUser(named);
   const agent = { ...(user && { user }), actor: id, actors: [id], depth: 0, scope: [] };
+  const state = new DecisionsState();
   const listed = (of: string | undefined, agents: string[] = []): readonly string[] =>
-    teamsOf(policy.settings(teamsFile), new DecisionsState(), of, agents);
-  const teams = one.teams ?? listed(user, isAgent ? [id] : []);
-  const request = policy.normalize(sent, isAgent ? agent : undefined, all);
-  const verdict = policy.decide(
+    teamsOf(policy.settings(teamsFile), state, of, agents);
+  const membership = {
+    actsFor: isAgent ? user : undefined,
+    teams: one.teams ?? listed(user, isAgent ? [id] : []),
+    teamsOf: (other: string) => (other === user && one.teams) || listed(other),
+  };
+  const atMs = one.at === undefined ? systemClock.wallMs() : instantMs(one.at);
+  const evaluation = new Evaluation(state, policy, atMs, { membership, posture: one.posture });
+  const isHook = one.action === undefined;
+  const input: Decide = {
     request,
-    { type: one.action ? 'gateway' : 'device', id: 'test' },
-    one.at === undefined ? undefined : instantMs(one.at),
-    undefined,
-    one.posture,
-    {
-      actsFor: isAgent ? user : undefined,
-      teams,
-      teamsOf: (other) => (other === user && one.teams) || listed(other),
-    },
-  );
+    caller: isHook
+      ? { type: 'device', id: 'test', user: user ?? '' }
+      : { type: 'gateway', id: 'test' },
+    ...(isAgent && { credential: { caller: {}, agent } }),
+    ...(all && { arguments: all }),
+  };
   // Only a hook call can prompt its user for confirmation, and not in every coding agent.
-  const canConfirm = !isCodingAgent(id) || PRODUCTS[id].canConfirm;
-  const result = resultOf(verdict, one.action === undefined && canConfirm);
-  return { result, reasons: verdict.reasons, request };
+  const canConfirm = isHook && (!isCodingAgent(id) || PRODUCTS[id].canConfirm);
+  const hook = isHook ? { requests } : undefined;
+  const actions = evaluateActions(normalizeCall(input, policy), evaluation, hook);
+  return strictest(
+    actions.map(({ input: { request: decided }, verdict }) => ({
+      result: resultOf(verdict, canConfirm),
+      reasons: reported(verdict).reasons,
+      request: decided,
+    })),
+  );
 }

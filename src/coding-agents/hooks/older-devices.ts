@@ -11,7 +11,6 @@ import type { Facts } from './facts.js';
 import { assumedRepositories, GitCommands } from './git.js';
 import { ANY_HOME, isWithin, pathFacts } from './places.js';
 
-export const HALOD_OUTDATED = 'halod_outdated';
 export const HALOD_OUTDATED_MESSAGE =
   'The halod on this device is too old to tell whether a rule applies. Update halod.';
 

@@ -5,20 +5,16 @@ import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { EntityUid } from '#policy/entity-uid.js';
 import type { Policy } from '#policy/policy.js';
 import { canonicalHost } from '#policy/request/egress.js';
-import {
-  type CanonicalRequest,
-  CONFIRMATION_REQUIRED,
-  canonicalRequest,
-} from '#policy/request/request.js';
+import { type CanonicalRequest, canonicalRequest } from '#policy/request/request.js';
+import type { Result, Verdict } from '#policy/verdict.js';
 import { withUnknownTargets } from '../targets/programs.js';
 import { type LocalAction, RESOURCE_TYPES } from './actions.js';
 import { DEFAULT_FACTS, type Facts, TARGETS, UNKNOWN } from './facts.js';
 import { looksGenerated } from './generated.js';
 import { statementsInArguments } from './sql.js';
 
-/** From the weakest to the strictest. */
-export const RESULTS = ['allow', 'confirm', 'needs_approval', 'deny'] as const;
-export type LocalResult = (typeof RESULTS)[number];
+export { RESULTS, strictest } from '#policy/verdict.js';
+export type LocalResult = Result;
 
 /** The API's limit for an entity ID. */
 const ID_LENGTH_MAX = 256;
@@ -97,18 +93,7 @@ function entityId(text: string): string {
   return `${plain.slice(0, 200).toWellFormed()}…${hash('sha256', text).slice(0, 32)}`;
 }
 
-export function resultOf(
-  { decision, reasons }: { readonly decision: LocalResult; readonly reasons: readonly string[] },
-  canConfirm: boolean,
-): LocalResult {
-  const needsConfirmation = decision === 'deny' && reasons[0] === CONFIRMATION_REQUIRED;
-  return needsConfirmation && canConfirm ? 'confirm' : decision;
-}
-
-/** The first item with the strictest result. `items` must not be empty. */
-export function strictest<Item extends { readonly result: LocalResult }>(
-  items: readonly Item[],
-): Item {
-  const rank = ({ result }: Item): number => RESULTS.indexOf(result);
-  return items.reduce((found, item) => (rank(item) > rank(found) ? item : found));
+/** A call that needs a confirmation is denied if its client cannot ask for one. */
+export function resultOf({ result }: Verdict, canConfirm: boolean): LocalResult {
+  return result === 'confirm' && !canConfirm ? 'deny' : result;
 }

@@ -4,9 +4,6 @@ import { CodedError } from '#runtime/failure.js';
 import type { EntityUid } from '../entity-uid.js';
 import { canonicalEntity } from './user-name.js';
 
-/** The first reason of a denial that a client may override once its user confirms the call. */
-export const CONFIRMATION_REQUIRED = 'confirmation_required';
-
 export interface PolicyRequest {
   readonly principal: EntityUid;
   /** The id of an action; `Namespace::Action::"id"` where several namespaces have that id. */

@@ -1,8 +1,10 @@
 /** Decision input: user names in any spelling, and attributes and contexts of any shape. */
+
 import t from 'tap';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalRequest, type PolicyRequest } from '#policy/request/request.js';
+import { reported } from '#policy/verdict.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { call } from '../../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../../fixtures/http/http-front.js';
@@ -145,13 +147,15 @@ when { resource has tier && resource.tier == "low" };`,
     }),
   );
   const decide = (id: string, other: string, attrs: JsonObject) =>
-    policy?.decide(
-      {
-        principal: { type: 'Agent', id },
-        action: 'see',
-        resource: { type: 'Agent', id: other, attrs },
-      },
-      { type: 'gateway', id: 'gw_1' },
+    reported(
+      policy!.decide(
+        {
+          principal: { type: 'Agent', id },
+          action: 'see',
+          resource: { type: 'Agent', id: other, attrs },
+        },
+        { type: 'gateway', id: 'gw_1' },
+      ),
     );
   matches(t, decide('a', 'a', { team: 'sre' }), {
     decision: 'deny',
@@ -314,7 +318,7 @@ action use appliesTo { principal: [User], resource: [Tool], context: { ${values}
         const resource = { type: 'Tool', id: 't', attrs };
         const request = { principal: { type: 'User', id: 'u' }, action: 'use', resource, context };
         const verdict = policy?.decide(request, { type: 'gateway', id: 'gw_1' });
-        for (const reason of verdict?.reasons ?? []) reasons.add(reason);
+        for (const reason of verdict ? reported(verdict).reasons : []) reasons.add(reason);
       }
     }
   }

@@ -8,7 +8,7 @@ import { decide } from '#actors/decisions/decision-flow.js';
 import { DecisionsState } from '#actors/decisions/state.js';
 import { SETTINGS_FILES } from '#apps/server/modules.js';
 import { QUEUED_MAX, type Trial, TrialRunner } from '#apps/server/policy/trial-runner.js';
-import { RESULTS, resultOf } from '#coding-agents/hooks/requests.js';
+import { RESULTS } from '#coding-agents/hooks/requests.js';
 import { openPolicy, type Policy } from '#policy/policy.js';
 import { checkTrial } from '#policy/trial.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -76,8 +76,9 @@ function comparable(value: unknown): string {
 
 function rankOf(decided: Decided): number {
   const { observed, confirm } = decided.hook!;
-  const isAsked = confirm && decided.decision === 'allow';
-  return RESULTS.indexOf(observed ?? (isAsked ? 'confirm' : resultOf(decided, true)));
+  const { decision, reasons } = decided;
+  const isAsked = (confirm && decision === 'allow') || reasons[0] === 'confirmation_required';
+  return RESULTS.indexOf(observed ?? (isAsked ? 'confirm' : decision));
 }
 
 /** What the next replica gets. */

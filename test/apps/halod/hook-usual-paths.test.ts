@@ -1,4 +1,5 @@
 /** The starter policy protects settings and credentials wherever they are. No command is run. */
+
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -6,6 +7,7 @@ import { bodyOf } from '#apps/halod/hook/event.js';
 import { usualPathFinder } from '#apps/halod/hook/usual-paths.js';
 import { requestsOf } from '#apps/server/hooks/facts.js';
 import { acceptPolicy } from '#policy/policy.js';
+import { reported } from '#policy/verdict.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
 
 const SETTINGS = 'protect-agent-settings';
@@ -40,7 +42,7 @@ function homeWith(t: Test, links: Record<string, string>, variables: Record<stri
       const body = await bodyOf(JSON.stringify({ session_id: 's', cwd, ...tool }), source);
       const { requests } = requestsOf({ type: 'Agent', id: 'claude-code' }, body);
       const reasons = requests
-        .map((request) => policy!.decide(request, { type: 'device', id: 'd' }))
+        .map((request) => reported(policy!.decide(request, { type: 'device', id: 'd' })))
         .flatMap(({ decision, reasons }) => (decision === 'allow' ? [] : reasons));
       t.strictSame([...new Set(reasons)], expected, text);
     }

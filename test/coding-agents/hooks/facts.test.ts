@@ -7,6 +7,7 @@ import { withoutFacts } from '#coding-agents/hooks/facts.js';
 import { shellCall } from '#coding-agents/shell/shell.js';
 import { acceptPolicy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
+import { reported } from '#policy/verdict.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
 import { matches } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
@@ -33,7 +34,7 @@ function reasonsFor(command: string, isOld = false): string[] {
   return requests.flatMap((request, at) => {
     const best = evaluate(request);
     const { verdict } = worstCases ? eitherReading(best, evaluate(worstCases[at]!)) : best;
-    return verdict.decision === 'allow' ? [] : verdict.reasons;
+    return verdict.result === 'allow' ? [] : reported(verdict).reasons;
   });
 }
 

@@ -46,6 +46,8 @@ export interface HookOutcome {
   /** In observe mode: the result that would have applied. */
   readonly observed: LocalResult | null;
   readonly onOutage: HookSettings['onOutage'];
+  /** The kill that denied the call. */
+  readonly kill?: { readonly kind: string; readonly id: string };
 }
 
 /** What the activity log keeps of a hook call, already masked. */

@@ -2,48 +2,33 @@
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { TARGETS, withoutFacts } from '#coding-agents/hooks/facts.js';
-import {
-  isDecidedBy,
-  knownTargets,
-  type LocalResult,
-  resultOf,
-  strictest,
-} from '#coding-agents/hooks/requests.js';
+import { isDecidedBy, knownTargets } from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
+import { combined, denied, exceptionsOf, strictness } from '#policy/verdict.js';
 import type { DecisionOutcome, MissingInputs, NormalizedDecide } from '../contract.js';
-import { denied, type Evaluation, type Final, type Held } from '../evaluation.js';
-import { isExceptionReason } from '../exceptions.js';
+import type { Evaluated, Evaluation } from '../evaluation.js';
+import { usesException } from '../exceptions.js';
 import { agentOf } from '../owners.js';
 import type { ConfirmationsDraft } from './confirmations.js';
 import type { HookCall, HookOutcome } from './contract.js';
 import { eitherReading } from './readings.js';
 
-const ALWAYS_ENFORCED = /^(?:killed|deprovisioned):/;
-
 export interface Evaluator {
-  readonly policy: Policy;
   readonly evaluation: Evaluation;
   readonly confirmations: ConfirmationsDraft;
   /** Whether the request's `mandate` would allow it. */
-  isMandated(held: Held): boolean;
+  isMandated(held: Evaluated): boolean;
 }
 
-export interface Evaluated {
-  readonly input: NormalizedDecide;
-  readonly verdict: Final | Held;
-}
-
-export interface EvaluatedAction extends Evaluated {
-  readonly result: LocalResult;
-}
-
-/** The result of each of the call's requests. Changes nothing. */
+/** The verdict of each action of a call. Only a hook call can have several. Changes nothing. */
 export function evaluateActions(
   first: NormalizedDecide,
-  call: HookCall,
-  { policy, evaluation }: Pick<Evaluator, 'policy' | 'evaluation'>,
-): EvaluatedAction[] {
+  evaluation: Evaluation,
+  call: Pick<HookCall, 'requests' | 'worstCases'> | undefined,
+): Evaluated[] {
+  if (call === undefined) return [evaluation.evaluate(first)];
+  const { policy } = evaluation;
   const targets = knownTargets(call.requests);
   const bindsTargets =
     targets.length > 0 && TARGETS.some((name) => policy.declaresContext('shell:run', name));
@@ -52,28 +37,31 @@ export function evaluateActions(
     // An approval is bound to `sent`, on which replicas of release 1.0 must agree.
     const context = withoutFacts(whole.context ?? {});
     const sent = { ...whole, context: bindsTargets ? { targets, ...context } : context };
-    const input = { ...first, request, sent };
-    return { input, verdict: evaluation.verdict(input) };
+    return evaluation.evaluate({ ...first, request, sent });
   };
   return call.requests.flatMap((request, at) => {
     // The first request always counts, so that every call has a result.
     if (at > 0 && !isDecidedBy(policy, request)) return [];
     const worst = call.worstCases?.[at];
     const best = evaluate(request);
-    const { input, verdict } = worst ? eitherReading(best, evaluate(worst)) : best;
-    const result = 'policy' in verdict ? 'needs_approval' : resultOf(verdict, true);
-    return { input, verdict, result } as const;
+    return worst ? eitherReading(best, evaluate(worst)) : best;
   });
 }
 
-/** The strictest action, whose reasons also name the exceptions that the others used. */
-function leadOf(all: readonly EvaluatedAction[]): EvaluatedAction {
-  const excepted = all.filter(({ verdict }) => verdict.reasons.some(isExceptionReason));
-  if (excepted.length === 0) return strictest(all);
-  const lead = strictest([...excepted, ...all]);
-  const used = excepted.flatMap(({ verdict }) => verdict.reasons.filter(isExceptionReason));
-  const reasons = [...new Set([...lead.verdict.reasons, ...used])];
-  return { ...lead, verdict: { ...lead.verdict, reasons } };
+/** The strictest action, whose verdict also names the exceptions that the others used. */
+function leadOf(all: readonly Evaluated[]): Evaluated {
+  const excepted = all.filter(({ verdict }) => usesException(verdict));
+  const lead = [...excepted, ...all].reduce((found, one) =>
+    strictness(one.verdict) > strictness(found.verdict) ? one : found,
+  );
+  if (excepted.length === 0) return lead;
+  const exceptions = exceptionsOf([lead, ...excepted].map(({ verdict }) => verdict));
+  return { ...lead, verdict: { ...lead.verdict, exceptions } };
+}
+
+/** Observe mode enforces these too. */
+function isBlocked({ verdict: { cause } }: Evaluated): boolean {
+  return cause?.code === 'killed' || cause?.code === 'deprovisioned';
 }
 
 export function evaluateHook(
@@ -81,19 +69,23 @@ export function evaluateHook(
   call: HookCall,
   evaluator: Evaluator,
 ): Evaluated | { readonly missing: MissingInputs } {
-  const { policy, evaluation, confirmations } = evaluator;
-  const all = evaluateActions(first, call, evaluator);
-  const stopped = all.find(({ verdict }) => ALWAYS_ENFORCED.test(verdict.reasons[0] ?? ''));
+  const { evaluation, confirmations } = evaluator;
+  const { policy } = evaluation;
+  const all = evaluateActions(first, evaluation, call);
+  const stopped = all.find(isBlocked);
   const lead =
     stopped ??
     (call.isPersonal
       ? leadOf(all)
-      : ({ input: first, verdict: denied('agent_not_personal'), result: 'deny' } as const));
-  const { verdict, result } = lead;
+      : { input: first, verdict: denied({ code: 'agent_not_personal' }), parties: [] });
+  const { verdict, parties } = lead;
+  const { result, cause } = verdict;
   const isObserved = policy.hooks.mode === 'observe' && stopped === undefined;
   // An approval or a mandate does not replace a confirmation.
   const toConfirm =
-    isObserved || result === 'deny' ? undefined : all.find((one) => one.result === 'confirm');
+    isObserved || result === 'deny'
+      ? undefined
+      : all.find((one) => one.verdict.result === 'confirm');
   const outcomeOf = ({ request: { action, resource } }: NormalizedDecide): HookOutcome => ({
     action,
     resource: { type: resource.type, id: resource.id },
@@ -101,6 +93,7 @@ export function evaluateHook(
     confirm: toConfirm !== undefined && call.canConfirm,
     observed: isObserved ? result : null,
     onOutage: stopped === undefined ? policy.hooks.onOutage : 'deny',
+    ...(cause?.code === 'killed' && { kill: { kind: cause.kind, id: cause.id } }),
   });
   let hookOutcome = outcomeOf(lead.input);
   if (toConfirm !== undefined && !call.canConfirm) {
@@ -109,26 +102,25 @@ export function evaluateHook(
     const confirmation = confirmations.find(first, call);
     if (confirmation === undefined) {
       const unconfirmed = { ...outcomeOf(toConfirm.input), isUnconfirmed: true } as const;
-      const input = { ...toConfirm.input, hookOutcome: unconfirmed };
-      return { input, verdict: toConfirm.verdict };
+      return { ...toConfirm, input: { ...toConfirm.input, hookOutcome: unconfirmed } };
     }
     hookOutcome = { ...hookOutcome, confirmation };
   }
   const input = { ...lead.input, hookOutcome };
   if (isObserved || result === 'confirm') {
-    const reasons = verdict.reasons.slice(result === 'confirm' ? 1 : 0);
-    return { input, verdict: { decision: 'allow', reasons } };
+    return { input, verdict: { ...verdict, result: 'allow' }, parties };
   }
-  if (!('policy' in verdict)) return { input, verdict };
+  if (result !== 'needs_approval') return { input, verdict, parties };
   if (call.mandates === undefined) return { missing: { mandatesFor: hookOutcome.resource } };
-  const held = all.flatMap((one) => ('policy' in one.verdict ? one.verdict : []));
+  const held = all.filter((one) => one.verdict.result === 'needs_approval');
   const mandate = call.mandates.find((id) =>
     held.every((one) => evaluator.isMandated({ ...one, input: { ...one.input, mandate: id } })),
   );
-  const whole = { ...input, ...(mandate && { mandate }) };
-  const reasons = [...new Set([...held, verdict].flatMap((one) => one.reasons))];
-  const parties = [...verdict.parties, ...all.map((one) => one.input.request.resource)];
-  return { input: whole, verdict: { policy, input: whole, reasons, parties } };
+  return {
+    input: { ...input, ...(mandate && { mandate }) },
+    verdict: combined([...held, lead].map((one) => one.verdict)),
+    parties: [...parties, ...all.map((one) => one.input.request.resource)],
+  };
 }
 
 /** Null unless the policy decides local actions. */

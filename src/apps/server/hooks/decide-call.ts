@@ -7,10 +7,12 @@ import type { Infer } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
 import { recordCall } from '#actors/calls/record-call.js';
+import { killMessage } from '#actors/catalog/kill-reasons.js';
 import { type Decided, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { messageWithLink } from '#actors/decisions/exceptions.js';
 import type { Requester } from '#actors/devices/requester.js';
+import type { KillTarget } from '#actors/kill-list/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { rulesOf } from '#client/calls/call-rules.js';
 import { confirmationAdvice, WAITING_PATH } from '#coding-agents/hooks/links.js';
@@ -94,12 +96,13 @@ export async function decideHookCall(
   const facts = { ...shown, requestId: ref, decision: ref, ...(hook?.team && { team: hook.team }) };
   recordCall(context, {
     ...facts,
-    ...activityOf(tool, names, result),
+    ...activityOf(tool, names, result, hook?.kill),
     ...(command && { command }),
   });
   if (exceptable !== undefined) {
     result.message = messageWithLink(message, exceptable, context.signIn.settings.origin);
   }
+  if (hook?.kill) result.message = await killMessage(hook.kill, context.ask);
   return { ...result, ...(await nextStep(decided, call, user, context)) };
 }
 
@@ -128,12 +131,12 @@ function activityOf(
   tool: string,
   names: readonly string[],
   { decision, observed, reasons, message, action }: Result,
+  kill: KillTarget | undefined,
 ): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill' | 'rules'> {
   const label = names.length === 0 ? tool : `${tool}: ${names.join(', ')}`;
   const outcome = observed === undefined ? OUTCOMES[decision] : OBSERVED_OUTCOMES[observed];
   if (outcome === 'ok') return { tool: label, outcome };
-  const [, kind, id] = /^killed:([^/]+)\/(.+)$/s.exec(reasons[0] ?? '') ?? [];
-  if (kind !== undefined) return { tool: label, outcome: 'killed', kill: `${kind}:${id}` };
+  if (kill) return { tool: label, outcome: 'killed', kill: `${kill.kind}:${kill.id}` };
   const reason = `${action ?? tool}: ${reasons.join(', ')}. ${message ?? ''}`.trim();
   const rules = rulesOf(reasons);
   return { tool: label, outcome, reason, ...(rules && { rules }) };

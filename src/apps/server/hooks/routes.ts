@@ -2,7 +2,7 @@
  * The routes that `halod hook` calls, and the one with which gateways check that a hook is running.
  */
 import { array, optional } from 'superstruct';
-import { withKillMessage, withKillReason } from '#actors/catalog/kill-reasons.js';
+import { withKillReason } from '#actors/catalog/kill-reasons.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
@@ -55,8 +55,7 @@ const decideCall = defineRoute({
     if (device.type !== 'device') throw new Error('only a device can run a hook');
     const sender = request.header(SENDER_HEADER);
     const call = isSender(sender) ? { ...body, sender } : body;
-    const result = await decideHookCall(call, device, context);
-    return { status: 200, body: await withKillMessage(result, ask) };
+    return { status: 200, body: await decideHookCall(call, device, context) };
   },
 });
 

@@ -1,12 +1,12 @@
 /** Evaluates a hook call under the active and the proposed policy. It can change nothing. */
 
 import type { Difference } from '#actors/calls/trial-counts.js';
-import { Evaluation } from '#actors/decisions/evaluation.js';
-import { type EvaluatedAction, evaluateActions } from '#actors/decisions/hooks/evaluation.js';
+import { Evaluation, normalizeCall } from '#actors/decisions/evaluation.js';
+import { evaluateActions } from '#actors/decisions/hooks/evaluation.js';
 import type { DecidedCall } from '#actors/decisions/trials.js';
 import { rulesOf } from '#client/calls/call-rules.js';
-import { RESULTS, strictest } from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
+import { reported, strictest, strictness, type Verdict } from '#policy/verdict.js';
 
 /**
  * Undefined if the results are equal. Both are those of enforce mode, before any confirmation,
@@ -19,31 +19,26 @@ export function compare(
   proposed: Policy,
 ): Difference | undefined {
   if (!hook.isPersonal) return undefined;
-  const actionsUnder = (policy: Policy): EvaluatedAction[] => {
-    const evaluation = new Evaluation(state, policy, atMs);
-    return evaluateActions({ sent: input.request, ...input }, hook, { policy, evaluation });
-  };
+  const actionsUnder = (policy: Policy): Verdict[] =>
+    evaluateActions(normalizeCall(input, policy), new Evaluation(state, policy, atMs), hook).map(
+      ({ verdict }) => verdict,
+    );
   const before = actionsUnder(active);
   const after = actionsUnder(proposed);
   const from = strictest(before);
   const to = strictest(after);
   if (from.result === to.result) return undefined;
-  const isStricter = rank(to) > rank(from);
-  const reasons = (isStricter ? after : before).flatMap((action, at) => {
-    if (rank(action) <= Math.min(rank(from), rank(to))) return [];
+  const isStricter = strictness(to) > strictness(from);
+  const causes = (isStricter ? after : before).flatMap((action, at) => {
+    if (strictness(action) <= Math.min(strictness(from), strictness(to))) return [];
     // Without a permit, the cause is the one that the other policy has.
     const other = (isStricter ? before : after)[at];
-    const lacksPermit = action.verdict.reasons[0] === 'no_policy_permits';
-    return (lacksPermit && other ? other : action).verdict.reasons;
+    return action.cause?.code === 'no_policy_permits' && other ? other : action;
   });
   return {
     direction: isStricter ? 'stricter' : 'looser',
-    rules: rulesOf(reasons) ?? [],
+    rules: rulesOf(causes.flatMap((one) => reported(one).reasons)) ?? [],
     result: from.result,
     proposed: to.result,
   };
-}
-
-function rank({ result }: EvaluatedAction): number {
-  return RESULTS.indexOf(result);
 }
