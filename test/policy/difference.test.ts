@@ -14,13 +14,48 @@ t.test('items of a list are compared by name, and their order counts', async (t)
   t.strictSame(
     ofYaml('b: [{name: x, limit: 1}, {name: y}]', 'b: [{name: y}, {name: x, limit: 2}]'),
     [
-      ['f: b', 'x\ny', 'y\nx'],
+      ['f: b (order)', 'x\ny', 'y\nx'],
       ['f: b[x].limit', '1', '2'],
     ],
   );
   t.strictSame(ofYaml('a: 1\nb: 2', '# A comment\r\nb: 2\r\na: 1\r\n'), []);
   const users = Array.from({ length: 500 }, (_, at) => `user-${at}`).join();
   t.strictSame(ofYaml(`u: [${users}]`, `u: [${users}, eve]`), [['f: u', '…', '…\neve']]);
+});
+
+const offers = (...items: string[]) =>
+  `r: [${items.map((item) => `{kind: k, item: ${item}}`).join()}]`;
+
+t.test('an item without a name is found by its content, wherever it has moved', async (t) => {
+  const names = Array.from({ length: 32 }, (_, at) => `rule-${at}`);
+  t.strictSame(ofYaml(offers(...names), offers(...names.slice(1))), [
+    ['f: r[was 1]', 'kind: k\nitem: rule-0', null],
+  ]);
+  t.strictSame(ofYaml(offers('a', 'b'), offers('c', 'a', 'b')), [
+    ['f: r[1]', null, 'kind: k\nitem: c'],
+  ]);
+  t.strictSame(ofYaml(offers('a', 'b', 'c, s: 1'), offers('b', 'c, s: 2')), [
+    ['f: r[2].s', '1', '2'],
+    ['f: r[was 1]', 'kind: k\nitem: a', null],
+  ]);
+  t.strictSame(ofYaml(offers('a', 'b', 'b'), offers('b', 'a', 'b')), [
+    ['f: r (order)', 'items 1, 2, 3', 'items 2, 1, 3'],
+  ]);
+  t.strictSame(ofYaml(offers('a, password: x', 'b'), offers('c', 'b', 'a, password: y')), [
+    ['f: r[1]', null, 'kind: k\nitem: c'],
+    ['f: r[3].password', '(secret)', '(secret) (changed)'],
+    ['f: r (order)', 'items 1, 2', 'items 2, 1'],
+  ]);
+});
+
+t.test('a list of values shows only those that changed, and a new order apart', async (t) => {
+  t.strictSame(ofYaml('u: [a, b, c]', 'u: [a, c]'), [['f: u', '…\nb\n…', '…']]);
+  t.strictSame(ofYaml('u: [a, b, c, d]', 'u: [a, d, c]'), [
+    ['f: u', '…\nb\n…', '…'],
+    ['f: u (order)', 'c\nd', 'd\nc'],
+  ]);
+  t.strictSame(ofYaml('u: [a, b]', 'u: [a, b, b]'), [['f: u', '…', '…\nb']]);
+  t.strictSame(ofYaml("u: [{id: '7', n: 1}]", "u: [{id: '7', n: 2}]"), [['f: u[7].n', '1', '2']]);
 });
 
 t.test('a secret in a URL or a header shows only that it changed', async (t) => {

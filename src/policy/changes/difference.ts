@@ -1,5 +1,7 @@
 /** The difference between two versions of a configuration. */
+
 import type { Setting } from './settings.js';
+import { aligned } from './unnamed-items.js';
 
 /** Null means that the setting is absent. */
 export type SettingChange = {
@@ -16,26 +18,31 @@ export interface Difference {
 
 /** More than anyone reads in one record. */
 const CHANGES_MAX = 200;
-/** Of a longer value, only the lines that changed are kept. */
+/** Of a longer rule or schema, only the lines that changed are kept. */
 const WHOLE_CHARACTERS_MAX = 600;
 /** Bounds the work of masking. The record keeps far less. */
 const VALUE_CHARACTERS_MAX = 8_192;
+
+/** Its lines are code. Those of any other setting are the items of a list. */
+const CODE = /^[^:]*\.cedar/i;
 
 /** Describes how the hidden parts of a setting differ; undefined if they do not. */
 export type CompareHidden = (before: string, after: string) => string | undefined;
 
 export function differenceOf(
-  before: readonly Setting[],
-  after: readonly Setting[],
+  earlier: readonly Setting[],
+  later: readonly Setting[],
   compareHidden: CompareHidden = (one, other) => (one === other ? undefined : 'changed'),
 ): Difference {
+  const { before, after } = aligned({ before: earlier, after: later });
   const removed = new Map(before.map((setting) => [setting.name, setting]));
   const changes: SettingChange[] = [];
   for (const [name, { value, fingerprint }] of new Map(after.map((one) => [one.name, one]))) {
     const old = removed.get(name);
     removed.delete(name);
     if (old?.value !== value) {
-      changes.push({ setting: name, before: old?.value ?? null, after: value });
+      if (old === undefined) changes.push({ setting: name, before: null, after: value });
+      else changes.push(...changesOfValue(name, old.value, value));
       continue;
     }
     const note = compareHidden(old.fingerprint ?? '', fingerprint ?? '');
@@ -45,6 +52,55 @@ export function differenceOf(
     changes.push({ setting: name, before: value, after: null });
   }
   return { changes: inTurns(changes).slice(0, CHANGES_MAX).map(shortened), total: changes.length };
+}
+
+/** For a list: the items that were removed or added, and separately a new order of the others. */
+function changesOfValue(setting: string, before: string, after: string): SettingChange[] {
+  const old = before.split('\n');
+  const now = after.split('\n');
+  const kept = sharedItems(old, now);
+  if (CODE.test(setting) || kept.length === 0) return [{ setting, before, after }];
+  const changes: SettingChange[] = [];
+  if (kept.length < Math.max(old.length, now.length)) {
+    changes.push({ setting, before: ownItems(old, now), after: ownItems(now, old) });
+  }
+  const reordered = sharedItems(now, old);
+  const isMoved = (item: string, at: number): boolean => item !== reordered[at];
+  const first = kept.findIndex(isMoved);
+  if (first === -1) return changes;
+  const end = kept.findLastIndex(isMoved) + 1;
+  const moved = (items: readonly string[]): string => items.slice(first, end).join('\n');
+  return [
+    ...changes,
+    { setting: `${setting} (order)`, before: moved(kept), after: moved(reordered) },
+  ];
+}
+
+/** Whether `others` has each item too. A repeated item counts as often as it occurs. */
+function areShared(items: readonly string[], others: readonly string[]): boolean[] {
+  const counts = new Map<string, number>();
+  for (const item of others) counts.set(item, (counts.get(item) ?? 0) + 1);
+  return items.map((item) => {
+    const count = counts.get(item) ?? 0;
+    counts.set(item, count - 1);
+    return count > 0;
+  });
+}
+
+function sharedItems(items: readonly string[], others: readonly string[]): string[] {
+  const shared = areShared(items, others);
+  return items.filter((_, at) => shared[at]);
+}
+
+/** Replaces each run of items that `others` has too with an ellipsis. */
+function ownItems(items: readonly string[], others: readonly string[]): string {
+  const shared = areShared(items, others);
+  return items
+    .flatMap((item, at) => {
+      if (!shared[at]) return item;
+      return shared[at - 1] ? [] : '…';
+    })
+    .join('\n');
 }
 
 /** Each file gets its turn, so that many changes to one do not push out another's. */
@@ -67,7 +123,9 @@ function shortened({ setting, before, after }: SettingChange): SettingChange {
   const isLong = Math.max(before?.length ?? 0, after?.length ?? 0) > WHOLE_CHARACTERS_MAX;
   const whole = [before, after];
   const own =
-    isLong && before && after ? [ownLines(before, after), ownLines(after, before)] : whole;
+    isLong && before && after && CODE.test(setting)
+      ? [ownLines(before, after), ownLines(after, before)]
+      : whole;
   // If only the order changed, no line is new.
   const [old = null, now = null] = (own[0] === own[1] ? whole : own).map((text) =>
     text?.slice(0, VALUE_CHARACTERS_MAX),
@@ -75,12 +133,6 @@ function shortened({ setting, before, after }: SettingChange): SettingChange {
   return { setting, before: old, after: now };
 }
 
-/** Replaces each run of lines that `other` has too with an ellipsis. */
 function ownLines(text: string, other: string): string {
-  const shared = new Set(other.split('\n'));
-  return text
-    .split('\n')
-    .map((line) => (shared.has(line) ? '…' : line))
-    .filter((line, at, lines) => line !== '…' || lines[at - 1] !== '…')
-    .join('\n');
+  return ownItems(text.split('\n'), other.split('\n'));
 }
