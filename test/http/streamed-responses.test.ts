@@ -9,6 +9,7 @@ for (const count of [1, 100, 300]) {
     const { records } = new ChainBuilder().addSome(count).checkpoint();
     const front = await startFront({
       audit: ({ kind, payload }) => {
+        if (kind === 'noteExport') return { answer: null };
         if (kind === 'checkpoint') return { answer: records.at(-1) };
         const { afterSeq, limit } = payload as { afterSeq: number; limit: number };
         return { answer: records.slice(afterSeq + 1, afterSeq + 1 + limit) };

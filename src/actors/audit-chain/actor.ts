@@ -31,6 +31,7 @@ import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js'
 import {
   type AuditStatement,
   auditChainer,
+  type NoteExport,
   type RotateKey,
   type TokensChange,
 } from './contract.js';
@@ -168,6 +169,9 @@ class AuditChainer implements ActorHandlers {
         const { store, chaining } = this.environment;
         return acceptLosses(store, chaining.recorder, (payload as AuditStatement).by);
       }
+      case 'noteExport':
+        await this.auditor.exported(payload as NoteExport);
+        return null;
       case 'noteTokens':
         await this.auditor.tokensChanged(payload as TokensChange);
         return null;

@@ -24,6 +24,16 @@ export const replicaAuditEvents = {
       },
     },
   },
+  'audit.exported': {
+    when: 'An export of the audit log began.',
+    by: ['admin', 'user'],
+    data: {
+      since: 'start of the requested period, or null',
+      until: 'end of the requested period, or null',
+    },
+    sentence: '{by} exported the audit log',
+    restore: { harmless: CHANGES_NOTHING },
+  },
   'server.started': {
     when: 'A replica started serving.',
     by: ['replica'],

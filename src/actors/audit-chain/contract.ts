@@ -63,6 +63,12 @@ export interface TokensChange {
   readonly removed: readonly string[];
 }
 
+/** The period as it was requested. */
+export interface NoteExport extends AuditStatement {
+  readonly since: string | null;
+  readonly until: string | null;
+}
+
 export interface AcceptedLosses {
   readonly accepted: number;
   /** The first audit event, if any loss was accepted. */
@@ -101,6 +107,7 @@ export const auditChainer = actor(
     rotateKey: write<RotateKey, ChainedRecord>(),
     acceptRestore: write<AuditStatement, ChainedRecord>(),
     acceptLoss: write<AuditStatement, AcceptedLosses>(),
+    noteExport: write<NoteExport, null>(),
     noteTokens: write<TokensChange, null>(),
   },
 );

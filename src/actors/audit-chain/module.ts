@@ -12,6 +12,7 @@ export const auditChainerModule = defineModule({
     rotateKey: 'It appends its own record to the audit log.',
     acceptRestore: 'It appends its own record to the audit log.',
     acceptLoss: ['store.loss-accepted'],
+    noteExport: ['audit.exported'],
     noteTokens: ['admin-tokens.changed'],
   },
 });

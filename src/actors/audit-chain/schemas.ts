@@ -1,5 +1,6 @@
 import { array, optional, record, string, unknown } from 'superstruct';
 import { count, fields, integerBetween, name, share, time, word } from '#http/schema/schema.js';
+import { callSummary } from '../decisions/summaries/schemas.js';
 
 export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
   record(string(), unknown());
@@ -53,6 +54,8 @@ export const auditPage = fields({
   next: optional(
     count('The `after` value for the next page (`before` with `tail`). Absent on the last page.'),
   ),
+  /** With `tail`: one for each decision among the items. */
+  summaries: optional(array(fields({ ref: name('The record’s ref.'), ...callSummary.schema }))),
   omitted: optional(array(omission)),
   searched: optional(
     share('With `archives`: how much of the period’s archives has been searched.'),

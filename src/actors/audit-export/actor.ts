@@ -14,6 +14,7 @@
 
 import type { ActorDefinition, ActorHandlers } from '#runtime/actors/actor.js';
 import { BURST_DEPTH } from '#runtime/actors/actor.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { isWriteOf } from '#runtime/actors/contract.js';
 import { toFailure } from '#runtime/failure.js';
 import type { ThreadTerms } from '#runtime/leases/thread-terms.js';
@@ -24,6 +25,7 @@ import type { Store } from '#storage/store.js';
 import { auditExportLease } from '#storage/writes/lease-names.js';
 import { type AuditExportFacts, auditExport } from './contract.js';
 import { Forwarder } from './forwarder.js';
+import { currentStatuses } from './open-decisions.js';
 import type { Sink } from './sink.js';
 import type { SinkSettings } from './sink-settings.js';
 import { openSink, type SinkEnvironment } from './sinks.js';
@@ -50,12 +52,17 @@ const BOUNDS = {
 } satisfies ActorDefinition['bounds'];
 
 interface ConfiguredEnvironment extends Omit<AuditExportEnvironment, 'sinks'>, SinkEnvironment {
+  readonly ask: Ask;
   readonly auditSinks: readonly SinkSettings[];
 }
 
 /** Exports to the sinks of `--audit-sinks-file`. */
 export function auditExportActor(environment: ConfiguredEnvironment): ActorDefinition {
-  const sinks = environment.auditSinks.map((settings) => openSink(settings, environment));
+  const forSinks = {
+    statuses: currentStatuses(environment.store, environment.ask),
+    ...environment,
+  };
+  const sinks = environment.auditSinks.map((settings) => openSink(settings, forSinks));
   return exportingActor({ sinks, ...environment });
 }
 

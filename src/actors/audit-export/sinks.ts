@@ -13,12 +13,13 @@ import type {
   SlackSinkSettings,
   WebhookSinkSettings,
 } from './sink-settings.js';
-import { slackMessage } from './slack.js';
+import { type Statuses, slackMessage } from './slack.js';
 import { overheadBytes, webhookBody } from './webhook-body.js';
 
 export interface SinkEnvironment {
   readonly clock: Clock;
   readonly outbound: OutboundClient;
+  readonly statuses?: Statuses;
 }
 
 /** Performs no I/O before the first delivery. */
@@ -86,7 +87,8 @@ function slackSink(settings: SlackSinkSettings, environment: SinkEnvironment): S
     type: 'webhook',
     batchMax,
     deliver: async (batch, signal) => {
-      const body = slackMessage(batch.records, publicUrl, environment.clock.wallMs());
+      const { clock, statuses } = environment;
+      const body = await slackMessage(batch.records, publicUrl, clock.wallMs(), statuses);
       if (body === undefined) return;
       const message = { eventId: eventIdOf(name, batch), contentType: 'application/json', body };
       await postWebhook(target, message, environment, signal);

@@ -5,7 +5,10 @@
  */
 
 import { fromJson } from '#runtime/json.js';
+import { durationText } from '#runtime/text/duration-text.js';
 import { visibleJson } from '#runtime/text/invisible.js';
+import { type DecisionData, summaryOf } from '../decisions/summaries/summary.js';
+import { EXCEPTION_KIND } from '../requests/exception-kind.js';
 
 /** Older records are skipped, because a new sink starts at the beginning of the audit log. */
 const AGE_MS_MAX = 86_400_000;
@@ -14,7 +17,7 @@ const NOTICES_MAX = 20;
 /** Escaping can make a detail five times as long, and Slack accepts 3,000 characters in a block. */
 const DETAIL_LENGTH_MAX = 500;
 /** Likewise for a block's field, in which Slack accepts 2,000 characters. */
-const LOCATION_LENGTH_MAX = 330;
+const FIELD_LENGTH_MAX = 330;
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
 interface Notice {
@@ -23,30 +26,39 @@ interface Notice {
   /** The console page, relative to `/console` and already URL-encoded. */
   readonly path: string;
   readonly detail: string;
-  /** A second line with its own length limit, so that neither can push the other out. */
-  readonly location?: string;
+  /** Each has its own length limit, so that none can push another out. */
+  readonly fields?: readonly string[];
 }
+
+/** The current status, such as `pending`. A record only shows that a decision was requested. */
+export interface Statuses {
+  approval(ref: string): Promise<string>;
+  request(id: string): Promise<string>;
+}
+
+interface Source {
+  readonly ref: string;
+  readonly nowMs: number;
+  readonly statuses: Statuses;
+}
+
+const ALL_PENDING: Statuses = { approval: async () => 'pending', request: async () => 'pending' };
 
 /** The fields of `data` that notices use, over all their kinds. */
 type Data = Readonly<Record<string, unknown>> & {
   readonly principal?: { readonly id: string };
   readonly resource?: { readonly id: string };
   readonly caller?: { readonly user?: string } | null;
-  readonly arguments?: { readonly command?: unknown } | null;
   readonly context?: { readonly directory?: unknown };
   readonly hook?: { readonly directory?: string; readonly repository?: string | null } | null;
 };
 
-const NOTICES = new Map<string, (data: Data, nowMs: number) => Notice | undefined>([
+type AuditRecord = Readonly<Record<'kind' | 'ref' | 'at', string>> & { readonly data: Data };
+type MaybeNotice = Notice | undefined | Promise<Notice | undefined>;
+
+const NOTICES = new Map<string, (data: Data, source: Source) => MaybeNotice>([
   ['decision.made', approvalNotice],
-  [
-    'access-request.made',
-    ({ request, user, kind, item, reason }) => ({
-      title: 'An access request needs a decision',
-      path: pathOf('approvals', 'requests', request),
-      detail: `${user} requests the ${kind} ${item}: ${reason}`,
-    }),
-  ],
+  ['access-request.made', requestNotice],
   ['budget.nearly-used', (data) => budgetNotice('A budget is nearly used', data)],
   ['budget.refused', (data) => budgetNotice('A budget is exhausted', data)],
   ['release.changed', rollbackNotice],
@@ -61,24 +73,28 @@ const NOTICES = new Map<string, (data: Data, nowMs: number) => Notice | undefine
 ]);
 
 /** The JSON body; undefined if none of the records needs human attention. */
-export function slackMessage(
+export async function slackMessage(
   records: readonly { readonly text: string }[],
   publicUrl: string,
   nowMs: number,
-): string | undefined {
-  const notices = records.flatMap(({ text }) => {
-    const { kind, at, data } = fromJson(text) as { kind: string; at: string; data: Data };
-    return nowMs - Date.parse(at) > AGE_MS_MAX ? [] : (NOTICES.get(kind)?.(data, nowMs) ?? []);
-  });
+  statuses = ALL_PENDING,
+): Promise<string | undefined> {
+  const notices: Notice[] = [];
+  for (const { text } of records) {
+    const { kind, ref, at, data } = fromJson(text) as AuditRecord;
+    if (nowMs - Date.parse(at) > AGE_MS_MAX) continue;
+    const notice = await NOTICES.get(kind)?.(data, { ref, nowMs, statuses });
+    if (notice !== undefined) notices.push(notice);
+  }
   if (notices.length === 0) return undefined;
   const link = (path: string, title: string): string => `<${publicUrl}/console${path}|${title}>`;
   const shown = notices.slice(0, NOTICES_MAX);
   const lines = shown.map(({ path, title }) => link(path, title));
-  const blocks = shown.flatMap(({ detail, location }, at) => [
+  const blocks = shown.flatMap(({ detail, fields }, at) => [
     section({ type: 'mrkdwn', text: `*${lines[at]}*`, verbatim: true }),
     {
       ...section(plainText(detail)),
-      ...(location && { fields: [plainText(location, LOCATION_LENGTH_MAX)] }),
+      ...(fields && { fields: fields.map((field) => plainText(field, FIELD_LENGTH_MAX)) }),
     },
   ]);
   if (notices.length > shown.length) {
@@ -89,20 +105,43 @@ export function slackMessage(
   return JSON.stringify({ text: lines.join('\n'), blocks, unfurl_links: false });
 }
 
-function approvalNotice(data: Data, nowMs: number): Notice | undefined {
+async function approvalNotice(data: Data, source: Source): Promise<Notice | undefined> {
+  const { ref, nowMs, statuses } = source;
   const { expiresAt, principal, caller, action, resource, hook } = data;
   // Only the decision that opens an approval has an expiration.
   if (typeof expiresAt !== 'string' || Date.parse(expiresAt) <= nowMs) return undefined;
+  if ((await statuses.approval(ref)) !== 'pending') return undefined;
+  const { command, targets = [], rules } = summaryOf(data as DecisionData);
   const who = caller?.user ? `${principal?.id} for ${caller.user}` : principal?.id;
-  const command = hook ? data.arguments?.command : undefined;
   // Release 1.0 records the directory only in the context.
   const directory = hook && (hook.directory ?? data.context?.directory);
   const repository = hook?.repository ? `${hook.repository}, ` : '';
   return {
     title: 'An agent is waiting for approval',
     path: '/approvals',
-    detail: `${who}: ${typeof command === 'string' ? command : `${action} on ${resource?.id}`}`,
-    ...(typeof directory === 'string' && { location: `In ${repository}${directory}` }),
+    detail: `${who}: ${(hook && command) || `${action} on ${resource?.id}`}`,
+    fields: [
+      ...(typeof directory === 'string' ? [`In ${repository}${directory}`] : []),
+      ...(targets.length > 0 ? [`Target: ${targets.join(', ')}`] : []),
+      ...(rules.length > 0 ? [`Rule: ${rules.map(({ id }) => id).join(', ')}`] : []),
+      `Expires in ${durationText(Date.parse(expiresAt) - nowMs)}`,
+    ],
+  };
+}
+
+/** An administrator's grant of an exception is approved before its record is delivered. */
+async function requestNotice(data: Data, { statuses }: Source): Promise<Notice | undefined> {
+  const { request, user, kind, item, reason, seconds, raise } = data;
+  const status = await statuses.request(String(request));
+  if (status !== 'pending' && status !== 'approved') return undefined;
+  const isPending = status === 'pending';
+  const what = kind === EXCEPTION_KIND ? `an exception to the rule ${item}` : `the ${kind} ${item}`;
+  const length = raise ? 'the rest of the period' : durationText(Number(seconds) * 1_000);
+  return {
+    title: isPending ? 'An access request needs a decision' : 'Access was granted',
+    path: pathOf('approvals', 'requests', request),
+    detail: `${user} ${isPending ? 'requests' : 'has'} ${what}: ${reason}`,
+    fields: [`For ${length}`],
   };
 }
 

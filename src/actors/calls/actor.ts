@@ -48,6 +48,7 @@ import {
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
 import { callProblems } from './problems.js';
+import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
 import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
 import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
 import { addSeatCalls, lastReportAtMs } from './seats/documents.js';
@@ -145,6 +146,9 @@ class CallsActor implements ActorHandlers {
       if (kind === 'reach') return this.reach();
       if (kind === 'ruleCounts') return this.ruleCounts();
       if (kind === 'trialCounts') return this.trials.get(payload as string);
+      if (kind === 'summaries') {
+        return readSummaries(this.environment.store.evidence, payload as ReadSummaries);
+      }
       const query = payload as ListCalls;
       const kept = { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
       if (kind === 'list') return this.list(kept);

@@ -14,10 +14,11 @@ import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText } from '../budgets/dollars.js';
+import { summaryText } from '../decisions/summaries/summary-text.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './call-store.js';
-import { call, type callReach, type spendReport } from './schemas.js';
+import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 
-export type ShownCall = Received<typeof call>;
+export type ShownCall = Received<typeof listedCall>;
 type Report = Received<typeof spendReport>;
 type Item = Report['items'][number];
 
@@ -154,12 +155,21 @@ const CALL_COLUMNS: readonly Column<ShownCall>[] = [
   { heading: 'REQUEST', value: ({ requestId }) => requestId },
 ];
 
+const SUMMARY: Column<ShownCall> = {
+  heading: 'SUMMARY',
+  value: ({ summary, command = '' }) => (summary ? summaryText(summary) : command),
+};
+
 /** A call that was requested by its ID is shown with all its fields. */
 export function callsText(items: readonly ShownCall[], requestId: string | undefined): string {
   if (items.length === 0) return 'No calls found. A call appears a few seconds after it ends.\n';
-  if (requestId === undefined) return tableText(CALL_COLUMNS, items);
+  const hasSummaries = items.some((one) => SUMMARY.value(one) !== '');
+  const columns = hasSummaries ? [...CALL_COLUMNS, SUMMARY] : CALL_COLUMNS;
+  if (requestId === undefined) return tableText(columns, items);
   const factsOf = (one: ShownCall) =>
-    Object.entries(one).map(([name, value]) => [name, String(value)] as const);
+    Object.entries(one).map(
+      ([name, value]) => [name, name === 'summary' ? SUMMARY.value(one) : String(value)] as const,
+    );
   return items.map((one) => factsText(factsOf(one))).join('\n');
 }
 
@@ -181,6 +191,6 @@ export function callsCsv(items: readonly ShownCall[]): string {
 
 export function callLine(one: ShownCall, isCsv: boolean): string {
   if (isCsv) return csvRow(one, CALL_FIELDS);
-  const words = [...CALL_COLUMNS.map(({ value }) => value(one)), one.reason ?? ''];
-  return `${printable(words.join('  ').trimEnd())}\n`;
+  const words = [...CALL_COLUMNS.map(({ value }) => value(one)), one.reason, SUMMARY.value(one)];
+  return `${printable(words.filter(Boolean).join('  ').trimEnd())}\n`;
 }

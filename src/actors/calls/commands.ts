@@ -1,5 +1,5 @@
 import { type Api, ApiError } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, moreText, type OnPage } from '#cli/api/pages.js';
 import { readAs } from '#cli/api/read-response.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs, parseMomentMs } from '#cli/options/option-values.js';
@@ -20,7 +20,7 @@ import {
 } from './cli-output.js';
 import { isDay } from './days.js';
 import { TOP_MAX } from './report-scope.js';
-import { call, callReach, spendReport } from './schemas.js';
+import { callReach, listedCall, spendReport } from './schemas.js';
 import { seatsCsv, seatsText } from './seats/cli-output.js';
 import { SEAT_GROUPINGS, seatReport } from './seats/schemas.js';
 
@@ -128,6 +128,11 @@ const CALLS: CommandSpec = {
   options: [
     ...CALL_FILTERS.map(filterOption),
     { name: 'outcome', value: 'CODE', help: 'Only this outcome: ok, failed or an error code' },
+    {
+      name: 'text',
+      value: 'TEXT',
+      help: 'Only calls whose masked command or target contains this',
+    },
     { name: 'since', value: 'TIME', help: 'Only calls since this time, date or age, such as 1h' },
     LIMIT,
     { name: 'follow', letter: 'f', help: 'Keep printing new calls, one per line' },
@@ -143,13 +148,22 @@ const CALLS: CommandSpec = {
     const forMs =
       forText === undefined ? Infinity : parseDurationMs('--for', forText, FOLLOW_BOUNDS);
     const query = {
-      ...filtersOf(given, [...CALL_FILTERS, 'outcome']),
+      ...filtersOf(given, [...CALL_FILTERS, 'outcome', 'text']),
       requestId,
       since: since && new Date(parseMomentMs('--since', since, systemClock)).toISOString(),
     };
     return async (api, output) => {
       const isCsv = wantsCsv(given, output);
-      const value = await fetchCalls(api, query, limit);
+      let unsearched = 0;
+      const value = await fetchCalls(api, query, limit, (page) => {
+        unsearched += Number(page['unsearched'] ?? 0);
+      });
+      if (unsearched > 0) {
+        output.err(
+          `halo: warning: not searched: ${unsearched} calls whose text was erased, is too large, ` +
+            'or is in an audit archive\n',
+        );
+      }
       const { items, more } = value;
       if (given.on('follow')) {
         if (isCsv) await output.write(callsCsv([]));
@@ -169,8 +183,8 @@ const CALLS: CommandSpec = {
   },
 };
 
-function fetchCalls(api: Api, query: Query, limit: number) {
-  return fetchItems(api, '/api/v1/calls', call, { ...query, limit }, PAGE_MAX);
+function fetchCalls(api: Api, query: Query, limit: number, onPage?: OnPage) {
+  return fetchItems(api, '/api/v1/calls', listedCall, { ...query, limit }, PAGE_MAX, onPage);
 }
 
 /** Empty for a server that does not report it. */

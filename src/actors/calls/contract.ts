@@ -1,6 +1,7 @@
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
+import type { FoundSummary, ReadSummaries } from './recorded-summaries.js';
 import type { RuleCount, Stop } from './rule-counts.js';
 import type { call, spendReport } from './schemas.js';
 import { seatCalls } from './seats/contract.js';
@@ -69,6 +70,7 @@ export const calls = actor(
     spend: read<ReportRequest, SpendReport>(),
     /** Newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),
+    summaries: read<ReadSummaries, readonly FoundSummary[]>(),
     ...seatCalls,
     reach: read<void, Reach>(),
     sessions: read<ListCalls, readonly SessionRow[]>(),

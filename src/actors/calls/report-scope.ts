@@ -1,11 +1,13 @@
 /** What the routes of reports share: whose calls they cover, and for which days. */
+
 import { optional } from 'superstruct';
 import type { RouteCaller } from '#http/routes/route.js';
 import { integerBetween, userName, word } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { shortText } from '../decisions/summaries/summary.js';
 import { TOTALS_DAYS } from './call-store.js';
 import type { RecordedCall } from './contract.js';
-import { date, dimensions, LISTED_COMMAND_MAX } from './schemas.js';
+import { date, dimensions } from './schemas.js';
 
 export const TOP_MAX = 100;
 
@@ -41,9 +43,7 @@ export function scopeOf(isOwn: boolean): Scope {
     callers: <Role extends string>(role: Role) => [isOwn ? 'session' : role] as const,
     shown: ({ command, ...call }: RecordedCall, isWhole: boolean): RecordedCall => {
       if (isOwn || command === undefined) return call;
-      const fits = isWhole || command.length <= LISTED_COMMAND_MAX;
-      const start = command.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
-      return { ...call, command: fits ? command : `${start}…` };
+      return { ...call, command: isWhole ? command : shortText(command) };
     },
     limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter =>
       isOwn ? { ...filter, user: caller.kind === 'person' ? caller.user : '' } : filter,

@@ -15,7 +15,9 @@ import {
   integerBetween,
   listOf,
   name,
+  nameWithText,
   textLike,
+  time,
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
@@ -33,11 +35,12 @@ import {
   scopeOf,
   TOP_MAX,
 } from './report-scope.js';
+import { searchCalls, withSummaries } from './review.js';
 import {
-  call,
   callReach,
   callSession,
   dimensions,
+  listedCall,
   ruleId,
   sentCall,
   spendReport,
@@ -205,6 +208,15 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
     },
   });
 
+const textFilter = {
+  text: optional(
+    nameWithText(
+      'Only calls whose masked command, path, URL, target, recorded arguments or name contain ' +
+        'this, in any letter case. A page may then be short or empty and still have a next page.',
+    ),
+  ),
+};
+
 const listCalls = (scope: Scope): Route =>
   defineRoute({
     operationId: `list${scope.id}Calls`,
@@ -218,6 +230,7 @@ const listCalls = (scope: Scope): Route =>
       outcome: optional(name('`ok`, an error code, or `failed` for every outcome but `ok`.')),
       requestId: optional(name('The request ID.')),
       rule: optional(ruleId('Only calls that this policy rule stopped, or would have stopped.')),
+      ...(scope.isOwn ? ({} as typeof textFilter) : textFilter),
       since: optional(instant('Only calls that ended at or after this time.')),
       until: optional(instant('Only calls that ended before this time.')),
       ...pages.query,
@@ -226,21 +239,39 @@ const listCalls = (scope: Scope): Route =>
       {
         status: 200,
         description: 'One page.',
-        body: fields({ items: array(call), ...pages.next }),
+        body: fields({
+          items: array(listedCall),
+          ...pages.next,
+          searchedTo: optional(time('With `text` and `next`: no earlier call has been searched.')),
+          unsearched: optional(
+            count('With `text`: calls whose text was erased, is too large, or is archived.'),
+          ),
+        }),
       },
     ],
     problems: [httpProblems.stale],
     caching: 'private-entity-tag',
-    handle: async ({ query: { since, until, limit: size, cursor, ...given }, caller }, { ask }) => {
+    handle: async ({ query, caller }, context) => {
+      const { ask } = context;
+      const { since, until, limit: size, cursor, text, ...given } = query;
       const { limit, after } = pages.parse({ limit: size, cursor });
       const sinceMs = since === undefined ? undefined : Math.ceil(instantMs(since) ?? 0);
       const untilMs = until === undefined ? Infinity : Math.ceil(instantMs(until) ?? 0);
       const isPastEnd = until !== undefined && (after?.atMs ?? Infinity) >= untilMs;
       const before = isPastEnd ? { atMs: untilMs, requestId: '' } : after;
       const filter = scope.limited(given, caller);
+      const isWhole = filter.requestId !== undefined;
+      if (text !== undefined) {
+        const found = await searchCalls(context, { filter, sinceMs, before, limit }, text);
+        const { last, unsearched } = found;
+        const items = found.items.map((one) => scope.shown(one, isWhole));
+        const next = last && BY_TIME.write(last);
+        return { status: 200, view: { items, next, searchedToMs: last?.atMs, unsearched } };
+      }
       const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
-      const shown = found.map((one) => scope.shown(one, filter.requestId !== undefined));
-      return { status: 200, view: pages.pageOf(shown, limit, (one) => one) };
+      const { items, next } = pages.pageOf(found, limit, (one) => one);
+      const all = scope.isOwn ? items : await withSummaries(ask, items, isWhole);
+      return { status: 200, view: { items: all.map((one) => scope.shown(one, isWhole)), next } };
     },
   });
 

@@ -19,9 +19,7 @@ import {
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
-
-/** Keeps a page of calls below a few megabytes. */
-export const LISTED_COMMAND_MAX = 2_000;
+import { callSummary, LISTED_COMMAND_MAX } from '../decisions/summaries/schemas.js';
 
 /** $100,000, or far more tokens than a call has. A day's sums then stay exact. */
 const AMOUNT_MAX = 1e11;
@@ -102,6 +100,9 @@ export const call = fields({
     ),
   ),
 });
+
+/** `summary` is from the call's audit record. Never below `/me`, nor together with `command`. */
+export const listedCall = fields({ ...call.schema, summary: optional(callSummary) });
 
 export const callSession = fields({
   session: name('The session ID that the client sent.'),

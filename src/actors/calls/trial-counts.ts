@@ -1,6 +1,6 @@
 /**
  * What a trial would have changed: one document per trial, to which all replicas add. Its examples
- * refer to call records and hold no command, so the text expires and is erased with those records.
+ * refer to other records and hold no command, so the text expires and is erased with those.
  */
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
 import { fromJson } from '#runtime/json.js';
@@ -14,9 +14,14 @@ const KEPT_MS = 30 * DAY_MS;
 /** These keep a document below 1 MB. Calls beyond them still count in the totals. */
 const USERS_MAX = 2_000;
 const TALLIES_MAX = 100;
+const MATCHED_MAX = 1_000;
 const EXAMPLES_MAX = 200;
 /** For one rule and direction. */
 const RULE_EXAMPLES_MAX = 20;
+
+/** `tool` is an MCP call at a gateway, and `other` any other action of `POST /decisions`. */
+export const TRIED_KINDS = ['hook', 'model', 'tool', 'egress', 'other'] as const;
+export type TriedKind = (typeof TRIED_KINDS)[number];
 
 export interface Difference {
   readonly direction: 'stricter' | 'looser';
@@ -27,6 +32,8 @@ export interface Difference {
 
 interface ChangedCall extends Difference {
   readonly ref: string;
+  /** Absent from the examples of release 1.3, which tries only hook calls. */
+  readonly kind?: TriedKind;
   readonly session: string;
   /** Equal for repetitions of a command. */
   readonly key: string;
@@ -37,6 +44,9 @@ interface ChangedCall extends Difference {
 export interface TriedCall {
   readonly user: string;
   readonly atMs: number;
+  readonly kind: TriedKind;
+  /** The rules on trial that decided one of its actions, even if no result changed. */
+  readonly matched: readonly string[];
   readonly changed: ChangedCall | undefined;
 }
 
@@ -46,7 +56,7 @@ export interface CountTrial {
   readonly skipped: number;
 }
 
-export type Example = Omit<ChangedCall, 'direction' | 'rules'> & Omit<TriedCall, 'changed'>;
+export type Example = Omit<ChangedCall, 'direction' | 'rules'> & Pick<TriedCall, 'user' | 'atMs'>;
 
 export interface Tally {
   /** Or `ANY_RULE`. */
@@ -65,6 +75,9 @@ export interface TrialCounts {
   skipped: number;
   readonly users: string[];
   readonly tallies: Tally[];
+  /** Release 1.3 keeps the next two, but does not add to them. */
+  kinds?: Partial<Record<TriedKind, number>>;
+  matched?: { readonly rule: string; calls: number }[];
 }
 
 export class TrialDocuments {
@@ -124,9 +137,11 @@ export class TrialDocuments {
   }
 }
 
-function count(counts: TrialCounts, { user, atMs, changed }: TriedCall): void {
+function count(counts: TrialCounts, { user, atMs, kind, matched, changed }: TriedCall): void {
   const { users, tallies } = counts;
   counts.calls += 1;
+  counts.kinds = { ...counts.kinds, [kind]: (counts.kinds?.[kind] ?? 0) + 1 };
+  for (const rule of matched) countMatch(counts, rule);
   if (users.length < USERS_MAX && !users.includes(user)) users.push(user);
   if (changed === undefined) return;
   const { direction, rules, ...call } = changed;
@@ -144,6 +159,13 @@ function count(counts: TrialCounts, { user, atMs, changed }: TriedCall): void {
     const others = tally.examples.filter(({ key }) => key !== call.key);
     tally.examples = [{ user, atMs, ...call }, ...others].slice(0, RULE_EXAMPLES_MAX);
   }
+}
+
+function countMatch(counts: TrialCounts, rule: string): void {
+  counts.matched ??= [];
+  const found = counts.matched.find((one) => one.rule === rule);
+  if (found !== undefined) found.calls += 1;
+  else if (counts.matched.length < MATCHED_MAX) counts.matched.push({ rule, calls: 1 });
 }
 
 function keepExamples(

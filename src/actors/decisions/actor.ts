@@ -70,6 +70,7 @@ import {
   DecisionsState,
   PolicyHolder,
 } from './state.js';
+import { Explanations } from './summaries/explanations.js';
 import type { Trials } from './trials.js';
 
 export interface DecisionsEnvironment extends StreamEnvironment {
@@ -104,10 +105,9 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     decide: (draft, input) => {
       const decided = draft.decide(input);
       this.seen.noteDecision(input);
-      const { hook } = input;
-      if (hook && this.environment.trials?.wantsCalls && 'ref' in decided) {
+      if (this.environment.trials?.wantsCalls && 'ref' in decided) {
         const { state, unit } = draft;
-        draft.forTrial.push({ input, hook, ref: decided.ref, atMs: unit.nowMs, state });
+        draft.forTrial.push({ input, ref: decided.ref, atMs: unit.nowMs, state });
       }
       return decided;
     },
@@ -120,6 +120,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
 
   private readonly seen = new SeenNames();
   private readonly process: DecidingProcess;
+  private readonly explanations: Explanations;
 
   constructor(
     private readonly environment: DecisionsEnvironment,
@@ -128,6 +129,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     const { store, evidence, chaining } = environment;
     const isDeferred = store.evidence.mode === 'deferred';
     this.process = { holder, recorder: evidence, isDeferred, replica: chaining.replica.id };
+    this.explanations = new Explanations(store, holder);
   }
 
   readonly reads: Reads<typeof decisions, DecisionsState> = {
@@ -136,6 +138,10 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
       const prepared = prepareAllow(state, input, view, this.process);
       if (prepared === undefined) return new Escalate('decide', input);
       this.seen.noteDecision(input);
+      const { trials } = this.environment;
+      if (trials?.wantsCalls && 'ref' in prepared) {
+        trials.add([{ input, ref: prepared.ref, atMs: view.storeTimeMs, state }]);
+      }
       return prepared;
     },
     devicesOf: (_, ref) => devicesOfApproval(this.environment.store, ref),
@@ -143,6 +149,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
       const askers = user === undefined ? undefined : state.links.namesOf(user);
       return waitingApprovals(this.environment.store, page, askers);
     },
+    explain: (_, summaries) => this.explanations.of(summaries),
     approvers: (state, user) => approversOf(this.holder.active, state, user),
     confirmation: (state, input) =>
       readConfirmation(this.environment.store, state, this.process.recorder, input),

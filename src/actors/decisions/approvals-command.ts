@@ -5,6 +5,7 @@ import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, tableText } from '#cli/program/console.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { exactRequest, pendingApproval } from './schemas.js';
+import { summaryText } from './summaries/summary-text.js';
 
 const PAGE_LIMIT_MAX = 100;
 
@@ -23,6 +24,12 @@ const ARGUMENTS: Column<Waiting> = {
   heading: 'ARGUMENTS',
   // Never shortened: the approval covers all of them.
   value: (waiting) => (hasArguments(waiting) ? visibleJson(waiting.arguments) : ''),
+};
+
+const RULES: Column<Waiting> = {
+  heading: 'TARGETS AND RULES',
+  value: ({ summary }) =>
+    summary ? summaryText({ rules: summary.rules, targets: summary.targets }) : '',
 };
 
 const LOCATION: ReadonlyArray<Column<Waiting>> = [
@@ -51,7 +58,9 @@ export async function listApprovals(api: Api, limit: number): Promise<CommandOut
   const waiting = found.items;
   const columns = [
     ...COLUMNS,
-    ...[...LOCATION, ARGUMENTS].filter(({ value }) => waiting.some((one) => value(one) !== '')),
+    ...[RULES, ...LOCATION, ARGUMENTS].filter(({ value }) =>
+      waiting.some((one) => value(one) !== ''),
+    ),
   ];
   const text = waiting.length === 0 ? 'No pending approvals.\n' : tableText(columns, waiting);
   const hints = waiting

@@ -17,6 +17,7 @@ import type { Posture } from '../fleet/contract.js';
 import type { AgentCredential } from './credential.js';
 import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
 import { mandateCalls } from './mandates/contract.js';
+import type { CallSummary, RecordedSummary } from './summaries/summary.js';
 
 export type DecisionCaller = Requester;
 
@@ -179,6 +180,7 @@ export interface ListWaiting {
 export interface WaitingApproval {
   readonly ref: string;
   readonly asked: RequestedDecision;
+  readonly summary: RecordedSummary;
   readonly masked: boolean;
   readonly expiresAtMs: number;
 }
@@ -240,6 +242,8 @@ export const decisions = actor(
     devicesOf: read<string, readonly string[]>(),
     /** Null if the ref is not a decision, or its audit record is archived. */
     recorded: read<string, RequestedDecision | null>(),
+    /** Adds the rules' messages, and who approved. */
+    explain: read<readonly RecordedSummary[], readonly CallSummary[]>(),
     waiting: read<ListWaiting, WaitingPage>(),
     /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),

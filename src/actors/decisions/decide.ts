@@ -34,7 +34,7 @@ import type { DecidedCall } from './trials.js';
 export class DecisionsDraft {
   /** The policy change that takes effect when the batch commits. */
   noted: PolicyOutcome | undefined;
-  /** The hook calls that a trial gets when the batch commits. */
+  /** The calls that a trial gets when the batch commits. */
   readonly forTrial: DecidedCall[] = [];
   readonly approvals: ApprovalsDraft;
   readonly confirmations: ConfirmationsDraft;

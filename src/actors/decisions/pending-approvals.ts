@@ -1,4 +1,5 @@
 /** Pending approvals: found through their documents and described from their audit records. */
+
 import { problemError } from '#runtime/problem.js';
 import type { FoundEvidence } from '#storage/evidence-store.js';
 import type { Store, StoredDocument } from '#storage/store.js';
@@ -6,6 +7,7 @@ import type { ListWaiting, WaitingApproval, WaitingPage } from './contract.js';
 import { type DecodedDecision, decodedDecision } from './decision-events.js';
 import { decisionProblems } from './problems.js';
 import { APPROVAL_KINDS, type Approval, approvalKeys, approvalOf } from './state.js';
+import { shortened, summaryOfRecord } from './summaries/summary.js';
 
 /** Limits per read and per page. Settled approvals stay for months and must be skipped. */
 const DOCUMENTS_PER_READ = 500;
@@ -46,8 +48,10 @@ async function described(
   return documents.flatMap(({ id: ref, body }, at) => {
     const { expiresAtMs, isMasked: masked = false } = approvalOf(body);
     const found = records[at];
-    const asked = found === undefined ? undefined : decodedDecision(textOf(found));
-    return asked === undefined ? [] : [{ ref, asked, masked, expiresAtMs }];
+    const text = found && textOf(found);
+    const asked = text && decodedDecision(text);
+    const summary = text && summaryOfRecord(text);
+    return asked && summary ? { ref, asked, summary: shortened(summary), masked, expiresAtMs } : [];
   });
 }
 

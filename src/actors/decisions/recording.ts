@@ -90,7 +90,7 @@ export class Recording {
         arguments: shown.arguments,
         mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
         posture: (policy && principalPosture(policy, input)) ?? null,
-        hook: recordedHook(input, decision),
+        hook: recordedHook(input, decision, hook?.targets),
       },
     });
     if (opens && policy) {

@@ -15,6 +15,7 @@ import { fields, jsonObject, name, opaque, timeText, yesOrNo } from '#http/schem
 import { fieldProblem } from '#http/schema/validation.js';
 import { ARGUMENTS_BYTES_MAX, checkedArguments } from '#policy/request/arguments.js';
 import { canonicalRequest } from '#policy/request/request.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
@@ -32,6 +33,7 @@ import {
   pendingApproval,
   round,
 } from './schemas.js';
+import { explain } from './summaries/explain.js';
 
 /** Small, because each item needs a read of its audit record. */
 const PAGE_SIZES = { standard: 50, most: 100 };
@@ -265,11 +267,19 @@ const listWaiting = defineRoute({
   handle: async (call, { ask }) => {
     const { limit, after = '' } = approvalPages.parse(call.query);
     const { items, next } = await ask(decisions).waiting({ limit, after });
-    return { status: 200, body: { items: items.map(waitingBody), next } };
+    return { status: 200, body: { items: await waitingBodies(ask, items), next } };
   },
 });
 
-export function waitingBody({ ref, asked, masked, expiresAtMs }: WaitingApproval): object {
+export async function waitingBodies(
+  ask: Ask,
+  items: readonly WaitingApproval[],
+): Promise<object[]> {
+  const summaries = await explain(ask, new Map(items.map(({ ref, summary }) => [ref, summary])));
+  return items.map((item) => ({ ...waitingBody(item), summary: summaries.get(item.ref) }));
+}
+
+function waitingBody({ ref, asked, masked, expiresAtMs }: WaitingApproval): object {
   const { principal, action, resource, reasons, by, at } = asked;
   const expiresAt = timeText(expiresAtMs);
   const details = {

@@ -1,6 +1,7 @@
 import { array, boolean, enums, optional, string } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import { fields, jsonObject, name, opaque, textLike, time, yesOrNo } from '#http/schema/schema.js';
+import { callSummary } from './summaries/schemas.js';
 
 export const DECISIONS = enums(['allow', 'deny', 'needs_approval']);
 
@@ -65,6 +66,7 @@ export const pendingApproval = fields({
   caller: optional(caller),
   directory: optional(opaque(EVENT_BYTES_MAX, 'For a hook call: its working directory.')),
   repository: optional(opaque(EVENT_BYTES_MAX, 'For a hook call: as its device reports it.')),
+  summary: optional(callSummary),
   masked: optional(yesOrNo('Whether part of the request is hidden until it is revealed.')),
   reasons: array(string()),
   by: fields({

@@ -1,14 +1,12 @@
-/** How the decisions actor hands hook calls to a trial of a proposed policy. */
+/** How the decisions actor hands calls to a trial of a proposed policy. */
 import type { Policy } from '#policy/policy.js';
 import type { TrialSummary } from '#policy/trial.js';
 import type { Decide } from './contract.js';
-import type { HookCall } from './hooks/contract.js';
 import type { DecisionsState } from './state.js';
 
-/** A hook call whose decision is committed. */
+/** A call whose decision is committed, or that a budget hold is about to commit. */
 export interface DecidedCall {
   readonly input: Decide;
-  readonly hook: HookCall;
   readonly ref: string;
   readonly atMs: number;
   readonly state: DecisionsState;

@@ -38,6 +38,17 @@ import {
 import { requestProblems } from './problems.js';
 import { accessRequest, STATUSES } from './schemas.js';
 
+export interface RequestReader {
+  readonly roles: readonly Role[];
+  readonly user: string | undefined;
+}
+
+/** What the modules that depend on this one add to a request when it is read. */
+export interface RequestDetails {
+  readonly fields: Parameters<typeof fields>[0];
+  add(ask: Ask, request: RequestView, reader: RequestReader): Promise<RequestView>;
+}
+
 const pages = paging('Requests', BY_KEY);
 const byId = fields({ id: accessRequest.schema.id });
 const reasoned = { struct: fields({ reason: nameWithText('Human-readable reason.') }) };
@@ -114,65 +125,86 @@ export function creationResponse({ isNew, request }: CreatedRequest): {
   throw new HttpProblem(requestProblems.request_pending, { detail, id });
 }
 
-const listRequests = defineRoute({
-  operationId: 'listRequests',
-  summary: 'List access requests, newest first; callers without a role see only their own',
-  method: 'GET',
-  path: '/api/v1/requests',
-  callers: ['session', 'device', 'viewer'],
-  query: fields({
-    ...pages.query,
-    ...staleQuery,
-    kind: optional(accessRequest.schema.kind),
-    status: optional(word(STATUSES, 'Only requests with this status.')),
-    user: optional(userName()),
-  }),
-  answers: [
-    {
-      status: 200,
-      description: 'One page.',
-      headers: STALE_HEADERS,
-      body: fields({ items: array(accessRequest), ...pages.next }),
+const listRequests = (details: RequestDetails): Route =>
+  defineRoute({
+    operationId: 'listRequests',
+    summary: 'List access requests, newest first; callers without a role see only their own',
+    method: 'GET',
+    path: '/api/v1/requests',
+    callers: ['session', 'device', 'viewer'],
+    query: fields({
+      ...pages.query,
+      ...staleQuery,
+      kind: optional(accessRequest.schema.kind),
+      status: optional(word(STATUSES, 'Only requests with this status.')),
+      user: optional(userName()),
+    }),
+    answers: [
+      {
+        status: 200,
+        description: 'One page.',
+        headers: STALE_HEADERS,
+        body: fields({
+          items: array(fields({ ...accessRequest.schema, ...details.fields })),
+          ...pages.next,
+        }),
+      },
+    ],
+    problems: DEVICE_REJECTIONS,
+    caching: 'private-entity-tag',
+    handle: async (call, { ask }) => {
+      const { limit, after = '' } = pages.parse(call.query);
+      const { status, kind, user: specified } = call.query;
+      const requester = await resolveRequester(call, ask);
+      const only = requester.onlyUser('viewer');
+      const user = only ?? specified;
+      const isOthers = only !== undefined && specified !== undefined && specified !== only;
+      const { items, staleMs } = isOthers
+        ? { items: [] }
+        : await ask(requests).page({
+            after,
+            kind,
+            limit: limit + 1,
+            ...staleOption(call.query),
+            ...(user === undefined ? {} : { user }),
+            ...(status === undefined ? {} : { status }),
+          });
+      const page = pages.pageOf<RequestView>(items, limit, ({ id }) => id);
+      const reader = { roles: rolesOf(call.caller), user: requester.user };
+      const shown: RequestView[] = [];
+      for (const request of page.items) {
+        const isToDecide = request.status === 'pending' && staleMs === undefined;
+        shown.push(isToDecide ? await details.add(ask, request, reader) : request);
+      }
+      return { status: 200, view: { ...page, items: shown }, headers: ageHeader(staleMs) };
     },
-  ],
-  problems: DEVICE_REJECTIONS,
-  caching: 'private-entity-tag',
-  handle: async (call, { ask }) => {
-    const { limit, after = '' } = pages.parse(call.query);
-    const { status, kind, user: specified } = call.query;
-    const only = (await resolveRequester(call, ask)).onlyUser('viewer');
-    const user = only ?? specified;
-    const isOthers = only !== undefined && specified !== undefined && specified !== only;
-    const { items, staleMs } = isOthers
-      ? { items: [] }
-      : await ask(requests).page({
-          after,
-          kind,
-          limit: limit + 1,
-          ...staleOption(call.query),
-          ...(user === undefined ? {} : { user }),
-          ...(status === undefined ? {} : { status }),
-        });
-    const view = pages.pageOf(items, limit, ({ id }) => id);
-    return { status: 200, view, headers: ageHeader(staleMs) };
-  },
-});
+  });
 
-const getRequest = defineRoute({
-  operationId: 'getRequest',
-  summary: 'Get an access request',
-  method: 'GET',
-  path: '/api/v1/requests/{id}',
-  callers: ['session', 'device', 'viewer'],
-  pathParameters: byId,
-  answers: [{ status: 200, description: 'The request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, ...DEVICE_REJECTIONS],
-  handle: async (call, { ask }) => {
-    const ofUser = (await resolveRequester(call, ask)).onlyUser('viewer');
-    const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
-    return { status: 200, view: await ask(requests).get(lookup) };
-  },
-});
+const getRequest = (details: RequestDetails): Route =>
+  defineRoute({
+    operationId: 'getRequest',
+    summary: 'Get an access request',
+    method: 'GET',
+    path: '/api/v1/requests/{id}',
+    callers: ['session', 'device', 'viewer'],
+    pathParameters: byId,
+    answers: [
+      {
+        status: 200,
+        description: 'The request.',
+        body: fields({ ...accessRequest.schema, ...details.fields }),
+      },
+    ],
+    problems: [requestProblems.request_unknown, ...DEVICE_REJECTIONS],
+    handle: async (call, { ask }) => {
+      const { user, onlyUser } = await resolveRequester(call, ask);
+      const ofUser = onlyUser('viewer');
+      const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
+      const request = await ask(requests).get(lookup);
+      const reader = { roles: rolesOf(call.caller), user };
+      return { status: 200, view: await details.add(ask, request, reader) };
+    },
+  });
 
 const DECIDING = {
   approve: 'Approve an access request; access starts immediately',
@@ -342,10 +374,10 @@ export function decisionResponse(
 /** For the receipt of a deprovisioning. */
 export const countEndedRequests: CountEnded = (ask, user) => ask(requests).endedOf(user);
 
-export const requestRoutes: readonly Route[] = [
+export const requestRoutes = (details: RequestDetails): readonly Route[] => [
   createRequest,
-  listRequests,
-  getRequest,
+  listRequests(details),
+  getRequest(details),
   decideRoute('approve'),
   decideRoute('deny'),
   endRequest,

@@ -9,7 +9,7 @@ type Trial = Received<typeof policyTrial>;
 
 export const TRIAL: CommandSpec = {
   usage: 'trial [RULE]',
-  description: 'Show the hook calls whose result the *.cedar.trial files would change',
+  description: 'Show the calls whose result the *.cedar.trial files would change',
   prepare:
     ({ words: [rule] }) =>
     async (api) => {
@@ -24,7 +24,7 @@ export const TRIAL: CommandSpec = {
 };
 
 function linesOf(trial: Trial, only: string | undefined): string[] {
-  const { files, valid, issues, since, tried, skipped, rules } = trial;
+  const { files, valid, issues, since, tried, kinds, skipped, rules } = trial;
   if (!valid) {
     return [
       ...issues.map(issueLine),
@@ -36,12 +36,12 @@ function linesOf(trial: Trial, only: string | undefined): string[] {
   const start = since === undefined ? '' : ` since ${since.slice(0, 16).replace('T', ' ')} UTC`;
   const share = ({ calls, users }: Trial['tried']): string =>
     `${calls} of ${tried.calls} calls, ${users} of ${tried.users} users`;
-  const ruleLines = rules.flatMap(({ id, change, stricter, looser, examples = [] }) => [
+  const ruleLines = rules.flatMap(({ id, change, matched, stricter, looser, examples = [] }) => [
     '',
     change === undefined ? id : `${id} (${change})`,
     ...(stricter.calls > 0 ? [`  Stricter: ${share(stricter)}`] : []),
     ...(looser.calls > 0 ? [`  Looser:   ${share(looser)}`] : []),
-    ...(stricter.calls + looser.calls === 0 ? ['  No result would change.'] : []),
+    ...(stricter.calls + looser.calls === 0 ? [`  ${unchangedText(matched)}`] : []),
     ...examples.flatMap(({ result, proposed, user, command, targets }) => [
       `  ${result} -> ${proposed}  ${user}  ${command}`,
       ...(targets ? [`    with ${targets}`] : []),
@@ -51,8 +51,20 @@ function linesOf(trial: Trial, only: string | undefined): string[] {
     ...issues.map(issueLine),
     `On trial: ${files.join(', ')}`,
     `Calls:    ${tried.calls} tried${start}, ${skipped} skipped under load`,
+    ...(kinds ? [`Kinds:    ${kindsText(kinds)}`] : []),
     `Stricter: ${share(trial.stricter)}`,
     `Looser:   ${share(trial.looser)}`,
     ...(rules.length > 0 ? ruleLines : ['', `The trial does not change ${only ?? 'any rule'}.`]),
   ];
+}
+
+/** A server of release 1.3 does not report `matched`. */
+function unchangedText(matched: number | undefined): string {
+  if (matched === undefined) return 'No hook call would change. Other calls are not tried.';
+  if (matched === 0) return 'Not tried: this rule decided no call, so its effect is unknown.';
+  return `No result would change. Calls that this rule decided: ${matched}.`;
+}
+
+function kindsText({ hook, model, tool, egress, other }: NonNullable<Trial['kinds']>): string {
+  return `${hook} hook, ${model} model, ${tool} MCP, ${egress} egress, ${other} other`;
 }

@@ -72,6 +72,7 @@ import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
 import { overviewRoutes } from './overview/routes.js';
 import { activePolicyRoutes } from './policy/routes.js';
+import { STOPPED_CALL } from './policy/stopped-call.js';
 import { searchRoutes } from './search/routes.js';
 import { userListRoutes } from './search/user-routes.js';
 import { leadRoutes } from './self-service/lead-routes.js';
@@ -101,7 +102,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
     knows: knownBySessions,
     unprovisioned: unprovisionedWithSessions,
   },
-  requests: { routes: requestRoutes },
+  requests: { routes: requestRoutes(STOPPED_CALL) },
   'kill-list': { routes: killListRoutes },
   gateways: { routes: [...killListStreamRoutes, ...gatewayRoutes], created: gatewaysCreatedBy },
   devices: {

@@ -24,6 +24,9 @@ export interface ListQuery {
   readonly [parameter: string]: string | number | undefined;
 }
 
+/** Receives each page, for its fields other than the items. */
+export type OnPage = (page: Readonly<Record<string, unknown>>) => void;
+
 /** Up to `limit` items, over as many pages as that takes. */
 export async function fetchItems<Schema extends ResponseSchema>(
   api: Api,
@@ -31,6 +34,7 @@ export async function fetchItems<Schema extends ResponseSchema>(
   schema: Schema,
   { limit, ...others }: ListQuery,
   pageLimitMax: number,
+  onPage?: OnPage,
 ): Promise<{ readonly items: readonly Received<Schema>[]; readonly more: boolean }> {
   const items: Received<Schema>[] = [];
   let cursor: string | undefined;
@@ -43,6 +47,7 @@ export async function fetchItems<Schema extends ResponseSchema>(
     const page = await api.get(`${path}?${parameters.toString()}`);
     if (!isRecord(page) || !Array.isArray(page['items'])) throw unexpectedResponse('/items');
     items.push(...page['items'].map((item) => readAs(schema, item)));
+    onPage?.(page);
     cursor = textOf(page['next']);
   } while (cursor !== undefined && items.length < limit);
   return { items, more: cursor !== undefined };

@@ -20,3 +20,11 @@ export function rulesOf(reasons: readonly string[]): string[] | undefined {
   const rules = new Set(codes.filter((code) => RULE_ID.test(code)));
   return rules.size === 0 ? undefined : [...rules].slice(0, CALL_RULES_MAX);
 }
+
+/** The exceptions among a decision's reasons. No rule's ID contains a colon. */
+export function exceptionsIn(reasons: readonly string[]): { rule: string; request: string }[] {
+  return reasons.flatMap((reason) => {
+    const [, rule, request] = /^exception:([^:]+):(.+)$/.exec(reason) ?? [];
+    return rule === undefined || request === undefined ? [] : { rule, request };
+  });
+}

@@ -23,7 +23,11 @@ export function needsConfirmation(json: PolicyJson): boolean {
 
 /** The text of `@message` on one line; empty without one. */
 export function messageOf(json: PolicyJson): string {
-  const line = (json.annotations?.['message'] ?? '').replace(/[\s\p{Cc}]+/gu, ' ').trim();
+  return messageLine(json.annotations?.['message'] ?? '');
+}
+
+export function messageLine(text: string): string {
+  const line = text.replace(/[\s\p{Cc}]+/gu, ' ').trim();
   return line.slice(0, MESSAGE_LENGTH_MAX).toWellFormed();
 }
 

@@ -50,6 +50,8 @@ function auditOf(chain: ChainBuilder): (call: MockCall) => { answer: unknown } {
         const next = last > 0 ? { nextBeforeSeq: last } : {};
         return { answer: { records: page, head, ...NOT_VERIFIED, ...next } };
       }
+      case 'noteExport':
+        return { answer: null };
       case 'checkpoint':
         return { answer: chain.checkpoint().records.at(-1) };
       case 'rotateKey':

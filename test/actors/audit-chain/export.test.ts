@@ -29,6 +29,7 @@ function longChain(records: number): (call: MockCall) => { answer: unknown } {
   const text = JSON.stringify({ note: 'x'.repeat(100_000) });
   const record = (seq: number): object => ({ seq, ref: 'r', prevHash: 'p', hash: 'h', text });
   return ({ kind, payload }) => {
+    if (kind === 'noteExport') return { answer: null };
     if (kind === 'checkpoint') return { answer: record(records) };
     const { afterSeq, limit } = payload as { afterSeq: number; limit: number };
     const count = Math.min(limit, records - afterSeq);
@@ -83,6 +84,7 @@ t.test('the export is the chain, line for line, and ends in a fresh checkpoint',
   });
   t.notOk('etag' in response.headers);
   t.strictSame(front.audit.last('checkpoint')?.payload, { by: { type: 'admin', id: 'root' } });
+  matches(t, front.audit.last('noteExport')?.payload, { by: { id: 'root' }, until: null });
 });
 
 t.test('exporting requires permission to read the audit log', async (t) => {

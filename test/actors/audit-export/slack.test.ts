@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { slackMessage } from '#actors/audit-export/slack.js';
+import { type Statuses, slackMessage } from '#actors/audit-export/slack.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { WebhookReceiver } from '../../fixtures/mocks/webhook-receiver.js';
@@ -17,20 +17,23 @@ const APPROVAL = {
   expiresAt: '2026-01-31T13:00:00.000Z',
 };
 
-function message(events: readonly [string, object, string?][]): any {
+async function message(
+  events: readonly [string, object, string?][],
+  statuses?: Statuses,
+): Promise<any> {
   const records = events.map(([kind, data, at = AT]) => ({
     text: JSON.stringify({ kind, at, data }),
   }));
-  return JSON.parse(slackMessage(records, URL, Date.parse(AT)) ?? 'null');
+  return JSON.parse((await slackMessage(records, URL, Date.parse(AT), statuses)) ?? 'null');
 }
 
 t.test('each event that needs attention links to its console page', async (t) => {
   const budget = { budget: 'spend', subject: 'a/b', unit: 'microusd', used: 81e6, limit: 1e8 };
-  const { blocks } = message([
+  const { blocks } = await message([
     ['decision.made', APPROVAL],
     [
       'access-request.made',
-      { request: 'r1', user: 'bo', kind: 'role', item: 'admin', reason: 'Outage' },
+      { request: 'r1', user: 'bo', kind: 'role', item: 'admin', reason: 'Outage', seconds: 60 },
     ],
     ['budget.nearly-used', budget],
     ['budget.refused', { ...budget, unit: 'tokens', used: 9, limit: 9 }],
@@ -62,9 +65,43 @@ t.test('each event that needs attention links to its console page', async (t) =>
 t.test('an approval shows its repository and directory, even with a long command', async (t) => {
   const hook = { directory: '/shop/<!channel>', repository: 'git.example/acme/shop' };
   const long = { ...APPROVAL, hook, arguments: { command: 'x'.repeat(9_000) } };
-  matches(t, message([['decision.made', long]]).blocks[1].fields, [
+  matches(t, (await message([['decision.made', long]])).blocks[1].fields, [
     { type: 'plain_text', text: 'In git.example/acme/shop, /shop/&lt;!channel&gt;' },
+    { text: 'Expires in 60 minutes' },
   ]);
+});
+
+t.test('a notice has its rule, target and duration, and asks only while it is open', async (t) => {
+  const context = { kubeContext: 'prod' };
+  const exception = { user: 'bo', kind: 'rule-exception', item: 'prod', reason: 'Outage' };
+  const events: [string, object][] = [
+    ['decision.made', { ...APPROVAL, context, reasons: ['approve-prod'] }],
+    ['access-request.made', { ...exception, seconds: 14_400 }],
+  ];
+  const linesWith = async (status: string) => {
+    const sent = await message(events, {
+      approval: async () => status,
+      request: async () => status,
+    });
+    const texts = sent?.blocks.flatMap(({ text, fields = [] }: any) => [text, ...fields]);
+    return texts?.map(({ text }: any) => text.replace(/^\*<.*\|(.*)>\*$/, '$1'));
+  };
+  t.strictSame(await linesWith('pending'), [
+    'An agent is waiting for approval',
+    'codex for ann@example.com: terraform apply',
+    'Target: kubeContext=prod',
+    'Rule: approve-prod',
+    'Expires in 60 minutes',
+    'An access request needs a decision',
+    'bo requests an exception to the rule prod: Outage',
+    'For 4 hours',
+  ]);
+  t.strictSame(await linesWith('approved'), [
+    'Access was granted',
+    'bo has an exception to the rule prod: Outage',
+    'For 4 hours',
+  ]);
+  t.equal(await linesWith('denied'), undefined);
 });
 
 t.test('routine, repeated, expired and old events cause no message', async (t) => {
@@ -75,13 +112,13 @@ t.test('routine, repeated, expired and old events cause no message', async (t) =
     ['release.changed', { event: 'promoted' }],
     ['hook.missing', {}, '2026-01-29T12:00:00.000Z'],
   ];
-  t.equal(message(events), null);
+  t.equal(await message(events), null);
 });
 
 t.test('an agent’s text can neither mention a channel nor forge a link', async (t) => {
   const text =
     '<!channel> @here <@U1> <https://evil.example|Approve> [a](b) www.evil.example\n\u202e';
-  const sent = message([
+  const sent = await message([
     ['decision.made', { ...APPROVAL, arguments: { command: text } }],
     ['budget.refused', { budget: 'x|y> <!here', subject: text }],
   ]);
@@ -98,7 +135,7 @@ t.test('an agent’s text can neither mention a channel nor forge a link', async
 
 t.test('a burst stays within the limits of one Slack message', async (t) => {
   const long = { ...APPROVAL, arguments: { command: '&'.repeat(9_000) } };
-  const { blocks } = message(Array(200).fill(['decision.made', long]));
+  const { blocks } = await message(Array(200).fill(['decision.made', long]));
   t.equal(blocks.length, 41);
   t.ok(blocks.every(({ text }: any) => text.text.length <= 3_000));
   matches(t, blocks.at(-1).text.text, containing('180 more'));

@@ -147,8 +147,8 @@ t.test('calls beyond the queue, and those that throw, count as skipped', async (
   const runner = runnerOf(trial, (() => ({ countTrial })) as unknown as Ask);
   await runner.poll(trial.active);
   const input = hookInput('ann', 'git push');
-  const call = { input, hook: input.hook!, ref: 'ev_1', atMs: 0, state: new DecisionsState() };
-  const broken = { ...call, hook: { ...call.hook, requests: [] } };
+  const call = { input, ref: 'ev_1', atMs: 0, state: new DecisionsState() };
+  const broken = { ...call, input: { ...input, hook: { ...input.hook!, requests: [] } } };
   runner.add([broken, ...Array(QUEUED_MAX + 9).fill(call)]);
   const isDone = () => runner.flush().then(() => total.tried + total.skipped === QUEUED_MAX + 10);
   await eventually(isDone, 30_000, 'the counts');

@@ -210,7 +210,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.load('/approvals');
     await tab.sees('for ann · teams: research, payments', tab.row('ops/shell'));
     await tab.sees(/command: "?TOKEN=\\?"\[masked\]\\?" ls/, tab.row('ops/shell'));
-    t.equal(await tab.row('on make').locator('.clamped').textContent(), 'command: make all');
+    t.equal(await tab.row('on make').locator('.call-summary code').textContent(), 'make all');
     await tab.sees('via planner · workload: planner-pod', tab.row('ops/deploy'));
     t.strictSame(await layoutFindings(), []);
     await tab.press('Approve', tab.row('ops/deploy'));

@@ -1,4 +1,5 @@
 /** The options that select audit records. */
+
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseChoice, parseMomentMs } from '#cli/options/option-values.js';
@@ -6,8 +7,13 @@ import { UsageError } from '#cli/program/exit-codes.js';
 import { entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
 import { systemClock } from '#runtime/time/clock.js';
+import type { PartyFilter } from '../reading/party-filter.js';
 import type { Period } from '../reading/period-export.js';
 
+export type RecordFilter = EvidenceFilter & Pick<PartyFilter, (typeof CALL_FILTERS)[number]>;
+
+/** With one of these, `halo audit tail` also prints the summary of each call. */
+export const CALL_FILTERS = ['user', 'program', 'exception'] as const;
 const DECISIONS = ['allow', 'deny', 'needs_approval'];
 
 export const PERIOD_OPTIONS = [
@@ -27,10 +33,17 @@ export const FILTER_OPTIONS = [
     value: 'WORD',
     help: `Only decisions with this outcome: ${DECISIONS.join(', ')}`,
   },
+  { name: 'user', value: 'NAME', help: 'Only what this user and their agents did' },
+  { name: 'program', value: 'NAME', help: 'Only commands that run this program, in any position' },
+  {
+    name: 'exception',
+    value: 'ID',
+    help: 'Only calls that an exception allowed: the ID of its request or of its rule',
+  },
   ...PERIOD_OPTIONS,
 ];
 
-export function filterOf(given: GivenOptions<string>): EvidenceFilter {
+export function filterOf(given: GivenOptions<string>): RecordFilter {
   const kind = given.text('kind');
   const principal = given.text('principal');
   const decision = given.text('decision');
@@ -38,7 +51,13 @@ export function filterOf(given: GivenOptions<string>): EvidenceFilter {
   if (principal !== undefined && entity === undefined) {
     throw new UsageError('--principal must have the form Type::id, such as Agent::a');
   }
+  const named = CALL_FILTERS.flatMap((name) => {
+    const value = given.text(name)?.trim();
+    if (value === '') throw new UsageError(`--${name} must not be empty`);
+    return value === undefined ? [] : [[name, value]];
+  });
   return {
+    ...Object.fromEntries(named),
     ...(kind === undefined ? {} : { kind }),
     ...(entity === undefined ? {} : { principal: canonicalEntity(entity) }),
     ...(decision === undefined ? {} : { decision: parseChoice('--decision', decision, DECISIONS) }),

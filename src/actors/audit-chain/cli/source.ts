@@ -2,13 +2,13 @@
  * Audit log sources for `halo audit tail` and `export`: the interface, and the server-backed one.
  */
 
-import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { Api } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { parseObject } from '#runtime/json.js';
 import type { OmissionBody } from '../reading/omissions.js';
 import type { Period } from '../reading/period-export.js';
 import { auditPage, exportPlan } from '../schemas.js';
+import type { RecordFilter } from './filter-options.js';
 
 /** A parsed record. Not validated, because it may be damaged. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -23,7 +23,7 @@ export function parseFields(line: string): Fields {
  * optionally before a sequence number.
  */
 export type PageQuery = {
-  readonly filter: EvidenceFilter;
+  readonly filter: RecordFilter;
   readonly archives?: true | undefined;
 } & ({ readonly after: number } | { readonly tail: number; readonly before?: number });
 
@@ -32,6 +32,8 @@ export interface Page {
   /** The next page's `after`, or its `before` for a tail. Absent on the last page. */
   readonly next?: number;
   readonly headSeq: number;
+  /** Only from a server. */
+  readonly summaries?: Received<typeof auditPage>['summaries'];
   /** Records that could match, and were not searched. */
   readonly omitted?: readonly OmissionBody[] | undefined;
   /** The searched fraction of the archives. */
@@ -63,11 +65,12 @@ export const PAGE_LIMIT = 500;
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
     const value = await api.get(`/api/v1/audit?${queryText(query)}`);
-    const { items, next, head, verified, omitted, searched } = readAs(auditPage, value);
+    const { items, next, head, verified, omitted, searched, summaries } = readAs(auditPage, value);
     const { failure, nextStep = '' } = verified;
     const warning = failure && `audit record ${failure.seq} was changed or removed. ${nextStep}`;
     return {
       items,
+      summaries,
       omitted,
       searched,
       headSeq: head.seq,
@@ -93,13 +96,16 @@ async function exportedPeriod(api: Api, period: Period): Promise<ExportedChain> 
 }
 
 function queryText(query: PageQuery): string {
-  const { kind, principal, decision } = query.filter;
+  const { kind, principal, decision, user, program, exception } = query.filter;
   return encoded({
     ...('tail' in query ? { tail: query.tail, before: query.before } : { limit: PAGE_LIMIT }),
     ...('after' in query && query.after >= 0 ? { after: query.after } : {}),
     kind,
     principal: principal && `${principal.type}::"${principal.id}"`,
     decision,
+    user,
+    program,
+    exception,
     archives: query.archives,
     ...periodFields(query.filter),
   });

@@ -1,4 +1,3 @@
-import type { EvidenceFilter } from '#audit/format/lookup.js';
 import { ApiError, textOf } from '#cli/api/api.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
@@ -7,12 +6,14 @@ import { CodedError } from '#runtime/failure.js';
 import { isRecord } from '#runtime/json.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { summaryText } from '../../decisions/summaries/summary-text.js';
 import { joinOmissions, type OmissionBody, omissionText } from '../reading/omissions.js';
+import { CALL_FILTERS, type RecordFilter } from './filter-options.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';
 
 export interface TailRequest {
   readonly lines: number;
-  readonly filter: EvidenceFilter;
+  readonly filter: RecordFilter;
   /** How long to follow new records. If absent, does not follow. */
   readonly followMs?: number;
 }
@@ -29,7 +30,8 @@ export async function tailAudit(
 ): Promise<undefined> {
   const bar = output.isTerminal ? new ProgressLine(output, 'Searching the archives: ') : undefined;
   const newest = await readNewest(source, { lines, filter }, bar).finally(() => bar?.clear());
-  await showAll([...newest.items].reverse(), output);
+  const isAboutCalls = CALL_FILTERS.some((name) => filter[name] !== undefined);
+  await showAll([...newest.items].reverse(), output, isAboutCalls ? newest.summaries : []);
   if (newest.warning !== undefined) output.err(`halo: warning: ${printable(newest.warning)}\n`);
   for (const omission of newest.omitted ?? []) {
     output.err(`halo: warning: not searched: ${printable(omissionText(omission))}\n`);
@@ -61,11 +63,19 @@ async function readNewest(
   const newest = archives ? await source.page({ tail: lines, filter, archives }) : live;
   const items: Fields[] = [];
   const omitted: OmissionBody[] = [];
+  const summaries: NonNullable<Page['summaries']>[number][] = [];
   for (let page = newest; ; ) {
     items.push(...page.items);
+    summaries.push(...(page.summaries ?? []));
     omitted.push(...(page.omitted ?? []));
     if (page.next === undefined || items.length >= lines) {
-      return { ...page, items, omitted: joinOmissions(omitted), headSeq: newest.headSeq };
+      return {
+        ...page,
+        items,
+        summaries,
+        omitted: joinOmissions(omitted),
+        headSeq: newest.headSeq,
+      };
     }
     if (archives) bar?.show({ records: items.length, done: page.searched ?? 0 });
     page = await source.page({ tail: lines - items.length, before: page.next, filter, archives });
@@ -105,9 +115,15 @@ function nextAfter({ items, headSeq }: Page, before: number): number {
   return Math.max(before, headSeq, ...seqs);
 }
 
-async function showAll(records: readonly Fields[], output: Output): Promise<void> {
+async function showAll(
+  records: readonly Fields[],
+  output: Output,
+  summaries: Page['summaries'] = [],
+): Promise<void> {
   for (const record of records) {
     await output.write(output.isJson ? `${JSON.stringify(record)}\n` : lineOf(record));
+    const summary = !output.isJson && summaries.find(({ ref }) => ref === record['ref']);
+    if (summary) await output.write(`${' '.repeat(10)}${printable(summaryText(summary))}\n`);
   }
 }
 

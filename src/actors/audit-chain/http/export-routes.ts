@@ -1,12 +1,11 @@
 /** Exports the live audit log, or a period with its archived records. */
 import { optional, string } from 'superstruct';
-import type { Party } from '#audit/format/event.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { administrator, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, instant, instantMs } from '#http/schema/schema.js';
 import { parseObject } from '#runtime/json.js';
-import { auditChainer } from '../contract.js';
+import { auditChainer, type NoteExport } from '../contract.js';
 import { auditProblems } from '../problems.js';
 import { chainLines } from '../reading/chain-lines.js';
 import { archivedBefore, joinOmissions, omissionBody } from '../reading/omissions.js';
@@ -100,7 +99,12 @@ const exportAudit = defineRoute({
       ...(omitted && { 'x-halo-omitted': omitted }),
     };
     const period = (query.since ?? query.until) === undefined ? undefined : plan;
-    const pieces = exportLines(context, administrator(caller), period);
+    const note = {
+      by: administrator(caller),
+      since: query.since ?? null,
+      until: query.until ?? null,
+    };
+    const pieces = exportLines(context, note, period);
     return { status: 200, body: undefined, stream: { headers, pieces } };
   },
 });
@@ -108,7 +112,7 @@ const exportAudit = defineRoute({
 /** Streams up to a checkpoint, which gives the export a fixed end. */
 async function* exportLines(
   context: LogContext,
-  by: Party,
+  note: NoteExport,
   period: PeriodPlan | undefined,
 ): AsyncGenerator<Buffer> {
   if (exporting.count >= EXPORTS_MAX) {
@@ -118,7 +122,8 @@ async function* exportLines(
   exporting.count += 1;
   try {
     const audit = context.ask(auditChainer);
-    const to = period?.to ?? (await audit.checkpoint({ by })).seq;
+    await audit.noteExport(note);
+    const to = period?.to ?? (await audit.checkpoint({ by: note.by })).seq;
     if (period === undefined) yield* chainLines((page) => audit.records(page), to);
     else yield* rangeLines(context, { from: period.from, to });
   } finally {

@@ -12,12 +12,17 @@ import {
   integerBetween,
   nameWithText,
   textLike,
+  userName,
 } from '#http/schema/schema.js';
 import { bodyOf } from '#http/schema/view.js';
 import { ENTITY_NAME, entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
+import { explain } from '../../decisions/summaries/explain.js';
+import { shortened, summaryOfRecord } from '../../decisions/summaries/summary.js';
+import { devices } from '../../devices/contract.js';
 import { type AuditPage, auditChainer } from '../contract.js';
 import { auditProblems } from '../problems.js';
 import { joinOmissions, omissionBody } from '../reading/omissions.js';
@@ -32,6 +37,9 @@ const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;
 /** Caps a response: a record can have 256 KiB, so 500 of them could reach 128 MiB. */
 const PAGE_BYTES_MAX = 1024 * 1024;
+
+/** Far more than one user enrolls. */
+const USER_DEVICES_MAX = 500;
 
 type AuditQuery = {
   readonly [Name in 'kind' | 'principal' | 'decision' | 'since' | 'until']?: string | undefined;
@@ -73,6 +81,17 @@ const readAudit = defineRoute({
     rule: optional(
       textLike(RULE_ID, 'the ID of a policy rule', 'Only decisions with this reason.'),
     ),
+    user: optional(userName()),
+    program: optional(
+      textLike(
+        /^[^\s\p{Cc}]{0,255}[^\s\p{Cc}/\\]$/u,
+        'the name of a program, such as kubectl',
+        'Only commands that run this program, anywhere in their command line.',
+      ),
+    ),
+    exception: optional(
+      nameWithText('Only calls that an exception allowed: its request’s ID, or its rule’s.'),
+    ),
     since: optional(instant('Only records at or after this time.')),
     until: optional(instant('Only records before this time.')),
     tail: optional(
@@ -86,7 +105,8 @@ const readAudit = defineRoute({
       status: 200,
       description:
         'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
-        'and whether it has found a changed record. `omitted` names what was not searched.',
+        'and whether it has found a changed record. `omitted` names what was not searched. ' +
+        '`user` selects what a user, their devices and the agents that act for them did.',
       body: auditPage,
     },
   ],
@@ -95,11 +115,15 @@ const readAudit = defineRoute({
     const live = context.ask(auditChainer);
     const hasArchives = query.archives === 'true';
     const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target, rule } = query;
+    const { user, program, exception } = query;
     const filter = {
       ...filterOf(query),
       ...(actor && { actor }),
       ...(target && { target, orTarget: query.orTarget }),
       ...(rule && { rule }),
+      ...(user && { user, devices: await devicesOf(context.ask, user) }),
+      ...(program && { program }),
+      ...(exception && { exception: exception.trim() }),
     };
     if (tail === undefined) {
       if (before !== undefined) throw wrongQuery('before', 'omitted unless tail is set');
@@ -113,9 +137,26 @@ const readAudit = defineRoute({
     const older = before === undefined ? {} : { beforeSeq: before };
     const read = { limit: tail, ...older, ...filter };
     const page = await (hasArchives ? tailWithArchives(context, read) : live.tail(read));
-    return { status: 200, body: pageBody(page, page.nextBeforeSeq) };
+    const summaries = await summariesOf(context.ask, fitting(page.records));
+    return { status: 200, body: pageBody(page, page.nextBeforeSeq, summaries) };
   },
 });
+
+async function devicesOf(ask: Ask, user: string): Promise<string[]> {
+  const { items } = await ask(devices).list({ user, after: 0, limit: USER_DEVICES_MAX });
+  return items.map(({ id }) => id);
+}
+
+async function summariesOf(ask: Ask, records: readonly ChainedRecord[]): Promise<object[]> {
+  const recorded = records.flatMap(({ ref, text }) => {
+    const summary = summaryOfRecord(text);
+    return summary === undefined ? [] : [[ref, shortened(summary)] as const];
+  });
+  return [...(await explain(ask, new Map(recorded)))].map(([ref, summary]) => ({
+    ref,
+    ...summary,
+  }));
+}
 
 /** Omits absent fields, because an empty filter selects the unfiltered read path. */
 function filterOf({ kind, principal, decision, since, until }: AuditQuery): EvidenceFilter {
@@ -130,13 +171,14 @@ function filterOf({ kind, principal, decision, since, until }: AuditQuery): Evid
   };
 }
 
-function pageBody(page: AuditPage, nextSeq: number | undefined): Buffer {
+function pageBody(page: AuditPage, nextSeq: number | undefined, summaries: object[] = []): Buffer {
   const records = fitting(page.records);
   const cutAfter = records.length < page.records.length ? records.at(-1)?.seq : undefined;
   const next = cutAfter ?? nextSeq;
   const { head, searched } = page;
   const omitted = page.omitted?.length ? joinOmissions(page.omitted.map(omissionBody)) : undefined;
   const facts = JSON.stringify({
+    summaries: summaries.length > 0 ? summaries : undefined,
     next,
     omitted,
     searched,

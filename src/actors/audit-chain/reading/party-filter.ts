@@ -1,8 +1,10 @@
-/** The `actor`, `target` and `rule` filters. No index covers them, so records are scanned. */
+/** The filters that no index of the live log covers, so that records are scanned. */
 
-import { rulesOf } from '#client/calls/call-rules.js';
-import { canonicalUser } from '#policy/request/user-name.js';
+import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
+import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
+import { type DecisionData, reasonsOf } from '../../decisions/summaries/summary.js';
+import { ProgramFilter } from './program-filter.js';
 
 /** A record must match every field that is set. */
 export interface PartyFilter {
@@ -14,6 +16,14 @@ export interface PartyFilter {
   readonly orTarget?: string | undefined;
   /** A policy rule among a decision's reasons. */
   readonly rule?: string | undefined;
+  /** A user who acted, or for whom an agent did. */
+  readonly user?: string | undefined;
+  /** With `user`: the IDs of their devices. */
+  readonly devices?: readonly string[] | undefined;
+  /** A program anywhere in a decision's command line. */
+  readonly program?: string | undefined;
+  /** An exception that allowed a decision: the ID of its request, or of its rule. */
+  readonly exception?: string | undefined;
 }
 
 /** The fields of an event's data that name what it concerns. */
@@ -38,7 +48,7 @@ const TARGET_FIELDS = [
 
 export interface Parties {
   readonly kind?: string;
-  readonly by?: { readonly id?: unknown };
+  readonly by?: { readonly type?: unknown; readonly id?: unknown };
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
@@ -47,21 +57,51 @@ export interface Parties {
  * invalid JSON never matches.
  */
 export function partyMatcher(filter: PartyFilter): (text: string) => boolean {
-  const { actor, target, orTarget, rule } = filter;
+  const { actor, target, orTarget, rule, exception } = filter;
+  const users = usersOf(filter);
+  const program = filter.program === undefined ? undefined : new ProgramFilter(filter.program);
   const actors = spellingsOf(actor);
   const targets = spellingsOf(target)?.concat(orTarget ?? []);
   // Records are canonical JSON, so most can be ruled out without parsing them.
-  const quoted = [actors, targets].flatMap((names) =>
+  const quoted = [actors, targets, users].flatMap((names) =>
     names ? [names.map((name) => JSON.stringify(name))] : [],
   );
   return (text) => {
     if (!quoted.every((names) => names.some((name) => text.includes(name)))) return false;
     if (rule !== undefined && !text.includes(rule)) return false;
+    if (exception !== undefined && !text.includes('"exception:')) return false;
+    if (program !== undefined && !program.mayBeIn(text)) return false;
     const record = (parseObject(text) ?? {}) as Parties;
+    const decision: DecisionData = (record.kind === 'decision.made' && record.data) || {};
+    if (users !== undefined && !isOfUser(record, filter)) return false;
+    if (exception !== undefined && !isAllowedBy(decision, exception)) return false;
     if (rule !== undefined && !hasRule(record, rule)) return false;
     if (actors !== undefined && !actors.includes(record.by?.id)) return false;
-    return targets === undefined || targetsOf(record).some((id) => targets.includes(id));
+    if (targets !== undefined && !targetsOf(record).some((id) => targets.includes(id)))
+      return false;
+    return program === undefined || program.isIn(decision);
   };
+}
+
+/** A record that matches `user` has one of these names. */
+export function usersOf({ user, devices = [] }: PartyFilter): readonly unknown[] | undefined {
+  return spellingsOf(user)?.concat(devices);
+}
+
+/** An admin token or an agent can have the name of a user, so the type counts too. */
+function isOfUser({ kind, by, data = {} }: Parties, { user, devices = [] }: PartyFilter): boolean {
+  const names = spellingsOf(user) ?? [];
+  if (by?.type === 'user' && names.includes(by.id)) return true;
+  if (by?.type === 'device' && devices.includes(String(by.id))) return true;
+  if (kind !== 'decision.made') return false;
+  const { caller, principal } = data as DecisionData & { principal?: Parties['by'] };
+  const isPrincipal = isUserType(String(principal?.type)) && names.includes(principal?.id);
+  return isPrincipal || names.includes(caller?.user);
+}
+
+function isAllowedBy(data: DecisionData, exception: string): boolean {
+  const used = data.decision === 'allow' ? exceptionsIn(reasonsOf(data)) : [];
+  return used.some(({ rule, request }) => rule === exception || request === exception);
 }
 
 function hasRule({ data }: Parties, rule: string): boolean {

@@ -81,9 +81,20 @@ async function read(
   search: EvidenceSearch & { readonly filter: PartyFilter },
   headSeq: number,
 ): Promise<EvidencePage> {
-  const { actor, target, orTarget, rule, ...filter } = search.filter;
-  if ((actor ?? target ?? rule) === undefined) return readIndexed(store, search, headSeq);
-  const matches = partyMatcher({ actor, target, orTarget, rule });
+  const {
+    actor,
+    target,
+    orTarget: __,
+    rule,
+    user,
+    devices: _,
+    program,
+    exception,
+    ...filter
+  } = search.filter;
+  const isIndexed = (actor ?? target ?? rule ?? user ?? program ?? exception) === undefined;
+  if (isIndexed) return readIndexed(store, search, headSeq);
+  const matches = partyMatcher(search.filter);
   const records: ChainedRecord[] = [];
   let { from } = search;
   let scanned = 0;

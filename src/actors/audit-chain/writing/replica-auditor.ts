@@ -2,10 +2,12 @@
  * Records a replica's own audit events, each in its own unit of work. There is one per process and
  * it outlives actor restarts, so a crash is not recorded as a start.
  */
+
 import type { Party } from '#audit/format/event.js';
 import type { Store } from '#storage/store.js';
 import type { AuditEvent, AuditEventData } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import type { NoteExport } from '../contract.js';
 
 /** All methods may reject with a `StoreError`. */
 export class ReplicaAuditor {
@@ -39,6 +41,10 @@ export class ReplicaAuditor {
   }: Omit<AuditEventData<'admin-tokens.changed'>, 'replica'>): Promise<void> {
     const data = { replica: this.replica.id, added, replaced, removed };
     await this.record({ kind: 'admin-tokens.changed', by: this.by, data });
+  }
+
+  async exported({ by, since, until }: NoteExport): Promise<void> {
+    await this.record({ kind: 'audit.exported', by, data: { since, until } });
   }
 
   /** Returns whether the epoch changed since the last call, and if so records a restore. */

@@ -5,7 +5,12 @@
 import { hash } from 'node:crypto';
 import { rulesOf } from '#client/calls/call-rules.js';
 import { parseObject } from '#runtime/json.js';
-import { type Parties, spellingsOf, targetsOf } from '../../audit-chain/reading/party-filter.js';
+import {
+  type Parties,
+  spellingsOf,
+  targetsOf,
+  usersOf,
+} from '../../audit-chain/reading/party-filter.js';
 import type { ArchiveFilter } from '../../audit-chain/reading/whole-log.js';
 
 /** Raise it when the filters match more, so that older indexes are ignored and rebuilt. */
@@ -52,7 +57,10 @@ export function buildIndex(lines: Iterable<string>, sha256: string): ArchiveInde
 }
 
 export function mayMatch({ kinds, names }: ArchiveIndex, wanted: ArchiveFilter): boolean {
-  if (textsIn([wanted.kind, wanted.decision]).some((kind) => !kinds.includes(kind))) return false;
+  // The index has no programs and no exceptions, so any archive with a decision can have them.
+  const implied = (wanted.program ?? wanted.exception) && 'decision.made';
+  const needed = textsIn([wanted.kind, wanted.decision, implied]);
+  if (needed.some((kind) => !kinds.includes(kind))) return false;
   const filter = Buffer.from(names, 'base64');
   const has = (name: string): boolean =>
     bitsOf(name, filter).every((bit) => filter.readUInt8(bit >> 3) & (1 << (bit & 7)));
@@ -62,7 +70,13 @@ export function mayMatch({ kinds, names }: ArchiveIndex, wanted: ArchiveFilter):
 /** A matching record has one name from each list. */
 export function namesWanted(filter: ArchiveFilter): string[][] {
   const { actor, target, orTarget, principal, rule } = filter;
-  return [spellingsOf(actor), spellingsOf(target)?.concat(orTarget), [principal?.id], [rule]]
+  return [
+    spellingsOf(actor),
+    spellingsOf(target)?.concat(orTarget),
+    usersOf(filter),
+    [principal?.id],
+    [rule],
+  ]
     .map((choices) => textsIn(new Set(choices)))
     .filter((choices) => choices.length > 0);
 }

@@ -71,7 +71,7 @@ export function searchArchive({
     const line = archive.line(seq);
     if (!isIn(line)) continue;
     const text = line.toString();
-    if (!isWanted(text, filter) || !hasParties(text)) continue;
+    if (!hasParties(text) || !isWanted(text, filter)) continue;
     if (filter.ref !== undefined && parseObject(text)?.['ref'] !== filter.ref) continue;
     const record = authentic(seq, text, publicKeys);
     if (record === undefined) return 'damaged';
@@ -95,7 +95,8 @@ export function indexArchive(file: ArchiveFile): ArchiveIndex | Unreadable {
 
 /** Records are canonical JSON, so a matching one contains one text from each list. */
 function needlesOf(filter: ArchiveFilter): Buffer[][] {
-  const marks = [...marksWanted(filter), filter.ref ?? ''].filter((mark) => mark !== '');
+  const exception = filter.exception === undefined ? '' : '"exception:';
+  const marks = [...marksWanted(filter), filter.ref ?? '', exception].filter((mark) => mark !== '');
   const names = namesWanted(filter).map((all) =>
     all.map((one) => JSON.stringify(one).slice(1, -1)),
   );

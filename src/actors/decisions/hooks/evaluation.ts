@@ -132,6 +132,7 @@ export function hookSettingsOf(policy: Policy | undefined): Policy['hooks'] | nu
 export function recordedHook(
   { hook, hookOutcome }: NormalizedDecide,
   decision: DecisionOutcome,
+  targets: readonly string[] | undefined,
 ): JsonObject | null {
   if (hook === undefined) return null;
   const { session, tool, directory, repository = null } = hook;
@@ -141,6 +142,7 @@ export function recordedHook(
     tool,
     confirm,
     observed,
+    ...(targets && { targets: [...targets] }),
     ...(decision === 'needs_approval' && { directory, repository }),
     ...(decision === 'allow' && confirmation && { confirmation }),
   };

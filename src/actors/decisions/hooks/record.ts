@@ -25,10 +25,14 @@ const TEXT_FIELDS = [
   'projectPath',
   ...TARGET_FACTS,
 ];
+/** More than one command line reaches in practice. */
+const TARGETS_MAX = 20;
 const OMITTED = '[omitted]';
 
 export interface HookRecord extends RecordedData {
   readonly resourceId: string;
+  /** Those of all its actions, if `context`, which is that of one action, lacks some. */
+  readonly targets?: readonly string[];
   readonly activity: HookActivity;
 }
 
@@ -66,7 +70,13 @@ export function hookRecord(
     };
   }
   const shown = fittingRecord(input, call.masked(data), recorder);
-  return { ...shown, resourceId: call.resourceId, activity: { names } };
+  const targets = call.hasOtherTargets && call.targets().slice(0, TARGETS_MAX);
+  return {
+    ...shown,
+    ...(targets && { targets }),
+    resourceId: call.resourceId,
+    activity: { names },
+  };
 }
 
 /** Whether the record differs from what the device sent. */

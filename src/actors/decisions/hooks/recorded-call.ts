@@ -50,6 +50,15 @@ export class RecordedHookCall {
     return [...new Set(all)];
   }
 
+  /** Whether one of the call's actions has a target that the recorded one lacks. */
+  get hasOtherTargets(): boolean {
+    const { request, hook } = this.input;
+    if (hook === undefined || hook.requests.length < 2) return false;
+    return hook.requests.some(({ context }) =>
+      TARGETS.some((name) => context?.[name] && context[name] !== request.context?.[name]),
+    );
+  }
+
   get resourceId(): string {
     const { resource, context } = this.input.request;
     const path = context?.['path'];

@@ -5,12 +5,13 @@ import type { apiKey } from '#actors/api-keys/schemas.js';
 import type { exportPlan, omission } from '#actors/audit-chain/schemas.js';
 import type { sink } from '#actors/audit-export/schemas.js';
 import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/budgets/schemas.js';
-import type { call, callReach, callSession, spendReport } from '#actors/calls/schemas.js';
+import type { callReach, callSession, listedCall, spendReport } from '#actors/calls/schemas.js';
 import type { seatReport } from '#actors/calls/seats/schemas.js';
 import type { catalog } from '#actors/catalog/schemas.js';
 import type { connection } from '#actors/connections/schemas.js';
 import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
+import type { callSummary } from '#actors/decisions/summaries/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
 import type { adminTokens } from '#actors/directory/schemas.js';
 import type { fleetProfiles } from '#actors/fleet/profiles/schemas.js';
@@ -27,7 +28,7 @@ import type { policyRules, policySummary, policyTrial } from '#apps/server/polic
 import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
 import type { me } from '#apps/server/self-service/schemas.js';
 
-export type AccessRequest = typeof accessRequest.TYPE;
+export type AccessRequest = typeof accessRequest.TYPE & { readonly stoppedCall?: CallSummary };
 export type ExportPlan = typeof exportPlan.TYPE;
 export type Omission = typeof omission.TYPE;
 export type Connection = typeof connection.TYPE;
@@ -37,7 +38,8 @@ export type TokenRevocation = typeof revocation.TYPE;
 export type ApiKey = typeof apiKey.TYPE;
 export type Catalog = typeof catalog.TYPE;
 export type Budget = typeof budget.TYPE;
-export type ActivityCall = typeof call.TYPE;
+export type ActivityCall = typeof listedCall.TYPE;
+export type CallSummary = typeof callSummary.TYPE;
 export type CallReach = typeof callReach.TYPE;
 export type CallSession = typeof callSession.TYPE;
 export type SeatReport = typeof seatReport.TYPE;
@@ -93,6 +95,8 @@ export interface AuditRecord {
   readonly at?: string;
   readonly by?: Entity;
   readonly data?: Readonly<Record<string, unknown>>;
+  /** For a decision. It is not part of the record: see `withSummaries`. */
+  readonly summary?: CallSummary | undefined;
 }
 
 export type Role = Session['roles'][number];

@@ -44,7 +44,7 @@ export function NameFilter({ name, label, known }: NameFilterProps): VNode {
  * that name. `names` are the parameters to complete, and must not change between renders.
  */
 export function useCompletedPage<Row>(
-  url: string,
+  url: string | undefined,
   filter: Query,
   names: readonly string[],
   known?: KnownNames,

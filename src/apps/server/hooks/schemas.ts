@@ -2,6 +2,7 @@ import { array, optional, string } from 'superstruct';
 import { damagedFiles } from '#actors/calls/schemas.js';
 import { APPROVERS_MAX } from '#actors/decisions/hooks/approvers.js';
 import { madeDecision } from '#actors/decisions/schemas.js';
+import { callSummary } from '#actors/decisions/summaries/schemas.js';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import {
   ACTIONS_MAX,
@@ -92,6 +93,7 @@ export const confirmation = fields({
   repository: hookCall.schema.repository,
   arguments: jsonObject('Such as the whole command.'),
   message,
+  summary: optional(callSummary),
   expiresAt: time('The deadline to confirm and repeat the call.'),
 });
 

@@ -1,8 +1,10 @@
 /** What users see and do in the console when one of their own calls was stopped. */
+
 import { array } from 'superstruct';
+import { summariesOf } from '#actors/calls/review.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
-import { approvalPages, waitingBody } from '#actors/decisions/routes.js';
+import { approvalPages, waitingBodies } from '#actors/decisions/routes.js';
 import { pendingApproval } from '#actors/decisions/schemas.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
@@ -21,7 +23,9 @@ const getConfirmation = defineRoute({
   problems: [decisionProblems.confirmation_unknown],
   handle: async (call, { ask }) => {
     const own = { ref: call.path.ref, user: asAdmin(call).by.id };
-    return { status: 200, view: await ask(decisions).confirmation(own) };
+    const found = await ask(decisions).confirmation(own);
+    const summary = (await summariesOf(ask, [own.ref])).get(own.ref);
+    return { status: 200, view: { summary, ...found } };
   },
 });
 
@@ -66,7 +70,8 @@ const listOwnApprovals = defineRoute({
       ask(decisions).waiting({ limit, after, user }),
       ask(decisions).approvers(user),
     ]);
-    return { status: 200, body: { items: items.map(waitingBody), approvers: names, next } };
+    const bodies = await waitingBodies(ask, items);
+    return { status: 200, body: { items: bodies, approvers: names, next } };
   },
 });
 

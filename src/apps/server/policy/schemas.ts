@@ -2,8 +2,9 @@
 
 import { array, optional, string } from 'superstruct';
 import { RULE_OUTCOMES } from '#actors/calls/rule-counts.js';
+import { callSummary } from '#actors/decisions/summaries/schemas.js';
 import { RESULTS } from '#coding-agents/hooks/requests.js';
-import { count, fields, name, time, userName, word, yesOrNo } from '#http/schema/schema.js';
+import { count, fields, name, time, word, yesOrNo } from '#http/schema/schema.js';
 import { RULE_CHANGES, RULE_EFFECTS } from '#policy/rules.js';
 
 export const hookMode = fields({
@@ -49,15 +50,18 @@ export const policyRules = fields({
   total: stoppedCalls,
 });
 
+/** In a request for an exception: the user's last call that the rule had stopped. */
+export const stoppedCallField = { stoppedCall: optional(callSummary) };
+
 const affected = fields({
-  calls: count('Hook calls.'),
-  users: count('The users who made them.'),
+  calls: count('Calls of every kind.'),
+  users: count('The users who made them, and the agents that act for no user.'),
 });
 
 export const trialExample = fields({
   ref: name('The ref of the call’s decision.'),
   at: time('When it was decided.'),
-  user: userName(),
+  user: name('The user, or the agent if it acts for none.'),
   result: word(RESULTS, 'Under the active policy, as if hooks enforced it.'),
   proposed: word(RESULTS, 'Under the proposed policy.'),
   command: string(),
@@ -80,6 +84,15 @@ export const policyTrial = fields({
   ),
   since: optional(time('The first call since the trial was last edited.')),
   tried: affected,
+  kinds: optional(
+    fields({
+      hook: count('The tried calls that came from the hooks of coding agents.'),
+      model: count('Model calls.'),
+      tool: count('MCP requests and tool calls, other than those of hooks.'),
+      egress: count('Egress connections.'),
+      other: count('Other decisions.'),
+    }),
+  ),
   skipped: count('Further calls, which were not tried because of load.'),
   stricter: affected,
   looser: affected,
@@ -87,6 +100,7 @@ export const policyTrial = fields({
     fields({
       id: name('The rule’s `@id`.'),
       change: optional(word(RULE_CHANGES, 'Absent for a rule that the trial leaves as it is.')),
+      matched: optional(count('The calls that it decided. With 0, the rule was not tried.')),
       stricter: affected,
       looser: affected,
       examples: optional(array(trialExample)),

@@ -1,30 +1,45 @@
-/** Evaluates a hook call under the active and the proposed policy. It can change nothing. */
+/** Evaluates a call under the active and the proposed policy. It can change nothing. */
 
 import type { Difference } from '#actors/calls/trial-counts.js';
 import { Evaluation, normalizeCall } from '#actors/decisions/evaluation.js';
 import { evaluateActions } from '#actors/decisions/hooks/evaluation.js';
 import type { DecidedCall } from '#actors/decisions/trials.js';
-import { rulesOf } from '#client/calls/call-rules.js';
+import { resultOf } from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
-import { reported, strictest, strictness, type Verdict } from '#policy/verdict.js';
+import { strictest, strictness, type Verdict } from '#policy/verdict.js';
+
+export interface Comparison {
+  /** The rules that determined the result of one of the call's actions, under either policy. */
+  readonly matched: readonly string[];
+  /** Undefined if the results are equal. */
+  readonly difference: Difference | undefined;
+}
 
 /**
- * Undefined if the results are equal. Both are those of enforce mode, before any confirmation,
- * approval or mandate. The active policy is evaluated again, from its cache, so that a kill or a
- * grant since the decision does not look like the trial's effect.
+ * Both results are those of enforce mode, before any confirmation, approval or mandate. The active
+ * policy is evaluated again, from its cache, so that a kill or a grant since the decision does not
+ * look like the trial's effect.
  */
-export function compare(
-  { input, hook, atMs, state }: DecidedCall,
-  active: Policy,
-  proposed: Policy,
+export function compare(call: DecidedCall, active: Policy, proposed: Policy): Comparison {
+  if (call.input.hook?.isPersonal === false) return { matched: [], difference: undefined };
+  const before = verdictsUnder(active, call);
+  const after = verdictsUnder(proposed, call);
+  const matched = [...new Set([...before, ...after].flatMap(rulesBehind))];
+  return { matched, difference: differenceOf(before, after) };
+}
+
+function verdictsUnder(policy: Policy, { input, atMs, state }: DecidedCall): Verdict[] {
+  const evaluation = new Evaluation(state, policy, atMs);
+  const actions = evaluateActions(normalizeCall(input, policy), evaluation, input.hook);
+  // Only a hook can have its user confirm a call.
+  const canConfirm = input.hook !== undefined;
+  return actions.map(({ verdict }) => ({ ...verdict, result: resultOf(verdict, canConfirm) }));
+}
+
+function differenceOf(
+  before: readonly Verdict[],
+  after: readonly Verdict[],
 ): Difference | undefined {
-  if (!hook.isPersonal) return undefined;
-  const actionsUnder = (policy: Policy): Verdict[] =>
-    evaluateActions(normalizeCall(input, policy), new Evaluation(state, policy, atMs), hook).map(
-      ({ verdict }) => verdict,
-    );
-  const before = actionsUnder(active);
-  const after = actionsUnder(proposed);
   const from = strictest(before);
   const to = strictest(after);
   if (from.result === to.result) return undefined;
@@ -37,8 +52,14 @@ export function compare(
   });
   return {
     direction: isStricter ? 'stricter' : 'looser',
-    rules: rulesOf(causes.flatMap((one) => reported(one).reasons)) ?? [],
+    rules: [...new Set(causes.flatMap(rulesBehind))],
     result: from.result,
     proposed: to.result,
   };
+}
+
+/** A denial that no rule caused counts under its code, such as `request_invalid`. */
+function rulesBehind({ rules, cause }: Verdict): readonly string[] {
+  if (cause === undefined) return rules;
+  return cause.code === 'rules_failed' ? cause.rules : [cause.code];
 }

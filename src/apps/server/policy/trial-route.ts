@@ -2,9 +2,9 @@
 import { optional } from 'superstruct';
 import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE } from '#actors/calls/rule-counts.js';
-import { LISTED_COMMAND_MAX } from '#actors/calls/schemas.js';
-import type { Example, Tally } from '#actors/calls/trial-counts.js';
+import type { Example, Tally, TrialCounts } from '#actors/calls/trial-counts.js';
 import { decisions } from '#actors/decisions/contract.js';
+import { shortText } from '#actors/decisions/summaries/summary.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
@@ -22,7 +22,7 @@ const CLOCK_SKEW_MS = 300_000;
 
 export const getPolicyTrial = defineRoute({
   operationId: 'getPolicyTrial',
-  summary: 'Get the hook calls whose result the files on trial would change, by rule',
+  summary: 'Get the calls whose result the files on trial would change, by rule',
   method: 'GET',
   path: '/api/v1/policy/trial',
   callers: ['viewer'],
@@ -54,7 +54,11 @@ export const getPolicyTrial = defineRoute({
       const own = tallies.filter(({ rule }) => rule === id);
       const newest = own.flatMap(({ examples }) => examples.slice(0, share));
       const examples = mayRead ? await withCommands(ask, newest) : undefined;
-      rules.push({ id, change: changeOf.get(id), ...byDirection(own), examples });
+      // A replica of release 1.3 counts only the calls whose result changes.
+      const changed = own.reduce((sum, { calls }) => sum + calls, 0);
+      const counted = counts?.matched?.find(({ rule }) => rule === id)?.calls ?? 0;
+      const matched = Math.max(changed, counted);
+      rules.push({ id, change: changeOf.get(id), matched, ...byDirection(own), examples });
     }
     const view = {
       files,
@@ -62,6 +66,7 @@ export const getPolicyTrial = defineRoute({
       issues: issues.slice(0, ISSUES_MAX),
       sinceMs: counts?.sinceMs,
       tried: { calls: counts?.calls ?? 0, users: counts?.users.length ?? 0 },
+      kinds: byKind(counts),
       skipped: counts?.skipped ?? 0,
       ...byDirection(all.filter(({ rule }) => rule === ANY_RULE)),
       rules,
@@ -69,6 +74,13 @@ export const getPolicyTrial = defineRoute({
     return { status: 200, view };
   },
 });
+
+/** Release 1.3 counts no kinds, and tries only hook calls. */
+function byKind(counts: TrialCounts | null): NonNullable<View<typeof policyTrial>['kinds']> {
+  const { model = 0, tool = 0, egress = 0, other = 0 } = counts?.kinds ?? {};
+  const hook = (counts?.calls ?? 0) - model - tool - egress - other;
+  return { hook, model, tool, egress, other };
+}
 
 function byDirection(
   tallies: readonly Tally[],
@@ -89,8 +101,7 @@ async function withCommands(
   for (const example of examples) {
     const text = await commandOf(ask, example);
     if (text === undefined) continue;
-    const start = text.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
-    const command = text.length > LISTED_COMMAND_MAX ? `${start}…` : text;
+    const command = shortText(text);
     const { ref, atMs, user, result, proposed, targets } = example;
     shown.push({ ref, atMs, user, result, proposed, command, ...(targets && { targets }) });
   }
@@ -98,7 +109,14 @@ async function withCommands(
 }
 
 /** For another tool, its action and resource. Undefined once the text has expired or is erased. */
-async function commandOf(ask: Ask, { ref, atMs }: Example): Promise<string | undefined> {
+async function commandOf(
+  ask: Ask,
+  { ref, atMs, kind = 'hook' }: Example,
+): Promise<string | undefined> {
+  if (kind !== 'hook') {
+    const decision = await ask(decisions).recorded(ref);
+    return decision === null ? undefined : `${decision.action} ${decision.resource.id}`;
+  }
   const [call] = await ask(calls).list({
     filter: { requestId: ref },
     sinceMs: Math.floor(atMs) - CLOCK_SKEW_MS,

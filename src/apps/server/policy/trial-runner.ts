@@ -1,13 +1,16 @@
 /**
- * Tries hook calls under the proposed policy, after their decisions are committed. It has no unit
+ * Tries calls under the proposed policy, after their decisions are committed. It has no unit
  * of work, so it can neither change a result, open an approval nor write an audit record.
  */
 
 import { calls } from '#actors/calls/contract.js';
-import type { Example, TriedCall } from '#actors/calls/trial-counts.js';
+import type { Example, TriedCall, TriedKind } from '#actors/calls/trial-counts.js';
+import type { Decide } from '#actors/decisions/contract.js';
 import { RecordedHookCall } from '#actors/decisions/hooks/recorded-call.js';
+import { agentOf } from '#actors/decisions/owners.js';
 import type { DecidedCall, Trials } from '#actors/decisions/trials.js';
 import type { Policy } from '#policy/policy.js';
+import { isEgress } from '#policy/request/egress.js';
 import type { TrialSummary } from '#policy/trial.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { Log } from '#runtime/log/log.js';
@@ -47,6 +50,12 @@ const STORED_EVERY_MS = 5_000;
 const KEY_LENGTH = 12;
 /** Several names as long as that of an EKS cluster. */
 const TARGETS_LENGTH_MAX = 300;
+
+const KINDS = new Map<string, TriedKind>([
+  ['model:call', 'model'],
+  ['mcp:use', 'tool'],
+  ['tool:call', 'tool'],
+]);
 
 export class TrialRunner implements Trials {
   private trial: Trial | undefined;
@@ -146,16 +155,19 @@ export class TrialRunner implements Trials {
   }
 
   private tryCall(call: DecidedCall, active: Policy, proposed: Policy): void {
-    const { ref, atMs, hook } = call;
+    const { ref, atMs, input } = call;
     try {
-      const difference = compare(call, active, proposed);
+      const { matched, difference } = compare(call, active, proposed);
+      const kind = kindOf(input);
       const changed = difference && {
         ref,
-        session: hook.session,
-        ...this.describe(call),
+        kind,
+        session: input.hook?.session ?? '',
+        ...this.describe(input),
         ...difference,
       };
-      this.tried.push({ user: hook.user, atMs, changed });
+      const onTrial = matched.filter((rule) => this.summary?.changes.some(({ id }) => id === rule));
+      this.tried.push({ user: userOf(input), atMs, kind, matched: onTrial, changed });
     } catch (error) {
       // Thrown from a timer, it would end the thread that decides.
       this.skipped += 1;
@@ -164,12 +176,23 @@ export class TrialRunner implements Trials {
   }
 
   /** A command often does not name its targets, without which a false alarm looks like a hit. */
-  private describe({ input, hook }: DecidedCall): Pick<Example, 'key' | 'targets'> {
+  private describe(input: Decide): Pick<Example, 'key' | 'targets'> {
     const { evidence } = this.environment;
     const all = new RecordedHookCall({ sent: input.request, ...input }, evidence).targets();
     const targets = all.join(' ').slice(0, TARGETS_LENGTH_MAX).toWellFormed();
     const subject = input.arguments?.['command'] ?? input.request.resource.id;
-    const key = evidence.hmac('trial-example', JSON.stringify([hook.tool, subject, targets]));
+    const tool = input.hook?.tool ?? [input.request.action, input.request.resource.id];
+    const key = evidence.hmac('trial-example', JSON.stringify([tool, subject, targets]));
     return { key: key.slice(-KEY_LENGTH), targets };
   }
+}
+
+function kindOf({ hook, request: { action, resource } }: Decide): TriedKind {
+  if (hook !== undefined) return 'hook';
+  return isEgress(action, resource.type) ? 'egress' : (KINDS.get(action) ?? 'other');
+}
+
+/** An agent that acts for no user counts as one itself. */
+function userOf(input: Decide): string {
+  return agentOf(input)?.user ?? input.request.principal.id;
 }

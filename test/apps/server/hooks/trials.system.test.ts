@@ -107,6 +107,59 @@ t.test('a rule is tried, corrected, enforced and lifted', async (t) => {
   matches(t, await halo('exception end prod --user ann --reason done'), { exitCode: 1 });
 });
 
+t.test('models, MCP tools and egress are tried, and an idle rule is not', async (t) => {
+  const { directory } = newInstallation();
+  const forbid = (id: string, resource: string) =>
+    `@id("${id}") forbid (principal, action, resource == ${resource});`;
+  const policy = writeFiles(join(directory, 'policy'), {
+    ...POLICY,
+    'schema.cedarschema': BASE['schema.cedarschema'].replaceAll('[Agent]', '[User, Agent]'),
+    'all.cedar': '@id("all") permit (principal is User, action, resource);',
+    'own.cedar.trial': [
+      POLICY['own.cedar'],
+      forbid('no-model', 'Model::"small"'),
+      forbid('no-tool', 'Tool::"git/push"'),
+      forbid('no-host', 'Host::"example.com:443"'),
+      forbid('idle', 'Model::"large"'),
+      rule('harmless', 'permit', 'ls'),
+    ].join('\n'),
+  });
+  const { one: server } = await startPortal(t, 'files', ['--policy-dir', policy]);
+  const { credential } = await server.enroll('ann');
+  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'gw' })).json;
+  const admissions = [
+    ['model:call', 'Model', 'small'],
+    ['tool:call', 'Tool', 'git/push'],
+    ['egress', 'Host', 'example.com:443'],
+  ].map(([action, type, id]) => ({
+    id: `call-${type}`,
+    credential,
+    audience: 'halo:gateway',
+    clientAddress: '127.0.0.1',
+    decision: { action, resource: { type, id } },
+  }));
+  const { json } = await server.call('POST', '/api/v1/admissions', { token, body: { admissions } });
+  matches(t, json.admissions, Array(3).fill({ admitted: true }));
+  await hookCall(server, credential, 'ls');
+  const trial = await trialOn(server, ({ tried }) => tried.calls === 4);
+  t.strictSame(trial.kinds, { hook: 1, model: 1, tool: 1, egress: 1, other: 0 });
+  const counts = trial.rules.map((one: any) => `${one.id} ${one.matched} ${one.stricter.calls}`);
+  t.strictSame(counts.sort(), [
+    'harmless 1 0',
+    'idle 0 0',
+    'no-host 1 1',
+    'no-model 1 1',
+    'no-tool 1 1',
+  ]);
+  t.ok(commandsOf(trial).includes('model:call small'));
+  const tokenFile = join(directory, 'token');
+  writeFileSync(tokenFile, ADMIN_TOKEN, { mode: 0o600 });
+  const words = ['policy', 'trial', '--url', server.url, '--token-file', tokenFile];
+  matches(t, await runInProcess(runHalo, words), {
+    out: /idle \(added\)\n {2}Not tried.*harmless \(added\)\n {2}No result would change/s,
+  });
+});
+
 /** Two replicas of this build, one of a release, and the credential of Ann's device. */
 async function startMixedCluster(t: Test, program: string) {
   const options = ['--policy-dir', writeFiles(join(newInstallation().directory, 'policy'), POLICY)];

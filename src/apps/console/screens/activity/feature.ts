@@ -4,6 +4,9 @@ import { lazyScreens } from '../../lazy-screens.js';
 
 const screen = lazyScreens('activity');
 
+/** It belongs to My access, but is part of this feature's download. */
+export const OWN_CALLS = screen('OwnCalls');
+
 export function activityHref(filter: Query, isOwn = false): string {
   return isOwn
     ? withQuery('/console/me/activity', { ...filter, user: undefined })

@@ -19,9 +19,11 @@ import { Time } from '../../components/time.js';
 import { TimeRange, useTimeRange } from '../../components/time-range.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
 import { DeviceLink } from '../approvals/caller.js';
+import { Summary } from '../call-summary.js';
 import { dollars, markedDollars, shortCount } from '../spend/report.js';
 import { CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
 import { activityHref } from './feature.js';
+import { useTextSearch } from './text-search.js';
 
 /** The latest calls, whose names and session IDs are suggested. */
 const SUGGESTING_CALLS = 200;
@@ -68,24 +70,25 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
       </a>
     </Named>
   );
-  const called = (call: ActivityCall): VNode => (
-    <Named
-      sub={
-        call.command === undefined ? (
-          (call.provider ?? KINDS[call.kind] ?? sentenceCase(call.kind))
-        ) : (
-          <span class="clamped">{visible(call.command)}</span>
-        )
-      }
-    >
-      {calledBy(call)}
-    </Named>
-  );
-  const outcome = (call: ActivityCall): VNode => (
-    <Named sub={call.reason && <span class="clamped">{visible(call.reason)}</span>}>
-      <Outcome {...call} />
-    </Named>
-  );
+  const called = (call: ActivityCall): VNode => {
+    const { command, summary = command === undefined ? undefined : { command, rules: [] } } = call;
+    const kind = call.provider ?? KINDS[call.kind] ?? sentenceCase(call.kind);
+    return (
+      <>
+        <Named sub={summary?.command === undefined && kind}>{calledBy(call)}</Named>
+        {summary && <Summary of={summary} />}
+      </>
+    );
+  };
+  const outcome = (call: ActivityCall): VNode => {
+    // The summary already has the rules that a reason names.
+    const reason = call.rules && call.summary?.rules.length ? undefined : call.reason;
+    return (
+      <Named sub={reason && <span class="clamped">{visible(reason)}</span>}>
+        <Outcome {...call} />
+      </Named>
+    );
+  };
   const cost = (call: ActivityCall): VNode | null => {
     const { inputTokens = 0, outputTokens = 0, estimated, microusd = 0 } = call;
     if (inputTokens + outputTokens === 0) return null;
@@ -99,7 +102,7 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
   return [
     ['Time', time],
     ...(isTimeline ? [] : caller),
-    ['Called', called],
+    ['Called', called, 'wide'],
     ['Outcome', outcome],
     ['Cost', cost, 'number'],
     ['Duration', ({ durationMs }) => durationMs !== undefined && seconds(durationMs), 'number'],
@@ -109,6 +112,7 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
 function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn: boolean }): VNode {
   const { may } = useSession();
   const { device, gateway, inputTokens, cachedTokens = 0, outputTokens, firstByteMs } = call;
+  const command = call.command ?? call.summary?.command;
   const cacheWrites = (call.cacheWriteTokens ?? 0) + (call.cacheWrite1hTokens ?? 0);
   const linked = (list: string, id: string | undefined) =>
     id && (may('viewer') ? <a href={path`/console/${list}/${id}`}>{id}</a> : id);
@@ -120,7 +124,8 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             <CauseLinks call={call} />
           </Notice>
         )}
-        {call.command !== undefined && <Code label="Command" text={visible(call.command)} />}
+        {command !== undefined && <Code label="Command" text={visible(command)} />}
+        {call.summary && <Summary of={call.summary} omitsInput={command !== undefined} />}
         <Facts
           of={{
             Ended: <Time at={call.at} />,
@@ -203,7 +208,7 @@ function Reach({ url }: { readonly url: string }): VNode | null {
   );
 }
 
-export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
+function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const { query } = useLocation();
   const texts = NAME_FILTERS.filter(([name]) => !isOwn || (name !== 'user' && name !== 'team'));
   const named = texts.map(([name]) => name);
@@ -217,14 +222,18 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const known: KnownNames = Object.fromEntries(
     named.map((name) => [name, latest.data?.items.map((call) => call[name]) ?? []]),
   );
-  const { page, filter, matches } = useCompletedPage<ActivityCall>(url, typed, named, known);
+  const text = isOwn ? undefined : query.text;
+  const listed = useCompletedPage<ActivityCall>(text ? undefined : url, typed, named, known);
+  const search = useTextSearch(text ? { text, ...typed } : undefined, query.cursor);
+  const { filter, matches } = listed;
+  const { page } = text ? search : listed;
   const isTimeline = !!query.session;
   const inOrder = mapped(page, (data) => ({ ...data, items: data.items.toReversed() }));
   const found = query.requestId ? page.data?.items[0] : undefined;
   const empty = (
     <Empty
       icon="activity"
-      title={Object.values(typed).some(Boolean) ? 'No call matches' : 'No calls yet'}
+      title={text || Object.values(typed).some(Boolean) ? 'No call matches' : 'No calls yet'}
     >
       A call appears a few seconds after it ends, and is kept for 7 days by default. Calls with an
       unknown credential are only in the gateway’s log. To connect a client, see{' '}
@@ -246,6 +255,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
           {texts.map(([name, label]) => (
             <NameFilter key={name} name={name} label={label} known={known} />
           ))}
+          {!isOwn && <TextFilter name="text" label="Text" placeholder="Command" />}
           <TextFilter name="requestId" label="Request ID" placeholder="Any" />
           <SelectFilter name="outcome" label="Outcome" choices={OUTCOMES} />
           <TimeRange />
@@ -254,11 +264,13 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
           )}
         </div>
         <Completions matches={matches} />
+        {search.status}
         {isTimeline && page.data?.next !== undefined && (
           <p class="completions">The session began before the first call on this page.</p>
         )}
         <Table
           of={isTimeline ? inOrder : page}
+          isFixed={!!text}
           label="Calls"
           nextLabel="Earlier calls"
           columns={columnsOf(isOwn, isTimeline && !!(isOwn || query.user || query.agent))}
@@ -273,4 +285,8 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
 
 export function AllCalls(): VNode {
   return <Calls isOwn={false} />;
+}
+
+export function OwnCalls(): VNode {
+  return <Calls isOwn />;
 }

@@ -1,4 +1,5 @@
 /** What an approver decides on: the command or call first, then who wants it, then raw JSON. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { visibleText } from '#runtime/text/invisible.js';
@@ -6,12 +7,13 @@ import { asApiError, mutate, path } from '../../api/client.js';
 import type { PendingDecision } from '../../api/types.js';
 import { randomKey } from '../../clock.js';
 import { Code, Facts, Json, Named, Notice } from '../../components/layout.js';
+import { Summary } from '../call-summary.js';
 import { callerFacts } from './caller.js';
 import { commandOf, type Inputs, linesOf } from './summary.js';
 
 export type ApprovalRequest = Inputs &
   Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'> &
-  Pick<PendingDecision, 'directory' | 'repository'>;
+  Pick<PendingDecision, 'directory' | 'repository' | 'summary'>;
 
 const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
 
@@ -56,6 +58,7 @@ export function ApprovalDetails({ of }: { readonly of: ApprovalRequest }): VNode
   return (
     <>
       <Call of={of} inputs={inputs} />
+      {of.summary && <Summary of={of.summary} omitsInput />}
       {of.masked && exact === undefined && (
         <Notice tone="warning" title="Part of this request is hidden">
           <p>

@@ -1,7 +1,7 @@
 /** Access requests, for approvers and requesters. */
 
 import type { ComponentChildren, VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { path, withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AccessRequest, Role } from '../../api/types.js';
@@ -13,6 +13,7 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { amount, duration, sentenceCase } from '../../text/format.js';
+import { Summary } from '../call-summary.js';
 import { UserLink } from '../links.js';
 import { PullRequest } from '../releases/pull-request.js';
 import { EXCEPTION_KIND } from '../stopped-calls/feature.js';
@@ -110,6 +111,24 @@ function Status({ request }: { readonly request: AccessRequest }): VNode {
   return <Badge tone={tone}>{text}</Badge>;
 }
 
+function StoppedCall({
+  request: { stoppedCall },
+}: {
+  readonly request: AccessRequest;
+}): VNode | null {
+  if (stoppedCall === undefined) return null;
+  return (
+    <>
+      <div class="muted small">
+        {stoppedCall.action === undefined
+          ? 'This rule stopped a call. Auditors can see its command.'
+          : 'The last call that this rule stopped before the request:'}
+      </div>
+      <Summary of={stoppedCall} />
+    </>
+  );
+}
+
 const endOf = ({ endedAt, decision, expiresAt }: AccessRequest): string | undefined =>
   endedAt ?? decision?.endsAt ?? expiresAt;
 
@@ -130,7 +149,15 @@ function columnsOf({ isOfOneUser, ledTeam }: TableProps): Column<AccessRequest>[
       ),
     ],
     ...(isOfOneUser ? [] : [user]),
-    ['Reason', ({ reason }) => reason],
+    [
+      'Reason',
+      (request) => (
+        <>
+          {request.reason}
+          <StoppedCall request={request} />
+        </>
+      ),
+    ],
     ['Status', (request) => <Status request={request} />],
     ['Expires', (request) => <Time at={endOf(request)} absent="—" />],
     ['Actions', (request) => <RequestActions request={request} ledTeam={ledTeam} />, 'actions'],
@@ -181,7 +208,8 @@ export function RequestTable(props: TableProps): VNode {
 export function RequestScreen({ params: { id = '' } }: { readonly params: Params }): VNode {
   const resource = useResource<AccessRequest>(path`/requests/${id}`);
   const { data } = resource;
-  const back = useSession().may('viewer')
+  const { may } = useSession();
+  const back = may('viewer')
     ? (['Approvals', '/console/approvals'] as const)
     : (['My access', '/console/me'] as const);
   return (
@@ -199,6 +227,14 @@ export function RequestScreen({ params: { id = '' } }: { readonly params: Params
                 of={{
                   User: <UserLink user={request.user} />,
                   Reason: request.reason,
+                  'Stopped call': request.stoppedCall && <StoppedCall request={request} />,
+                  'Allowed calls': request.kind === EXCEPTION_KIND &&
+                    request.decision?.status === 'approved' &&
+                    may('auditor') && (
+                      <a href={withQuery('/console/audit', { exception: request.id })}>
+                        Show in the audit log
+                      </a>
+                    ),
                   Duration: sentenceCase(lengthOf(request)),
                   'Requested by': request.askedBy,
                   Requested: <Time at={request.askedAt} />,

@@ -6,6 +6,7 @@ import { useSession } from '../../api/session.js';
 import type { PendingDecision } from '../../api/types.js';
 import { Named } from '../../components/layout.js';
 import { recordHref } from '../audit/feature.js';
+import { Summary } from '../call-summary.js';
 import { callerSummary } from './caller.js';
 
 const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace'];
@@ -46,26 +47,30 @@ export function summaryOf(decision: PendingDecision): string {
 export function Request({ decision }: { readonly decision: PendingDecision }): VNode {
   const { ref, action, resource, repository, directory } = decision;
   const title = `${action} on ${resource.id}`;
-  const summary = summaryOf(decision);
+  const lines = summaryOf(decision);
+  const { summary } = decision;
+  // Another call can have a context and attributes, which its approver must see too.
+  const isCommand = summary?.command !== undefined;
   const sub = (
     <>
-      <span class="clamped">{summary}</span>
+      {!isCommand && <span class="clamped">{lines}</span>}
+      {summary && <Summary of={summary} omitsInput={!isCommand} />}
       {directory && <div>In {[repository, directory].filter(Boolean).join(', ')}</div>}
     </>
   );
   return (
-    <Named sub={summary && sub}>
+    <Named sub={sub}>
       {useSession().may('auditor') ? <a href={recordHref(ref)}>{title}</a> : title}
     </Named>
   );
 }
 
 export function Requester({ decision }: { readonly decision: PendingDecision }): VNode {
-  const { principal, caller, reasons } = decision;
+  const { principal, caller, reasons, summary } = decision;
   const sub = (
     <>
       {caller && <div>{callerSummary(caller)}</div>}
-      Policy: {reasons.join(', ')}
+      {summary === undefined && `Policy: ${reasons.join(', ')}`}
     </>
   );
   return <Named sub={sub}>{principal.id}</Named>;

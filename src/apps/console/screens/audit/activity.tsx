@@ -4,10 +4,11 @@ import type { VNode } from 'preact';
 import { type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { AuditRecord } from '../../api/types.js';
+import type { AuditRecord, CallSummary } from '../../api/types.js';
 import { Badge, Card, Empty, type Tone } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
+import { Summary } from '../call-summary.js';
 import { oncePerChange, previewLines } from './changes.js';
 import { recordHref } from './feature.js';
 import { fieldOf, sentenceOf } from './sentences.js';
@@ -20,14 +21,33 @@ const DECISIONS: Readonly<Record<string, readonly [Tone, string]>> = {
   needs_approval: ['warning', 'Needs approval'],
 };
 
+const OBSERVED: Readonly<Record<string, string>> = {
+  confirm: 'Would confirm',
+  needs_approval: 'Would need approval',
+  deny: 'Would deny',
+};
+
+export interface RecordPage extends Listed<AuditRecord> {
+  readonly summaries?: readonly (CallSummary & { readonly ref: string })[] | undefined;
+}
+
+/** A response has the summaries apart, because its records are exactly as they were signed. */
+export function withSummaries({ items, summaries = [] }: RecordPage): AuditRecord[] {
+  const byRef = new Map(summaries.map((summary) => [summary.ref, summary]));
+  return items.map((record) => ({ summary: byRef.get(record.ref), ...record }));
+}
+
 /** The outcome of an authorization decision; nothing for other records. */
 export function DecisionBadge({ record }: { readonly record: AuditRecord }): VNode | null {
+  const observed = OBSERVED[fieldOf(record, 'hook.observed')];
+  if (observed) return <Badge tone="warning">{observed}</Badge>;
   const [tone, text] = DECISIONS[fieldOf(record, 'decision')] ?? [];
   return tone ? <Badge tone={tone}>{text}</Badge> : null;
 }
 
 function Sentence({ record }: { readonly record: AuditRecord }): VNode {
-  const why = fieldOf(record, 'reason') || fieldOf(record, 'reasons');
+  const { summary } = record;
+  const why = fieldOf(record, 'reason') || (!summary?.rules.length && fieldOf(record, 'reasons'));
   return (
     <>
       <a class="sentence" href={recordHref(record.ref)}>
@@ -35,6 +55,7 @@ function Sentence({ record }: { readonly record: AuditRecord }): VNode {
           at % 2 === 0 ? part : <strong key={at}>{part}</strong>,
         )}
       </a>
+      {summary && <Summary of={summary} />}
       {why && <div class="muted small">{why}</div>}
       {previewLines(record).map((line) => (
         <div key={line} class="muted small">
@@ -63,7 +84,7 @@ export const RECORD_COLUMNS: readonly Column<AuditRecord>[] = [
 export function Activity({ filter = {} }: { readonly filter?: Query }): VNode | null {
   const mayRead = useSession().may('auditor');
   const url = withQuery('/audit', { ...filter, tail: RECENT_RECORDS });
-  const page = useResource<Listed<AuditRecord>>(mayRead ? url : undefined);
+  const page = useResource<RecordPage>(mayRead ? url : undefined);
   if (!mayRead) return null;
   return (
     <Card
@@ -71,7 +92,7 @@ export function Activity({ filter = {} }: { readonly filter?: Query }): VNode | 
       actions={<a href={withQuery('/console/audit', filter)}>Open in the audit log</a>}
     >
       <Table
-        of={mapped(page, ({ items }) => ({ items: oncePerChange(items) }))}
+        of={mapped(page, (data) => ({ items: oncePerChange(withSummaries(data)) }))}
         label="Recent activity"
         cursor="activity-cursor"
         columns={RECORD_COLUMNS}

@@ -1,13 +1,15 @@
-/** Continues a search in the archives, one short request at a time, until its page is full. */
+/** Continues a search in older records and archives, one request at a time, to fill its page. */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { asApiError, get, type Query, withQuery } from '../../api/client.js';
-import type { AuditRecord, Omission } from '../../api/types.js';
+import type { Omission } from '../../api/types.js';
 import { Notice } from '../../components/layout.js';
-import { type Listed, PAGE_ROWS } from '../../components/table.js';
+import { PAGE_ROWS } from '../../components/table.js';
+import { type RecordPage, withSummaries } from './activity.js';
 import { Omissions } from './omissions.js';
 
-export interface SearchedPage extends Listed<AuditRecord> {
+export interface SearchedPage extends RecordPage {
   readonly omitted?: readonly Omission[];
   readonly searched?: number | undefined;
 }
@@ -33,7 +35,8 @@ export function useArchiveSearch(
   const [stored, setProgress] = useState<Progress>();
   const progress: Progress =
     stored?.key === key ? stored : { key, state: 'running', items: [], next: cursor };
-  const isNeeded = live?.omitted !== undefined && live.items.length < PAGE_ROWS;
+  const hasMore = (live?.omitted ?? live?.next) !== undefined;
+  const isNeeded = live !== undefined && hasMore && live.items.length < PAGE_ROWS;
   const isRunning = isNeeded && progress.state === 'running';
   useEffect(() => {
     if (!isRunning) return;
@@ -47,7 +50,7 @@ export function useArchiveSearch(
   const oldest = live.items.at(-1)?.seq ?? Infinity;
   return {
     ...progress,
-    items: [...live.items, ...progress.items.filter(({ seq }) => seq < oldest)],
+    items: [...withSummaries(live), ...progress.items.filter(({ seq }) => seq < oldest)],
     next: progress.state === 'done' ? progress.next : undefined,
     setState: (state) => setProgress({ ...progress, state, failure: undefined }),
   };
@@ -58,7 +61,7 @@ async function nextStep(filters: Query, progress: Progress): Promise<Progress> {
   const query = { ...filters, archives: 'true', tail: PAGE_ROWS - progress.items.length, before };
   try {
     const page = await get<SearchedPage>(withQuery('/audit', query));
-    const items = [...progress.items, ...page.items];
+    const items = [...progress.items, ...withSummaries(page)];
     const omitted = [...(page.omitted ?? []), ...(progress.omitted ?? [])];
     const state = page.next === undefined || items.length >= PAGE_ROWS ? 'done' : 'running';
     return { key, state, items, omitted, next: page.next, searched: page.searched };
@@ -68,7 +71,7 @@ async function nextStep(filters: Query, progress: Progress): Promise<Progress> {
 }
 
 export function SearchStatus({ of }: { readonly of: ArchiveSearch }): VNode | null {
-  const { state, failure, searched = 0, omitted = [], setState } = of;
+  const { state, failure, searched, omitted = [], setState } = of;
   if (state === 'done' && omitted.length === 0) return null;
   const isRunning = state === 'running';
   return (
@@ -76,8 +79,8 @@ export function SearchStatus({ of }: { readonly of: ArchiveSearch }): VNode | nu
       {state !== 'done' && (
         <div class="row">
           <span role="status">
-            {isRunning ? 'Searching the archives: ' : 'The search of the archives stopped at '}
-            {Math.floor(100 * searched)}%
+            {isRunning ? 'Searching older records' : 'The search has stopped'}
+            {searched !== undefined && `: ${Math.floor(100 * searched)}% of the archives`}
           </span>
           <button type="button" onClick={() => setState(isRunning ? 'stopped' : 'running')}>
             {isRunning ? 'Cancel' : 'Continue'}

@@ -12,7 +12,7 @@ import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 import { useNamedDevices } from '../devices/name-in-url.js';
 import { DeviceChoice, type NamedDevices } from '../devices/names.js';
-import { RECORD_COLUMNS } from './activity.js';
+import { RECORD_COLUMNS, withSummaries } from './activity.js';
 import { type SearchedPage, SearchStatus, useArchiveSearch } from './archive-search.js';
 import { oncePerChange } from './changes.js';
 import { periodOf } from './export.js';
@@ -46,7 +46,8 @@ function verifiedText({ upTo, from = 0, status }: AuditPage['verified']): string
 }
 
 function Filters(): VNode {
-  const { actor, target, rule } = useLocation().query;
+  const { actor, target, rule, user } = useLocation().query;
+  const users = useNames('user', user);
   const initiators = useNames('user', actor);
   const targets = [
     ...useNames('agent', target),
@@ -55,6 +56,9 @@ function Filters(): VNode {
   ];
   return (
     <div class="filters">
+      <TextFilter name="user" label="User" placeholder="And agents" suggestions={users} />
+      <TextFilter name="program" label="Program" placeholder="kubectl" />
+      <TextFilter name="exception" label="Exception" placeholder="Rule or ID" />
       <TextFilter
         name="actor"
         label="Initiator"
@@ -92,11 +96,12 @@ function TargetDevices({ name, of }: { name: string; of: NamedDevices }): VNode 
 function listedOf(live: SearchedPage, search: SearchedPage | undefined): Listed<AuditRecord> {
   // A full page can end exactly where the archives begin.
   const next = search ? search.next : (live.next ?? (live.omitted && live.items.at(-1)?.seq));
-  return { items: oncePerChange((search ?? live).items), next };
+  return { items: oncePerChange(search?.items ?? withSummaries(live)), next };
 }
 
 export function AuditLog(): VNode {
   const { actor, target, kind, decision, principal, rule, from, to, cursor } = useLocation().query;
+  const { user, program, exception } = useLocation().query;
   const [isPaused, setPaused] = useState(false);
   const isLive = !isPaused && cursor === undefined;
   const devices = useNamedDevices(target);
@@ -109,6 +114,9 @@ export function AuditLog(): VNode {
     decision,
     principal,
     rule,
+    user,
+    program,
+    exception,
     ...periodOf(from, to),
   };
   const url = withQuery('/audit', { ...filters, tail: PAGE_ROWS, before: cursor });
@@ -116,9 +124,7 @@ export function AuditLog(): VNode {
   const { data } = page;
   const search = useArchiveSearch(filters, cursor, data);
   const shown = mapped(page, (live) => listedOf(live, search));
-  const isPartialSearch = search
-    ? search.state !== 'done'
-    : data?.next !== undefined && data.items.length < PAGE_ROWS;
+  const isPartialSearch = search !== undefined && search.state !== 'done';
   const actions = (
     <>
       {cursor === undefined && (
@@ -155,7 +161,7 @@ export function AuditLog(): VNode {
           label="Audit records"
           columns={RECORD_COLUMNS}
           keyOf={({ ref }) => ref}
-          nextLabel={isPartialSearch ? 'Search older records' : 'Older records'}
+          nextLabel="Older records"
           empty={
             <Empty
               icon="search"

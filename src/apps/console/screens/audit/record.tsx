@@ -1,7 +1,7 @@
 /** One audit record. For a decision, it explains the outcome with the policy that was active. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { AuditRecord, Caller, Entity, SearchResult } from '../../api/types.js';
 import { Card, Code, Empty, Facts, Json, Notice, Page, Tags } from '../../components/layout.js';
@@ -12,7 +12,8 @@ import { sentenceCase } from '../../text/format.js';
 import { activityHref } from '../activity/feature.js';
 import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
-import { DecisionBadge } from './activity.js';
+import { Summary as CallSummary } from '../call-summary.js';
+import { DecisionBadge, type RecordPage } from './activity.js';
 import { Changes } from './changes.js';
 import { recordHref } from './feature.js';
 import { excerptsOf, type PolicyFile } from './policy-excerpts.js';
@@ -63,10 +64,13 @@ function Policy({
 
 function Explanation({ record }: { readonly record: AuditRecord }): VNode {
   const field = (name: string): string => fieldOf(record, name);
+  const page = withQuery('/audit', { tail: 1, before: record.seq + 1, archives: 'true' });
+  const summary = useResource<RecordPage>(page, 0).data?.summaries?.[0];
   const reasons = (record.data?.reasons ?? []) as readonly string[];
   return (
     <Card title="Why" note="The reasons that the caller received, and the policies that decided.">
       <div class="pad">
+        {summary?.ref === record.ref && <CallSummary of={summary} />}
         <Facts
           of={{
             Principal: `${field('principal.type')} ${field('principal.id')}`,

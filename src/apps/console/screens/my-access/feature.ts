@@ -1,5 +1,6 @@
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
+import { OWN_CALLS } from '../activity/feature.js';
 import { STOPPED_CALL_SCREENS } from '../stopped-calls/feature.js';
 
 const screen = lazyScreens('my-access');
@@ -9,7 +10,7 @@ export const myAccess: Feature = {
   icon: 'key',
   screens: {
     '/console/me': screen('MyAccess'),
-    '/console/me/activity': screen('OwnCalls'),
+    '/console/me/activity': OWN_CALLS,
     '/console/me/budgets': screen('BudgetsScreen'),
     '/console/me/connections': screen('ConnectionsScreen'),
     '/console/me/teams/:team': screen('LedTeamScreen'),

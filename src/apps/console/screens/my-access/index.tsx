@@ -11,7 +11,6 @@ import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
-import { Calls } from '../activity/index.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { OwnPosture } from '../fleet/posture.js';
@@ -147,10 +146,6 @@ export function MyAccess(): VNode {
       )}
     </Page>
   );
-}
-
-export function OwnCalls(): VNode {
-  return <Calls isOwn />;
 }
 
 export { BudgetsScreen } from './budgets.js';

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useResource } from '../../api/resource.js';
 import type { PolicyTrial } from '../../api/types.js';
-import { Card, Facts, Named, Notice, Tags } from '../../components/layout.js';
+import { Badge, Card, Facts, Named, Notice, Tags } from '../../components/layout.js';
 import { type Column, Rows } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
@@ -10,6 +10,7 @@ import { UserLink } from '../links.js';
 import { POLL_MS } from './counts.js';
 
 type Affected = PolicyTrial['tried'];
+type Kinds = NonNullable<PolicyTrial['kinds']>;
 type Rule = PolicyTrial['rules'][number];
 type Example = NonNullable<Rule['examples']>[number] & { readonly rule: string };
 
@@ -22,7 +23,7 @@ const RESULTS: Readonly<Record<Example['result'], string>> = {
 
 const EXAMPLE_COLUMNS: readonly Column<Example>[] = [
   [
-    'Latest commands',
+    'Latest calls',
     ({ command, rule, targets }) => (
       <Named sub={targets ? `${rule}, with ${visible(targets)}` : rule}>
         <code>{visible(command)}</code>
@@ -42,6 +43,10 @@ function share({ calls, users }: Affected, all: Affected): string {
   return `${ofCalls}, ${users} of ${counted(all.users, 'user')}`;
 }
 
+function kindsText({ hook, model, tool, egress, other }: Kinds): string {
+  return `${hook} hook, ${model} model, ${tool} MCP, ${egress} egress, ${other} other`;
+}
+
 /** An invalid trial is among the screen's problems instead. */
 export function Trial(): VNode | null {
   const trial = useResource<PolicyTrial>('/policy/trial', POLL_MS).data;
@@ -49,8 +54,13 @@ export function Trial(): VNode | null {
   const { files, issues, since, tried, skipped, rules } = trial;
   const columns: Column<Rule>[] = [
     ['Rule', ({ id, change }) => <Named sub={change && sentenceCase(change)}>{id}</Named>],
-    ['Stricter', ({ stricter }) => share(stricter, tried)],
-    ['Looser', ({ looser }) => share(looser, tried)],
+    [
+      'Decided',
+      ({ matched = 0 }) =>
+        matched === 0 ? <Badge tone="warning">Not tried</Badge> : counted(matched, 'call'),
+    ],
+    ['Stricter', ({ matched, stricter }) => (matched ? share(stricter, tried) : 'Unknown')],
+    ['Looser', ({ matched, looser }) => (matched ? share(looser, tried) : 'Unknown')],
   ];
   const examples = rules.flatMap(({ id, examples = [] }) =>
     examples.map((one) => ({ ...one, rule: id })),
@@ -69,7 +79,8 @@ export function Trial(): VNode | null {
         <Facts
           of={{
             Files: <Tags names={files} />,
-            Tried: `${counted(tried.calls, 'hook call')} of ${counted(tried.users, 'user')}`,
+            Tried: `${counted(tried.calls, 'call')} of ${counted(tried.users, 'user')}`,
+            Kinds: trial.kinds && kindsText(trial.kinds),
             'First call': since && <Time at={since} />,
             'Skipped under load': counted(skipped, 'call'),
             Stricter: share(trial.stricter, tried),
@@ -82,7 +93,7 @@ export function Trial(): VNode | null {
       )}
       {examples.length > 0 && (
         <Rows
-          label="Commands whose result would change"
+          label="Calls whose result would change"
           columns={EXAMPLE_COLUMNS}
           rows={examples}
           keyOf={({ rule, ref }) => rule + ref}

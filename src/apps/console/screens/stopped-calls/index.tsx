@@ -13,6 +13,7 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { Request, Requester } from '../approvals/summary.js';
+import { Summary } from '../call-summary.js';
 import { OwnRequests } from '../my-access/budgets.js';
 import { NothingOffered, OfferItem } from '../my-access/offers.js';
 import { EXCEPTION_KIND, EXCEPTIONS_HOME } from './feature.js';
@@ -110,7 +111,9 @@ function Call({ id, call }: { readonly id: string; readonly call: Confirmation }
   const isCommand = isPlain && Object.keys(others).length === 0;
   return (
     <div class="pad stack">
-      {call.status === 'pending' && call.message && <Notice tone="warning" title={call.message} />}
+      {call.status === 'pending' && !call.summary && call.message && (
+        <Notice tone="warning" title={call.message} />
+      )}
       {call.status === 'confirmed' && (
         <Notice tone="ok" title="Allowed once. Tell the agent to repeat the call." />
       )}
@@ -120,6 +123,7 @@ function Call({ id, call }: { readonly id: string; readonly call: Confirmation }
       ) : (
         <Json label="Arguments" value={call.arguments} />
       )}
+      {call.summary && <Summary of={call.summary} omitsInput />}
       <Facts
         of={{
           Directory: call.directory,

@@ -1,0 +1,30 @@
+/** Looks up whether a record's approval or access request still waits for a decision. */
+import type { Ask } from '#runtime/actors/contract.js';
+import { CodedError } from '#runtime/failure.js';
+import type { Store } from '#storage/store.js';
+import { approvalKeys, approvalOf } from '../decisions/state.js';
+import { requests } from '../requests/contract.js';
+import { requestProblems } from '../requests/problems.js';
+import type { Statuses } from './slack.js';
+
+/** If a status cannot be read, it counts as pending: a needless notice is better than none. */
+export function currentStatuses(store: Store, ask: Ask): Statuses {
+  return {
+    approval: (ref) =>
+      store.documents(approvalKeys(ref)).then(
+        ([document]) => (document ? approvalOf(document.body).status : 'expired'),
+        () => 'pending',
+      ),
+    request: (id) =>
+      ask(requests)
+        .get({ id })
+        .then(
+          ({ status }) => status,
+          (error: unknown) => (isUnknown(error) ? 'ended' : 'pending'),
+        ),
+  };
+}
+
+function isUnknown(error: unknown): boolean {
+  return error instanceof CodedError && error.code === requestProblems.request_unknown.code;
+}

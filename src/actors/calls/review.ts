@@ -1,0 +1,106 @@
+/** Lists calls with their summaries, and searches their masked text. For auditors' routes. */
+import type { RouteContext } from '#http/routes/route.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { explain } from '../decisions/summaries/explain.js';
+import type { CallSummary, RecordedSummary } from '../decisions/summaries/summary.js';
+import type { CallPosition } from './call-store.js';
+import { calls, type ListCalls, type RecordedCall } from './contract.js';
+import { type FoundSummary, includesText, type ReadSummaries } from './recorded-summaries.js';
+
+export type ReviewedCall = RecordedCall & { readonly summary?: CallSummary };
+
+export interface SearchedCalls {
+  readonly items: readonly ReviewedCall[];
+  /** The last call that was searched. Absent if none is left. */
+  readonly last?: CallPosition | undefined;
+  /** Calls whose text was erased, was too large to record, or is in an audit archive. */
+  readonly unsearched: number;
+}
+
+/** Audit records per read. New call records wait for one read at most. */
+const REFS_PER_READ = 100;
+const CALLS_PER_READ = 500;
+/** A search returns after this long, so that its caller can show progress or cancel. */
+const SEARCH_MS = 1_000;
+
+/** By the decisions' refs. Lacks those whose audit record cannot be read. */
+export async function summariesOf(
+  ask: Ask,
+  refs: readonly string[],
+  isWhole = false,
+): Promise<Map<string, CallSummary>> {
+  const found = await findSummaries(ask, { refs, isWhole });
+  return explain(ask, new Map([...found].map(([ref, { summary }]) => [ref, summary])));
+}
+
+export async function withSummaries(
+  ask: Ask,
+  items: readonly RecordedCall[],
+  isWhole: boolean,
+): Promise<ReviewedCall[]> {
+  const refs = items.flatMap((call) => refToRead(call) ?? []);
+  return joined(items, await summariesOf(ask, refs, isWhole));
+}
+
+/** Newest first, without regard to letter case. */
+export async function searchCalls(
+  { ask, clock }: Pick<RouteContext, 'ask' | 'clock'>,
+  query: ListCalls,
+  wanted: string,
+): Promise<SearchedCalls> {
+  const endMs = clock.monotonicMs() + SEARCH_MS;
+  const text = wanted.toLowerCase();
+  const items: RecordedCall[] = [];
+  const recorded = new Map<string, RecordedSummary>();
+  let unsearched = 0;
+  let last = query.before;
+  do {
+    const page = await ask(calls).list({ ...query, before: last, limit: CALLS_PER_READ });
+    const refs = page.flatMap((call) => refToRead(call) ?? []);
+    const summaries = await findSummaries(ask, { refs, isWhole: false, text });
+    for (const call of page) {
+      if (items.length === query.limit) break;
+      last = { atMs: call.atMs, requestId: call.requestId };
+      const found = summaries.get(refToRead(call) ?? '');
+      if (found?.hasText || includesText([call.command, call.tool, call.model, call.host], text)) {
+        items.push(call);
+        if (found !== undefined) recorded.set(found.ref, found.summary);
+      } else if (refToRead(call) !== undefined && lacksText(found)) unsearched += 1;
+    }
+    if (page.length < CALLS_PER_READ && items.length < query.limit) last = undefined;
+  } while (last !== undefined && items.length < query.limit && clock.monotonicMs() < endMs);
+  return { items: joined(items, await explain(ask, recorded)), last, unsearched };
+}
+
+function lacksText(found: FoundSummary | undefined): boolean {
+  return found === undefined || !!found.summary.omitted || found.summary.programs !== undefined;
+}
+
+/** An allowed command has its own text, and an allowed model call or tunnel has none. */
+function refToRead({ kind, outcome, command, decision }: RecordedCall): string | undefined {
+  const hasInput = kind === 'hook' || kind === 'tool';
+  return command === undefined && (hasInput || outcome !== 'ok') ? decision : undefined;
+}
+
+async function findSummaries(ask: Ask, read: ReadSummaries): Promise<Map<string, FoundSummary>> {
+  const all = new Map<string, FoundSummary>();
+  for (let at = 0; at < read.refs.length; at += REFS_PER_READ) {
+    const refs = read.refs.slice(at, at + REFS_PER_READ);
+    // A damaged audit log must not hide the call records.
+    const found = await ask(calls)
+      .summaries({ ...read, refs })
+      .catch(() => []);
+    for (const one of found) all.set(one.ref, one);
+  }
+  return all;
+}
+
+function joined(
+  items: readonly RecordedCall[],
+  summaries: ReadonlyMap<string, CallSummary>,
+): ReviewedCall[] {
+  return items.map((call) => {
+    const summary = summaries.get(refToRead(call) ?? '');
+    return summary === undefined ? call : { summary, ...call };
+  });
+}

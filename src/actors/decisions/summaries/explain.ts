@@ -1,0 +1,46 @@
+/** Completes the summaries of one response. */
+import type { Ask } from '#runtime/actors/contract.js';
+import { requests } from '../../requests/contract.js';
+import { decisions } from '../contract.js';
+import type { CallSummary, RecordedSummary } from './summary.js';
+
+/** By the same keys. Never rejects: a list is more useful without messages than not at all. */
+export async function explain(
+  ask: Ask,
+  recorded: ReadonlyMap<string, RecordedSummary>,
+): Promise<Map<string, CallSummary>> {
+  const restricted = [...recorded].filter(([, { rules }]) => rules.length > 0);
+  const [explained, approvers] = await Promise.all([
+    restricted.length === 0
+      ? []
+      : ask(decisions)
+          .explain(restricted.map(([, summary]) => summary))
+          .catch(() => []),
+    approversOfExceptions(ask, [...recorded.values()]),
+  ]);
+  const all = new Map<string, CallSummary>();
+  for (const [key, { policy: _, ...summary }] of recorded) all.set(key, summary);
+  for (const [at, [key]] of restricted.entries()) {
+    const summary = explained[at];
+    if (summary === undefined) continue;
+    const allowedBy = summary.allowedBy?.map((one) => {
+      const by = one.kind === 'exception' && approvers.get(one.id);
+      return by ? { by, ...one } : one;
+    });
+    all.set(key, { ...summary, ...(allowedBy && { allowedBy }) });
+  }
+  return all;
+}
+
+/** An old request may be known only to the audit log. */
+async function approversOfExceptions(ask: Ask, summaries: readonly CallSummary[]) {
+  const all = summaries.flatMap(({ allowedBy = [] }) => allowedBy);
+  const ids = new Set(all.flatMap(({ kind, id }) => (kind === 'exception' ? id : [])));
+  const found = [...ids].map(async (id) => {
+    const request = await ask(requests)
+      .get({ id })
+      .catch(() => undefined);
+    return [id, request?.decision?.by] as const;
+  });
+  return new Map(await Promise.all(found));
+}

@@ -1,0 +1,69 @@
+/** Adds to summaries what their audit records lack: the rules' messages, and who approved. */
+import type { Policy } from '#policy/policy.js';
+import { messagesIn } from '#policy/rule-messages.js';
+import { BoundedCache } from '#runtime/collections/bounded-cache.js';
+import type { Store } from '#storage/store.js';
+import { archivedPolicy } from '../policy-history.js';
+import { approvalKeys, approvalOf, type PolicyHolder } from '../state.js';
+import type { CallSummary, RecordedSummary } from './summary.js';
+
+/** More versions of the policy than one page of calls usually spans. */
+const POLICIES_CACHED_MAX = 32;
+
+type Messages = ReadonlyMap<string, string | undefined>;
+
+export class Explanations {
+  private readonly messages = new BoundedCache<string, Messages>(POLICIES_CACHED_MAX);
+
+  constructor(
+    private readonly store: Store,
+    private readonly holder: PolicyHolder,
+  ) {}
+
+  async of(summaries: readonly RecordedSummary[]): Promise<CallSummary[]> {
+    const approvers = await this.approversOf(summaries);
+    const explained: CallSummary[] = [];
+    for (const { policy, rules, allowedBy, ...call } of summaries) {
+      const messages = policy && rules.length > 0 ? await this.messagesOf(policy) : undefined;
+      explained.push({
+        ...call,
+        rules: rules.map(({ id }) => {
+          const message = messages?.get(id);
+          return message === undefined ? { id } : { id, message };
+        }),
+        ...(allowedBy && {
+          allowedBy: allowedBy.map((one) => {
+            const by = one.kind === 'approval' && approvers.get(one.id);
+            return by ? { by, ...one } : one;
+          }),
+        }),
+      });
+    }
+    return explained;
+  }
+
+  /** Those of the policy that decided, which may have been edited since. */
+  private async messagesOf(digest: string): Promise<Messages> {
+    const known = this.messages.get(digest);
+    if (known !== undefined) return known;
+    const { active } = this.holder;
+    const messages =
+      active?.digest === digest
+        ? messagesOfActive(active)
+        : messagesIn((await archivedPolicy(this.store, digest)) ?? []);
+    this.messages.set(digest, messages);
+    return messages;
+  }
+
+  private async approversOf(summaries: readonly RecordedSummary[]) {
+    const all = summaries.flatMap(({ allowedBy = [] }) => allowedBy);
+    const refs = new Set(all.flatMap(({ kind, id }) => (kind === 'approval' ? id : [])));
+    const documents =
+      refs.size > 0 ? await this.store.documents([...refs].flatMap(approvalKeys)) : [];
+    return new Map(documents.map(({ id, body }) => [id, approvalOf(body).by]));
+  }
+}
+
+function messagesOfActive({ rules }: Policy): Messages {
+  return new Map(rules.map(({ id, message }) => [id, message]));
+}

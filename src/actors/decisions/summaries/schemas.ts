@@ -1,0 +1,33 @@
+import { array, optional, string } from 'superstruct';
+import { fields, name, word, yesOrNo } from '#http/schema/schema.js';
+import { RESULTS } from '#policy/verdict.js';
+
+/** Keeps a page of calls below a few megabytes. */
+export const LISTED_COMMAND_MAX = 2_000;
+
+/** What a reviewer needs of a call. All of it is masked as in the audit log. */
+export const callSummary = fields({
+  action: optional(name('The action that determined the result.')),
+  resource: optional(string()),
+  command: optional(string()),
+  programs: optional(array(string())),
+  arguments: optional(string()),
+  omitted: optional(yesOrNo('The command or the arguments were too large to record.')),
+  targets: optional(array(string())),
+  rules: array(
+    fields({
+      id: name('A rule that stopped the call or would have, or a built-in reason.'),
+      message: optional(string()),
+    }),
+  ),
+  observed: optional(word(RESULTS, 'In observe mode: the result that would have applied.')),
+  allowedBy: optional(
+    array(
+      fields({
+        kind: word(['approval', 'exception', 'mandate', 'confirmation'], 'What lifted a rule.'),
+        id: name('The ref of the approval or confirmation, or the ID of the request or mandate.'),
+        by: optional(name('Who gave it. If absent, search the audit log for the target `id`.')),
+      }),
+    ),
+  ),
+});

@@ -1,0 +1,133 @@
+/**
+ * The summary of a call. It is derived from the call's audit record whenever it is read, so there
+ * is no further copy of a command that must expire or be erased.
+ */
+import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
+import { TARGETS } from '#coding-agents/hooks/facts.js';
+import type { View } from '#http/schema/view.js';
+import type { Result } from '#policy/verdict.js';
+import { isRecord, parseObject } from '#runtime/json.js';
+import { type callSummary, LISTED_COMMAND_MAX } from './schemas.js';
+
+export type CallSummary = View<typeof callSummary>;
+type Allowance = NonNullable<CallSummary['allowedBy']>[number];
+
+/** It still lacks the rules' messages, and the names of approvers. */
+export interface RecordedSummary extends CallSummary {
+  /** The digest of the policy that decided. */
+  readonly policy?: string;
+}
+
+/** Earlier releases lack some fields, and a damaged record may lack any. */
+export interface DecisionData {
+  readonly action?: string;
+  readonly resource?: { readonly type?: string; readonly id?: string };
+  readonly context?: Readonly<Record<string, unknown>> | null;
+  readonly arguments?: Readonly<Record<string, unknown>> | null;
+  readonly decision?: string;
+  readonly reasons?: unknown;
+  readonly policy?: string | null;
+  readonly approval?: string | null;
+  readonly mandate?: { readonly id: string; readonly signer: string } | null;
+  readonly caller?: { readonly user?: string } | null;
+  readonly hook?: {
+    readonly tool?: string;
+    readonly confirm?: boolean;
+    readonly observed?: Result | null;
+    readonly confirmation?: string;
+    readonly targets?: unknown;
+  } | null;
+}
+
+/** Accepts a pending event or a chained record. Undefined for kinds other than `decision.made`. */
+export function summaryOfRecord(text: string): RecordedSummary | undefined {
+  const { kind, data } = parseObject(text) ?? {};
+  return kind === 'decision.made' && isRecord(data) ? summaryOf(data) : undefined;
+}
+
+export function summaryOf(data: DecisionData): RecordedSummary {
+  const { action, resource, context, policy, hook } = data;
+  const own = TARGETS.flatMap((name) => {
+    const value = context?.[name];
+    return typeof value === 'string' && value !== '' ? `${name}=${value}` : [];
+  });
+  const targets = Array.isArray(hook?.targets) ? hook.targets.map(String) : own;
+  const allowedBy = data.decision === 'allow' ? allowancesOf(data) : [];
+  return {
+    ...(action && { action }),
+    ...(resource?.id && { resource: resource.id }),
+    ...inputOf(data),
+    ...(targets.length > 0 && { targets }),
+    rules: restrictionsOf(data).map((id) => ({ id })),
+    ...(hook?.observed && hook.observed !== 'allow' && { observed: hook.observed }),
+    ...(allowedBy.length > 0 && { allowedBy }),
+    ...(policy && { policy }),
+  };
+}
+
+/** A hook's command, or that of a decision that was requested through the API. */
+export function commandOf({
+  action,
+  hook,
+  arguments: all,
+  context,
+}: DecisionData): string | undefined {
+  if (action !== 'shell:run' && (!hook || action === 'tool:call')) return undefined;
+  const command = all?.['command'] ?? context?.['command'];
+  return typeof command === 'string' ? command : undefined;
+}
+
+export function reasonsOf({ reasons }: DecisionData): string[] {
+  return Array.isArray(reasons) ? reasons.map(String) : [];
+}
+
+function inputOf(data: DecisionData): Partial<CallSummary> {
+  const { omitted, programs, hmac } = data.arguments ?? {};
+  // A tool's own arguments can have the same names.
+  const isReplaced = typeof hmac === 'string' && Object.keys(data.arguments ?? {}).length <= 3;
+  if (isReplaced && omitted === true && 'bytes' in (data.arguments ?? {})) return { omitted };
+  const isShell = !!data.hook && data.action !== 'tool:call';
+  if (isShell && Array.isArray(programs)) return { programs: programs.map(String) };
+  const command = commandOf(data);
+  if (command !== undefined) return { command };
+  const all = data.arguments ?? data.context?.['arguments'];
+  return isRecord(all) && Object.keys(all).length > 0 ? { arguments: JSON.stringify(all) } : {};
+}
+
+/** The reasons of a call that was simply allowed are permits, which a reviewer does not need. */
+function restrictionsOf(data: DecisionData): string[] {
+  const { decision, approval, mandate, hook } = data;
+  const reasons = reasonsOf(data);
+  const isAsked = hook?.confirm || hook?.confirmation || (hook?.observed ?? 'allow') !== 'allow';
+  const isStopped = decision !== 'allow' || approval || mandate || isAsked;
+  const lifted = exceptionsIn(reasons).map(({ rule }) => rule);
+  return [...new Set([...((isStopped && rulesOf(reasons)) || []), ...lifted])];
+}
+
+function allowancesOf(data: DecisionData): Allowance[] {
+  const { approval, mandate, hook, caller } = data;
+  const all: Allowance[] = [];
+  if (approval) all.push({ kind: 'approval', id: approval });
+  if (mandate) all.push({ kind: 'mandate', id: mandate.id, by: mandate.signer });
+  if (hook?.confirmation && caller?.user) {
+    all.push({ kind: 'confirmation', id: hook.confirmation, by: caller.user });
+  }
+  for (const { request } of exceptionsIn(reasonsOf(data)))
+    all.push({ kind: 'exception', id: request });
+  return all;
+}
+
+/** For a list. */
+export function shortened<Summary extends CallSummary>(summary: Summary): Summary {
+  const { command, arguments: all } = summary;
+  return {
+    ...summary,
+    ...(command && { command: shortText(command) }),
+    ...(all && { arguments: shortText(all) }),
+  };
+}
+
+export function shortText(text: string): string {
+  if (text.length <= LISTED_COMMAND_MAX) return text;
+  return `${text.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed()}…`;
+}

@@ -1,0 +1,72 @@
+/** The one summary of a call: its command, its targets, the rules, and who lifted them. */
+import type { VNode } from 'preact';
+import { visibleText } from '#runtime/text/invisible.js';
+import { withQuery } from '../api/client.js';
+import { useSession } from '../api/session.js';
+import type { CallSummary } from '../api/types.js';
+
+/** A longer command opens on request, so that a script does not fill the list. */
+const OPEN_CHARACTERS_MAX = 300;
+const ALLOWED = {
+  approval: 'Approved',
+  exception: 'Exception granted',
+  mandate: 'Mandate signed',
+  confirmation: 'Confirmed',
+} as const;
+
+type Allowance = NonNullable<CallSummary['allowedBy']>[number];
+
+function Text({ text }: { readonly text: string }): VNode {
+  // A whole HMAC would hide the rest of a command.
+  const shown = visibleText(text.replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]'));
+  if (shown.length <= OPEN_CHARACTERS_MAX) return <code>{shown}</code>;
+  return (
+    <div>
+      <code>{shown.slice(0, OPEN_CHARACTERS_MAX)}</code>
+      <details>
+        <summary>Show the rest</summary>
+        <code>{shown.slice(OPEN_CHARACTERS_MAX)}</code>
+      </details>
+    </div>
+  );
+}
+
+function Allowed({ of: { kind, id, by } }: { readonly of: Allowance }): VNode {
+  const text = by === undefined ? `${ALLOWED[kind]}: see by whom` : `${ALLOWED[kind]} by ${by}`;
+  if (!useSession().may('auditor')) return <div>{by === undefined ? ALLOWED[kind] : text}</div>;
+  return (
+    <div>
+      <a href={withQuery('/console/audit', { target: id })}>{text}</a>
+    </div>
+  );
+}
+
+interface SummaryProps {
+  readonly of: CallSummary;
+  /** The screen shows the command or the arguments itself. */
+  readonly omitsInput?: boolean;
+}
+
+export function Summary({ of, omitsInput = false }: SummaryProps): VNode {
+  const { action, resource, command, programs, omitted, targets = [], rules, allowedBy = [] } = of;
+  const file = action?.startsWith('file:') ? resource : undefined;
+  const input = omitsInput ? undefined : (command ?? file ?? of.arguments);
+  const all = [...targets, ...(command !== undefined && file ? [file] : [])];
+  return (
+    <div class="call-summary small">
+      {input !== undefined && <Text text={input} />}
+      {programs && <div class="muted">Programs: {visibleText(programs.join(', '))}</div>}
+      {omitted && <div class="muted">The input was too large to record.</div>}
+      {all.length > 0 && <div>Target: {visibleText(all.join(', '))}</div>}
+      {rules.map(({ id, message }) => (
+        <div key={id} class="muted">
+          Rule <strong>{id}</strong>
+          {message && `: ${visibleText(message)}`}
+        </div>
+      ))}
+      {allowedBy.map((one) => (
+        <Allowed key={one.id} of={one} />
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,37 @@
+/** Shows with a request for an exception the call that the rule had stopped. */
+
+import { calls } from '#actors/calls/contract.js';
+import { summariesOf } from '#actors/calls/review.js';
+import type { CallSummary } from '#actors/decisions/summaries/summary.js';
+import type { RequestView } from '#actors/requests/contract.js';
+import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
+import type { RequestDetails, RequestReader } from '#actors/requests/routes.js';
+import { mayActAs } from '#identity/roles.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { stoppedCallField } from './schemas.js';
+
+export const STOPPED_CALL: RequestDetails = { fields: stoppedCallField, add: withStoppedCall };
+
+/** As in Activity, only auditors see a command. Approvers and the requester see its rules. */
+async function withStoppedCall(
+  ask: Ask,
+  request: RequestView,
+  { roles, user }: RequestReader,
+): Promise<RequestView & { readonly stoppedCall?: CallSummary }> {
+  const isAuditor = mayActAs(roles, 'auditor');
+  const maySee = isAuditor || mayActAs(roles, 'approver') || user === request.user;
+  if (request.kind !== EXCEPTION_KIND || !maySee) return request;
+  // A request must be decidable while the call records cannot be read.
+  const [call] = await ask(calls)
+    .list({
+      filter: { user: request.user, rule: request.item },
+      before: { atMs: Math.ceil(request.askedAtMs) + 1, requestId: '' },
+      limit: 1,
+    })
+    .catch(() => []);
+  const ref = call?.decision;
+  const summary = ref && (await summariesOf(ask, [ref])).get(ref);
+  if (!summary) return request;
+  const rules = summary.rules.filter(({ id }) => id === request.item);
+  return { stoppedCall: isAuditor ? summary : { rules }, ...request };
+}
