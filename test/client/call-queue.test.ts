@@ -129,6 +129,10 @@ t.test(
     const origin = { repository: 'github.com/acme/shop', client: 'codex/1.2.3', promptId: 'p' };
     const billing = { key: 'key_1', tier: 'fast', cacheWrite1hTokens: 4, rules: ['no-opus'] };
     const releases = [
+      [
+        ['hasOrigins', 'hasBilling', 'hasRules', 'hasToolErrors'],
+        { ...origin, ...billing, toolError: true },
+      ],
       [['hasOrigins', 'hasBilling', 'hasRules'], { ...origin, ...billing }],
       [['hasOrigins'], origin],
       [[], {}],
@@ -138,7 +142,7 @@ t.test(
         const { state, open, all } = await startServer(t);
         const root = t.testdir();
         const client = open(join(root, 'live'));
-        client.record({ ...callOf(1), ...origin, ...billing });
+        client.record({ ...callOf(1), ...origin, ...billing, toolError: true });
         client.record(callOf(2));
         if (suffix === '.calls') await client.close();
         const copy = crashCopy(join(root, 'live'), join(root, 'copy'));
@@ -146,7 +150,7 @@ t.test(
         const names = readdirSync(copy, { recursive: true }) as string[];
         const text = readFileSync(join(copy, names.find((name) => name.endsWith(suffix))!), 'utf8');
         const readable = text.split('\n').filter((line) => line.startsWith('{'));
-        t.notMatch(readable.join(), /acme|codex|promptId|key_1|fast|cacheWrite|no-opus/);
+        t.notMatch(readable.join(), /acme|codex|promptId|key_1|fast|cacheWrite|no-opus|toolError/);
         t.notMatch(text, /^\+.*(key_1|fast|cacheWrite|no-opus)/m, 'release 1.1 reads these lines');
         Object.assign(state, { hasRoute: true, knownFlags });
         await open(copy).close();

@@ -32,6 +32,10 @@ const KEYS_MAX = 100_000;
 const USER_KEYS_MAX = 100;
 /** An expired key stays listed, so that its user can see why calls fail. */
 const EXPIRED_KEPT_MS = 30 * 86_400_000;
+/** Enough to replace a key after a vacation. */
+const EXPIRY_NOTICE_MS = 14 * 86_400_000;
+/** The usage of each is looked up, as for one page of the list. */
+const EXPIRING_MAX = 500;
 
 interface Draft {
   readonly state: ApiKeysState;
@@ -83,23 +87,42 @@ const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
     ids.flatMap((id) => state.byId.get(id) ?? []).map(({ id, name }) => [id, name] as const),
   createdBy: (state, creator, { storeTimeMs }) =>
     [...state.byId.values()]
-      .filter((key) => key.creatorType === 'user' && key.createdBy === creator)
-      .filter((key) => storeTimeMs < key.expiresAtMs && isListed(state, key, storeTimeMs))
+      .filter((key) => isCreatedBy(key, creator) && isWorking(state, key, storeTimeMs))
       .map(({ id, name, user }) => ({ kind: 'api-key', id, name, user })),
   unprovisioned: (state, _none, { storeTimeMs }) => {
     const users = [...state.byId.values()]
-      .filter((key) => storeTimeMs < key.expiresAtMs && isListed(state, key, storeTimeMs))
+      .filter((key) => isWorking(state, key, storeTimeMs))
       .map(({ user }) => user);
     return [...new Set(users)].filter((user) => !state.directory.named.get(user)?.isProvisioned);
   },
   endedOf: (state, user) => {
     const { generation, endedAtMs } = userIn(state.directory, user);
-    return [...state.byId.values()].filter(
-      (key) =>
-        key.user === user && key.generation === generation - 1 && endedAtMs < key.expiresAtMs,
-    ).length;
+    return [...state.byId.values()]
+      .filter((key) => key.user === user && key.generation === generation - 1)
+      .filter((key) => endedAtMs < key.expiresAtMs)
+      .map(({ id, name }) => ({ id, name }));
   },
+  heldBy: (state, user, { storeTimeMs }) =>
+    [...state.byId.values()]
+      .filter((key) => key.user === user && isWorking(state, key, storeTimeMs))
+      .map(({ id, name }) => ({ id, name })),
+  expiring: (state, { of }, { storeTimeMs }) =>
+    [...state.byId.values()]
+      .filter(({ expiresAtMs }) => expiresAtMs - storeTimeMs <= EXPIRY_NOTICE_MS)
+      .filter(({ expiresAtMs, createdAtMs }) => expiresAtMs - createdAtMs > EXPIRY_NOTICE_MS)
+      .filter((key) => of === undefined || key.user === of || isCreatedBy(key, of))
+      .filter((key) => isWorking(state, key, storeTimeMs))
+      .sort((one, other) => one.expiresAtMs - other.expiresAtMs)
+      .slice(0, EXPIRING_MAX),
 };
+
+function isCreatedBy({ creatorType, createdBy }: StoredKey, user: string): boolean {
+  return creatorType === 'user' && createdBy === user;
+}
+
+function isWorking(state: ApiKeysState, key: StoredKey, nowMs: number): boolean {
+  return nowMs < key.expiresAtMs && isListed(state, key, nowMs);
+}
 
 /** A key that is not listed can never work again, and its slot may be reused. */
 function isListed({ directory }: ApiKeysState, key: StoredKey, nowMs: number): boolean {

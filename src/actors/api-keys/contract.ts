@@ -3,7 +3,7 @@ import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
-import type { CreatedCredential } from '../directory/receipt.js';
+import type { CreatedCredential, NamedKey } from '../directory/receipt.js';
 import type { apiKey, createdApiKey } from './schemas.js';
 
 export type ApiKey = View<typeof apiKey>;
@@ -41,14 +41,21 @@ export const apiKeys = actor(
     list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),
     /** Includes keys that no longer work, until new ones replace them. */
     names: read<readonly string[], readonly (readonly [id: string, name: string])[]>(),
+    /**
+     * Working keys that expire within 14 days and were made to last longer, soonest first. `of`
+     * selects the keys that this user has or created.
+     */
+    expiring: read<{ readonly of?: string | undefined }, readonly ApiKey[]>(),
     /** Users who have a key that is not revoked. */
     userNames: read<PrefixPage, readonly string[]>(),
     /** Working keys that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Users who have working keys but are not provisioned through SCIM. */
     unprovisioned: read<void, readonly string[]>(),
-    /** How many keys the user's last deprovisioning ended. New keys replace those over time. */
-    endedOf: read<string, number>(),
+    /** The keys that the user's last deprovisioning ended. New keys replace those over time. */
+    endedOf: read<string, readonly NamedKey[]>(),
+    /** The keys that a deprovisioning would end now. */
+    heldBy: read<string, readonly NamedKey[]>(),
     create: write<CreateKey, View<typeof createdApiKey>>({ replaysItself: true }),
     revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true, usesReserve: true }),
   },

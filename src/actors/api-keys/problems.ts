@@ -22,6 +22,12 @@ export const apiKeyProblems = problems({
       'No `personal` entry in `workloads.yaml` has both that audience and the user, or one of ' +
       'their teams or SCIM groups.',
   },
+  api_key_budget_missing: {
+    status: 409,
+    title: 'No budget applies to API keys',
+    meaning: 'A key’s limit is its limit in a money budget with `per: key` and without `models`.',
+    usualCause: '`budgets.yaml` has no such budget.',
+  },
   api_key_not_found: {
     status: 404,
     title: 'API key not found',

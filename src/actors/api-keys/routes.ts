@@ -11,21 +11,40 @@ import {
   type RouteContext,
   requirePermanentAdmin,
 } from '#http/routes/route.js';
-import { fields, integerBetween, listOf, name, textLike, userName } from '#http/schema/schema.js';
+import {
+  fields,
+  integerBetween,
+  listOf,
+  name,
+  textLike,
+  userName,
+  word,
+} from '#http/schema/schema.js';
+import type { View } from '#http/schema/view.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
+import { budgetProblems } from '../budgets/problems.js';
+import { AMOUNT_MAX } from '../budgets/schemas.js';
 import { devices } from '../devices/contract.js';
 import { deviceProblems } from '../devices/problems.js';
 import { directoryProblems } from '../directory/problems.js';
-import type { CountEnded, KnowsUser, ListCreated } from '../directory/receipt.js';
+import type { KnowsUser, ListCreated, UserSources } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
 import { sessions } from '../sessions/contract.js';
-import { apiKeys } from './contract.js';
+import { type ApiKey, apiKeys } from './contract.js';
+import { applyLimit, checkedLimit } from './key-limit.js';
 import { MODEL_AUDIENCE, requireOwnAudiences } from './own-audiences.js';
 import { apiKeyProblems } from './problems.js';
-import { apiKey, createdApiKey, TTL_SECONDS_DEFAULT, TTL_SECONDS_MAX } from './schemas.js';
+import {
+  apiKey,
+  createdApiKey,
+  listedApiKey,
+  TTL_SECONDS_DEFAULT,
+  TTL_SECONDS_MAX,
+} from './schemas.js';
 
 const AUDIENCES_MAX = 32;
 
@@ -48,13 +67,23 @@ const createKey = defineRoute({
       ttlSeconds: optional(integerBetween(1, TTL_SECONDS_MAX, 'Lifetime.', TTL_SECONDS_DEFAULT)),
       audiences: optional(listOf(audience, 1, AUDIENCES_MAX)),
       postureExempt: optional(apiKey.schema.postureExempt),
+      limit: optional(
+        integerBetween(
+          0,
+          AMOUNT_MAX,
+          'Its limit in the first money budget with `per: key` that covers every model, in ' +
+            'millionths of a US dollar. Only an administrator can exceed that budget’s own.',
+        ),
+      ),
     }),
     example: { user: 'ann@example.com', name: 'nightly-report' },
   },
   answers: [{ status: 201, description: 'The key, with its secret.', body: createdApiKey }],
   problems: [
     apiKeyProblems.api_key_audience_denied,
+    apiKeyProblems.api_key_budget_missing,
     apiKeyProblems.api_key_limit_reached,
+    budgetProblems.budgets_awaited,
     deviceProblems.self_enrollment_denied,
     directoryProblems.user_inactive,
     httpProblems.permanent_role_needed,
@@ -68,8 +97,14 @@ const createKey = defineRoute({
     if (call.caller.kind === 'person' && call.caller.user === user) {
       await requireOwnAudiences(ask, user, audiences);
     }
-    const wanted = { user, name: call.body.name, ttlSeconds, audiences, postureExempt };
-    return { status: 201, view: await ask(apiKeys).create({ ...wanted, ...asAdmin(call) }) };
+    const { name, limit: wantedLimit } = call.body;
+    const isAdmin = onlyUser(call.caller) === undefined;
+    const limit =
+      wantedLimit === undefined ? undefined : await checkedLimit(ask, wantedLimit, isAdmin);
+    const wanted = { user, name, ttlSeconds, audiences, postureExempt, ...asAdmin(call) };
+    const created = await ask(apiKeys).create(wanted);
+    if (limit !== undefined) await applyLimit(ask, created.id, limit, wanted.by);
+    return { status: 201, view: created };
   },
 });
 
@@ -95,29 +130,40 @@ async function requireMayCreate(
 
 const pages = paging('API keys', BY_KEY);
 
-const listKeys = defineRoute({
-  operationId: 'listApiKeys',
-  summary: 'List API keys; a user without a role sees only their own',
-  method: 'GET',
-  path: '/api/v1/api-keys',
-  callers: ['session', 'viewer'],
-  query: fields({ ...pages.query, user: optional(userName()) }),
-  answers: [
-    {
-      status: 200,
-      description: 'One page. Expired keys are listed for 30 days, and revoked ones not at all.',
-      body: fields({ items: array(apiKey), ...pages.next }),
+/** Injected, because the module with the call totals depends on this one. */
+export type AddUsage = (ask: Ask, keys: readonly ApiKey[]) => Promise<View<typeof listedApiKey>[]>;
+
+const listKeys = (withUsage: AddUsage): Route =>
+  defineRoute({
+    operationId: 'listApiKeys',
+    summary: 'List API keys; a user without a role sees only their own',
+    method: 'GET',
+    path: '/api/v1/api-keys',
+    callers: ['session', 'viewer'],
+    query: fields({
+      ...pages.query,
+      user: optional(userName()),
+      with: optional(word(['usage'], 'Adds each key’s last use, spend and budget.')),
+    }),
+    answers: [
+      {
+        status: 200,
+        description: 'One page. Expired keys are listed for 30 days, and revoked ones not at all.',
+        body: fields({ items: array(listedApiKey), ...pages.next }),
+      },
+    ],
+    problems: [budgetProblems.budgets_awaited, httpProblems.stale],
+    handle: async ({ query, caller }, { ask }) => {
+      const { limit, after = '' } = pages.parse(query);
+      const own = caller.kind === 'person' && caller.roles.length === 0 ? caller.user : undefined;
+      const user = query.user === undefined ? own : canonicalUser(query.user);
+      if (own !== undefined && user !== own) throw problemError(httpProblems.role_missing);
+      const found = await ask(apiKeys).list({ user, after, limit: limit + 1 });
+      const page = pages.pageOf(found, limit, ({ id }) => id);
+      const items = query.with === undefined ? page.items : await withUsage(ask, page.items);
+      return { status: 200, view: { ...page, items } };
     },
-  ],
-  handle: async ({ query, caller }, { ask }) => {
-    const { limit, after = '' } = pages.parse(query);
-    const own = caller.kind === 'person' && caller.roles.length === 0 ? caller.user : undefined;
-    const user = query.user === undefined ? own : canonicalUser(query.user);
-    if (own !== undefined && user !== own) throw problemError(httpProblems.role_missing);
-    const found = await ask(apiKeys).list({ user, after, limit: limit + 1 });
-    return { status: 200, view: pages.pageOf(found, limit, ({ id }) => id) };
-  },
-});
+  });
 
 const revokeKey = defineRoute({
   operationId: 'revokeApiKey',
@@ -137,17 +183,22 @@ const revokeKey = defineRoute({
 /** For the receipt of a deprovisioning. */
 export const apiKeysCreatedBy: ListCreated = (ask, user) => ask(apiKeys).createdBy(user);
 
-export const countEndedKeys: CountEnded = (ask, user) => ask(apiKeys).endedOf(user);
+export const keysOfUser: UserSources['keys'] = {
+  held: (ask, user) => ask(apiKeys).heldBy(user),
+  ended: (ask, user) => ask(apiKeys).endedOf(user),
+};
 
 /** A key needs no sign-in, so it can be a user's only trace. */
 export const knownByKeys: KnowsUser = async (ask, user) => {
   const [working, ended] = await Promise.all([
     ask(apiKeys).list({ user, after: '', limit: 1 }),
-    countEndedKeys(ask, user),
+    ask(apiKeys).endedOf(user),
   ]);
-  return working.length > 0 || ended > 0;
+  return working.length > 0 || ended.length > 0;
 };
 
 export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 
-export const apiKeyRoutes: readonly Route[] = [createKey, listKeys, revokeKey];
+export function apiKeyRoutes(withUsage: AddUsage): readonly Route[] {
+  return [createKey, listKeys(withUsage), revokeKey];
+}

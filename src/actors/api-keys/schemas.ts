@@ -1,11 +1,15 @@
 /** API key schemas, for HTTP and for messages between threads. */
-import { array } from 'superstruct';
-import { fields, name, opaque, time, userName, yesOrNo } from '#http/schema/schema.js';
+import { array, optional } from 'superstruct';
+import { count, fields, name, opaque, time, userName, yesOrNo } from '#http/schema/schema.js';
+import { date } from '../budgets/schemas.js';
 
 const DAY_SECONDS = 86_400;
 export const TTL_SECONDS_DEFAULT = 90 * DAY_SECONDS;
 /** A forgotten key stops working within about a year. */
 export const TTL_SECONDS_MAX = 366 * DAY_SECONDS;
+
+/** The period of a key's listed spend. A key with a call in it counts as in use. */
+export const USAGE_DAYS = 30;
 
 export const apiKey = fields({
   id: name('The key ID.'),
@@ -16,6 +20,20 @@ export const apiKey = fields({
   createdBy: name('The admin token or user that created it.'),
   createdAt: time('When it was created.'),
   expiresAt: time('When it stops working.'),
+});
+
+export const keyBudget = fields({
+  name: name('The first money budget with `per: key` that covers every model.'),
+  period: name('Its period.'),
+  limit: count('The key’s limit, in millionths of a US dollar.'),
+  used: count('Its current usage, including holds.'),
+});
+
+export const listedApiKey = fields({
+  ...apiKey.schema,
+  lastUsedOn: optional(date('With `usage`: the day of its last billed model call, if any.')),
+  microusd: optional(count(`With \`usage\`: its spend in the last ${USAGE_DAYS} days.`)),
+  budget: optional(keyBudget),
 });
 
 export const createdApiKey = fields({

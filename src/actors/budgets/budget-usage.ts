@@ -33,9 +33,9 @@ export class BudgetUsage {
   }
 
   get limit(): number {
-    return (
-      this.use.ownLimit(this.budget)?.limit ?? defaultLimit(this.budget, this.subject, this.nowMs)
-    );
+    const own = this.use.ownLimit(this.budget);
+    if (own !== undefined && !own.onlyLowers) return own.limit;
+    return Math.min(own?.limit ?? Infinity, defaultLimit(this.budget, this.subject, this.nowMs));
   }
 
   get used(): number {
@@ -175,6 +175,7 @@ export class BudgetUsage {
   /** A temporary override may have ended by then. */
   private limitAt(atMs: number): number {
     const own = this.use.ownLimit(this.budget);
+    if (own?.onlyLowers) return this.limit;
     const lasting = [own, own?.revertsTo].find((one) => one && (one.untilMs ?? Infinity) > atMs);
     return lasting?.limit ?? defaultLimit(this.budget, this.subject, this.nowMs);
   }

@@ -191,9 +191,15 @@ export interface SetLimit extends AdminBudgetChange {
   readonly limit: number;
   readonly untilMs?: number;
   readonly reason: string;
+  /** For a new subject: an existing override stays, so that a repeated request undoes nothing. */
+  readonly isInitial?: boolean;
+  /** Set by a user who may only lower the limit: the budget's own applies whenever it is lower. */
+  readonly onlyLowers?: boolean;
 }
 
 export interface LimitOverride {
+  /** See `SetLimit`. */
+  readonly onlyLowers?: true;
   readonly limit: number;
   readonly untilMs: number | null;
   readonly reason: string;

@@ -172,7 +172,7 @@ function checkScope(yaml: YamlReader, index: number, written: Infer<typeof budge
   if (written.leadsMayAdd !== undefined && (per ?? subjects) !== 'user') {
     report('leadsMayAdd', 'leadsMayAdd needs per: user');
   }
-  if (written.callers && (per === undefined || per === 'user' || per === 'device')) {
+  if (written.callers && (per === undefined || ['user', 'device', 'key'].includes(per))) {
     report('callers', 'callers: workloads needs per: agent, team, root, prompt or all');
   }
   if (models && per === undefined) report('models', 'models needs per');

@@ -39,6 +39,7 @@ import { CallTables } from './call-tables.js';
 import {
   type AddCalls,
   calls,
+  type KeyUsageQuery,
   type ListCalls,
   type RecordedCall,
   type ReportRequest,
@@ -46,6 +47,7 @@ import {
   type SessionRepository,
 } from './contract.js';
 import { Days } from './days.js';
+import { keyUsage } from './key-usage.js';
 import type { CallRetention } from './options.js';
 import { callProblems } from './problems.js';
 import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
@@ -140,6 +142,9 @@ class CallsActor implements ActorHandlers {
         const today = this.days.at(this.clock.wallMs());
         const report = await spendReport(this.store, payload as ReportRequest, today);
         return { ...report, zone: this.days.zone };
+      }
+      if (kind === 'keyUsage') {
+        return keyUsage(this.store, payload as KeyUsageQuery, this.days.at(this.clock.wallMs()));
       }
       if (kind === 'seatReport') return this.seatReport(payload as SeatQuery);
       if (kind === 'usageToken') return this.usageToken(payload as string);

@@ -147,7 +147,7 @@ const CALL_COLUMNS: readonly Column<ShownCall>[] = [
   { heading: 'TIME (UTC)', value: ({ at }) => timeText(at) },
   { heading: 'CALLER', value: callerText },
   { heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' },
-  { heading: 'OUTCOME', value: ({ outcome }) => outcome },
+  { heading: 'OUTCOME', value: ({ outcome, toolError }) => (toolError ? 'tool error' : outcome) },
   {
     heading: 'COST',
     value: ({ microusd, estimated }) => (microusd ? markedCost(microusd, estimated) : '-'),

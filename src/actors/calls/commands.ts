@@ -50,9 +50,11 @@ function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
 
 /** Sends a number of days as is, because the dates depend on the server's time zone. */
 function rangeOf(given: GivenOptions<string>): Query {
-  if (given.on('last-month')) {
-    if ((given.text('since') ?? given.text('until')) === undefined) return { month: 'last' };
-    throw new UsageError('--last-month cannot be combined with --since or --until');
+  const [month, otherMonth] = ['this', 'last'].filter((one) => given.on(`${one}-month`));
+  if (otherMonth !== undefined) throw new UsageError('specify either --this-month or --last-month');
+  if (month !== undefined) {
+    if ((given.text('since') ?? given.text('until')) === undefined) return { month };
+    throw new UsageError(`--${month}-month cannot be combined with --since or --until`);
   }
   const since = given.text('since') ?? '30d';
   const to = given.text('until');
@@ -72,6 +74,7 @@ const SPEND: CommandSpec = {
     { name: 'by', value: 'LIST', help: `Group by any of ${GROUPINGS.join(', ')} (default user)` },
     { name: 'since', value: 'DAY', help: 'The first day, or a number of days (default 30d)' },
     { name: 'until', value: 'DAY', help: 'The last day (default: today)' },
+    { name: 'this-month', help: 'Report this calendar month so far' },
     { name: 'last-month', help: 'Report the previous calendar month' },
     ...DIMENSIONS.map((name) => (name === 'key' ? KEY_FILTER : filterOption(name))),
     {

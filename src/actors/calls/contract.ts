@@ -23,10 +23,24 @@ export interface ReportRequest extends Pick<SpendQuery, 'by' | 'filter'> {
   /** Default: today. */
   readonly to?: string | undefined;
   readonly days?: number | undefined;
-  /** The previous calendar month, instead of the three fields above. */
-  readonly month?: 'last' | undefined;
+  /** This or the previous calendar month, instead of the three fields above. */
+  readonly month?: 'this' | 'last' | undefined;
   /** Keeps this many values of the first dimension in `by`, and sums the others. */
   readonly top?: number | undefined;
+}
+
+export interface KeyUsageQuery {
+  readonly ids: readonly string[];
+  /** The days of spend, including today. */
+  readonly days: number;
+  /** Also searches the older totals for the keys that were not used in those days. */
+  readonly findsEarlierUse: boolean;
+}
+
+export interface KeyUsage {
+  readonly id: string;
+  readonly lastUsedOn: string;
+  readonly microusd: number;
 }
 
 export interface SessionRepository {
@@ -68,6 +82,7 @@ export const calls = actor(
     /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
     eraseCommands: write<CallFilter, number>(),
     spend: read<ReportRequest, SpendReport>(),
+    keyUsage: read<KeyUsageQuery, readonly KeyUsage[]>(),
     /** Newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),
     summaries: read<ReadSummaries, readonly FoundSummary[]>(),

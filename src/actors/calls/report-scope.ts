@@ -15,7 +15,9 @@ export const period = {
   from: optional(date('The first day. Default: as `days` specifies.')),
   to: optional(date('The last day. Default: today.')),
   days: optional(integerBetween(1, TOTALS_DAYS, 'The number of days, without `from`.', 30)),
-  month: optional(word(['last'], 'The previous calendar month, instead of a range of days.')),
+  month: optional(
+    word(['this', 'last'], 'This or the previous calendar month, instead of a range of days.'),
+  ),
 };
 
 const { team, agent, model } = dimensions;

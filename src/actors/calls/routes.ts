@@ -99,6 +99,7 @@ const addCalls = defineRoute({
         ),
       ),
       hasRules: optional(yesOrNo('Likewise, set it if a record has `rules`.')),
+      hasToolErrors: optional(yesOrNo('Likewise for `toolError`, with release 1.3.')),
       records: listOf(asGiven(sentCall), 1, CALL_RECORDS_MAX),
     }),
     example: {

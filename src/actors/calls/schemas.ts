@@ -67,6 +67,7 @@ export const sentCall = fields({
   session: optional(name('The session ID that the client sent. Untrusted.')),
   promptId: optional(name('The prompt ID that the client sent. Untrusted.')),
   tool: optional(name('The tool, as SERVER/NAME for MCP.')),
+  toolError: optional(yesOrNo('The call was forwarded, and the MCP server reported a failure.')),
   host: optional(name('The tunnel’s HOST:PORT.')),
   status: optional(integerBetween(100, 999, 'The provider’s HTTP status.')),
   reason: optional(opaque(REASON_LENGTH_MAX, 'Why the call was denied or ended.')),

@@ -114,7 +114,7 @@ export function rangeOf(
     if ((request.from ?? request.to ?? request.days) !== undefined) {
       throw invalid('"month" cannot be combined with "from", "to" or "days".');
     }
-    const to = addDays(firstOfMonth(today), -1);
+    const to = request.month === 'this' ? today : addDays(firstOfMonth(today), -1);
     return { from: firstOfMonth(to), to };
   }
   for (const name of ['from', 'to'] as const) {

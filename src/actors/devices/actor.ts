@@ -36,6 +36,7 @@ import { directoryView } from '../directory/shared-view.js';
 import { userIn } from '../directory/state.js';
 import { signInDueAtMs, type TeamViews } from '../directory/teams.js';
 import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import { listByLastSeen } from './by-last-seen.js';
 import {
   type ConfirmFirstUse,
   type DevicePage,
@@ -201,7 +202,10 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     page: ListDevices,
     { position, storeTimeMs, staleMs }: ReadView<StorageTypes>,
   ): Promise<DevicePage> {
-    const { found, ...next } = await this.finderOf(state).list(page, storeTimeMs);
+    const finder = this.finderOf(state);
+    const { found, ...next } = page.sort?.endsWith('seen')
+      ? await listByLastSeen(finder, this.lastSeen, page, storeTimeMs)
+      : await finder.list(page, storeTimeMs);
     const items = await this.views(state, found, storeTimeMs, staleMs !== undefined);
     return { items, epoch: position.epoch, ...next, ...(staleMs === undefined ? {} : { staleMs }) };
   }

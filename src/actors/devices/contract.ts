@@ -11,7 +11,13 @@ import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import type { DEVICE_SORTS, DEVICE_STATUSES, device, selfEnrollment } from './schemas.js';
+import type {
+  DEVICE_SORTS,
+  DEVICE_STATUSES,
+  device,
+  SEEN_SORTS,
+  selfEnrollment,
+} from './schemas.js';
 
 /** The caller of a call that both devices and administrators can make. */
 export type Caller =
@@ -119,7 +125,9 @@ export interface ListDevices extends AllowsStale {
   readonly prefix?: string | undefined;
   /** Any part of the name or user, or the beginning of the ID, in lowercase. */
   readonly part?: string | undefined;
-  readonly sort?: (typeof DEVICE_SORTS)[number] | undefined;
+  readonly sort?: (typeof DEVICE_SORTS | typeof SEEN_SORTS)[number] | undefined;
+  /** In an order by last use: the time that the previous page's last device had. */
+  readonly afterSeenMs?: number | undefined;
 }
 
 export type DeviceStatus = (typeof DEVICE_STATUSES)[number];
@@ -149,6 +157,8 @@ export interface DevicePage {
   readonly items: readonly DeviceView[];
   /** The `after` of the next page. Absent on the last one. */
   readonly next?: number;
+  /** The `afterSeenMs` of the next page. */
+  readonly nextSeenMs?: number;
   /** Set only if storage could not be read: the time since the last successful read. */
   readonly staleMs?: number;
   readonly epoch: string;

@@ -36,6 +36,12 @@ export const deviceProblems = problems({
     meaning: 'The user’s last sign-in is older than `signInMaxAge` in `teams.yaml`.',
     usualCause: 'A vacation. While the identity provider is down, use `halo session extend`.',
   },
+  devices_too_many_to_sort: {
+    status: 422,
+    title: 'Add a filter to sort more than 10,000 devices by last use',
+    meaning: 'The times of last use have no index, so each page reads those of all its matches.',
+    usualCause: 'The list of a large fleet has `sort=seen` and no filter, such as `platform`.',
+  },
   device_not_found: {
     status: 404,
     title: 'Device not found',

@@ -35,6 +35,7 @@ import {
   devicePages,
   deviceSearch,
   rotatedDevice,
+  SEEN_SORTS,
 } from './schemas.js';
 
 /** One hour. A device that is off for longer needs an operator to install its new credential. */
@@ -57,9 +58,15 @@ const listDevices = defineRoute({
     platform: optional(name('Only devices of this platform, in any letter case.')),
     status: optional(word(DEVICE_STATUSES, 'Only devices with this status.')),
     ...deviceSearch,
-    sort: optional(word(DEVICE_SORTS, 'The order. A leading `-` reverses it.')),
+    sort: optional(
+      word(
+        [...DEVICE_SORTS, ...SEEN_SORTS],
+        'The order. A leading `-` reverses it. `seen` is the last use, for up to 10,000 devices.',
+      ),
+    ),
   }),
   answers: [{ status: 200, description: 'One page.', body: devicePage, headers: STALE_HEADERS }],
+  problems: [deviceProblems.devices_too_many_to_sort],
   caching: 'entity-tag',
   handle: ({ query }, { ask }) => {
     const { user, platform, status, q, search, sort } = query;
@@ -76,11 +83,15 @@ export async function listedDevices(
   filter: Omit<ListDevices, 'limit' | 'after'>,
 ): Promise<Answer> {
   const { limit, after: from } = devicePages.parse(query);
-  if (from?.id !== undefined) throw cursorInvalid();
-  const page = await ask(devices).list({ limit, after: from?.after ?? 0, ...filter });
-  const { items, next, epoch } = page;
+  // Only in an order by last use does a cursor have a third part, which is a time.
+  const thirdPart = filter.sort?.endsWith('seen') ? /^\d{1,15}$/ : /^$/;
+  if (from !== undefined && !thirdPart.test(from.id ?? '')) throw cursorInvalid();
+  const position = { after: from?.after ?? 0, ...(from?.id && { afterSeenMs: Number(from.id) }) };
+  const page = await ask(devices).list({ limit, ...position, ...filter });
+  const { items, next, nextSeenMs, epoch } = page;
   if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
-  const last = next === undefined ? undefined : { epoch, after: next };
+  const seen = nextSeenMs === undefined ? {} : { id: String(nextSeenMs) };
+  const last = next === undefined ? undefined : { epoch, after: next, ...seen };
   const view = { items, next: devicePages.nextOf(last) };
   return { status: 200, view, headers: ageHeader(page.staleMs) };
 }

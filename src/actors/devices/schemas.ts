@@ -56,6 +56,8 @@ export const enrollmentToken = fields({
 /** A device that is both revoked and killed has the status `revoked`. */
 export const DEVICE_STATUSES = ['active', 'revoked', 'killed'] as const;
 
+/** Orders by last use, which have no index: see `by-last-seen.ts`. */
+export const SEEN_SORTS = ['seen', '-seen'] as const;
 export const DEVICE_SORTS = ['enrolled', '-enrolled', 'name', '-name', 'user', '-user'] as const;
 
 export const deviceSearch = {

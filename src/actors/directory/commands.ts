@@ -97,6 +97,7 @@ function userOutput(response: unknown, output: Output): CommandOutput {
       ended: counts.join(', '),
     }),
     ...tokenFacts(value.adminTokens),
+    ...keyFacts(value.apiKeys),
     ...createdFacts(created),
     ...factsOf({ by, reason, at, ref }),
   ];
@@ -126,6 +127,15 @@ function tokenFacts(tokens: Received<typeof receipt>['adminTokens']): readonly F
     ),
   ];
   return lines.map((line) => ['admin token', line]);
+}
+
+function keyFacts(keys: Received<typeof receipt>['apiKeys']): readonly Fact[] {
+  const { held = [], ended = [] } = keys ?? {};
+  const lines = [
+    ...held.map(({ id, name }) => `${id} (${name}): valid; deprovisioning will end it`),
+    ...ended.map(({ id, name }) => `${id} (${name}): ended`),
+  ];
+  return lines.map((line) => ['API key', line]);
 }
 
 function createdFacts(created: Received<typeof receipt>['created']): readonly Fact[] {

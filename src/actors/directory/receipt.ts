@@ -7,7 +7,7 @@ import { timeText } from '#runtime/time/instant.js';
 import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
 import { tokensOf } from './token-receipt.js';
 
-/** Counts the sessions, devices, requests or keys that the user's last deprovisioning ended. */
+/** Counts the sessions, devices or requests that the user's last deprovisioning ended. */
 export type CountEnded = (ask: Ask, user: string) => Promise<number>;
 
 /** Whether an actor has ever stored something for the user. */
@@ -26,11 +26,20 @@ export interface CreatedCredential {
   readonly user?: string;
 }
 
+export interface NamedKey {
+  readonly id: string;
+  readonly name: string;
+}
+
+type ListKeys = (ask: Ask, user: string) => Promise<readonly NamedKey[]>;
+
 export type ListCreated = (ask: Ask, user: string) => Promise<readonly CreatedCredential[]>;
 
 /** What the directory's routes need from actors that it cannot import. */
 export interface UserSources {
-  readonly ended: Readonly<Record<'sessions' | 'devices' | 'requests' | 'keys', CountEnded>>;
+  readonly ended: Readonly<Record<'sessions' | 'devices' | 'requests', CountEnded>>;
+  /** The API keys that a deprovisioning would end now, and those that the last one ended. */
+  readonly keys: Readonly<Record<'held' | 'ended', ListKeys>>;
   readonly knows: readonly KnowsUser[];
   readonly created: readonly ListCreated[];
   readonly seedBindings: (ask: Ask) => Promise<void>;
@@ -67,15 +76,19 @@ export async function receiptOf(
     const counts = await Promise.all(endedNames.map((one) => countEnded(ask, one)));
     return counts.reduce((sum, one) => sum + one);
   };
-  const [known, sessions, devices, requests, keys, lists] = await Promise.all([
+  const keysOf = async (users: readonly string[], list: ListKeys): Promise<NamedKey[]> =>
+    (await Promise.all(users.map((one) => list(ask, one)))).flat();
+  const [known, sessions, devices, requests, heldKeys, endedKeys, lists] = await Promise.all([
     isKnown(ask, user, identity, sources),
     total(sources.ended.sessions),
     total(sources.ended.devices),
     total(sources.ended.requests),
-    total(sources.ended.keys),
+    keysOf(names, sources.keys.held),
+    keysOf(endedNames, sources.keys.ended),
     Promise.all(sources.created.flatMap((list) => names.map((one) => list(ask, one)))),
   ]);
   const created = lists.flat();
+  const keys = endedKeys.length;
   const adminTokens = await tokensOf(context, names, active);
   const { held = [], ended = [] } = adminTokens ?? {};
   const body = {
@@ -92,6 +105,7 @@ export async function receiptOf(
     externalId: binding?.externalId || undefined,
     ended: { sessions, devices, requests, ...(keys > 0 && { keys }) },
     adminTokens,
+    apiKeys: heldKeys.length + keys > 0 ? { held: heldKeys, ended: endedKeys } : undefined,
     created:
       created.length > 0
         ? { total: created.length, items: created.slice(0, LISTED_MAX) }

@@ -20,6 +20,11 @@ export const adminTokens = fields({
   remaining: array(adminToken),
 });
 
+const namedKey = fields({ id: name('The key ID.'), name: name('What the key is for.') });
+
+/** A deprovisioning would end those in `held`, and the last one ended those in `ended`. */
+export const apiKeys = fields({ held: array(namedKey), ended: array(namedKey) });
+
 export const receipt = fields({
   user: userName(),
   known: optional(boolean()),
@@ -36,6 +41,7 @@ export const receipt = fields({
     keys: optional(count('API keys that it ended, if any. New keys replace them over time.')),
   }),
   adminTokens: optional(adminTokens),
+  apiKeys: optional(apiKeys),
   created: optional(
     fields({
       total: count('Working credentials that came from tokens the user created.'),

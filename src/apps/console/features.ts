@@ -14,7 +14,7 @@ import { mandates } from './screens/mandates/feature.js';
 import { models } from './screens/models/feature.js';
 import { myAccess } from './screens/my-access/feature.js';
 import { overview } from './screens/overview/feature.js';
-import { people } from './screens/people/feature.js';
+import { apiKeys, people } from './screens/people/feature.js';
 import { policy } from './screens/policy/feature.js';
 import { releases } from './screens/releases/feature.js';
 import { spend } from './screens/spend/feature.js';
@@ -34,6 +34,7 @@ export const FEATURES: readonly Feature[] = [
   people,
   teams,
   devices,
+  apiKeys,
   agents,
   models,
   gateways,

@@ -11,7 +11,7 @@ import { apiKeyCredential } from '#actors/api-keys/admission.js';
 import {
   apiKeyRoutes,
   apiKeysCreatedBy,
-  countEndedKeys,
+  keysOfUser,
   knownByKeys,
   unprovisionedWithKeys,
 } from '#actors/api-keys/routes.js';
@@ -66,6 +66,7 @@ import { type Catalog, catalogOf } from '#http/problems/catalog.js';
 import type { AuthenticationRoute, Route } from '#http/routes/route.js';
 import { connectionRoute } from './admissions/connection-route.js';
 import { admissionRoute } from './admissions/routes.js';
+import { withUsage } from './api-keys/key-usage.js';
 import { hookRoutes } from './hooks/routes.js';
 import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
@@ -124,7 +125,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   calls: { routes: [...callRoutes, ...usageRoutes] },
   catalog: { routes: catalogRoutes },
   'api-keys': {
-    routes: apiKeyRoutes,
+    routes: apiKeyRoutes(withUsage),
     credential: apiKeyCredential,
     knows: knownByKeys,
     created: apiKeysCreatedBy,
@@ -143,8 +144,8 @@ const USER_ROUTES = [
       devices: countEndedDevices,
       sessions: countEndedSessions,
       requests: countEndedRequests,
-      keys: countEndedKeys,
     },
+    keys: keysOfUser,
     knows: APIS.flatMap(({ knows }) => knows ?? []),
     created: APIS.flatMap(({ created }) => created ?? []),
     seedBindings: seedSessionBindings,

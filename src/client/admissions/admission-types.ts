@@ -23,7 +23,7 @@ export type Caller = {
   readonly key?: string;
 };
 
-export const SUBJECT_KINDS = ['user', 'team', 'agent', 'device', 'root', 'all'] as const;
+export const SUBJECT_KINDS = ['user', 'team', 'agent', 'device', 'root', 'key', 'all'] as const;
 /** In `budgets.yaml`, a budget can also be a cap on each of a caller's prompts. */
 export const BUDGET_SCOPES = [...SUBJECT_KINDS, 'prompt'] as const;
 export type BudgetUnit = NonNullable<HoldItem['unit']>;

@@ -41,6 +41,8 @@ export interface CallDetails {
   model: string;
   provider: string;
   tool: string;
+  /** The MCP server reported that the tool failed. The outcome is still `ok`. */
+  toolError: boolean;
   host: string;
   /** The HTTP status that the provider returned. */
   status: number;

@@ -3,6 +3,7 @@
 import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
+import { decodedBody } from '../request/content-encoding.js';
 import { cookiesIn } from '../request/cookies.js';
 import { checkedIdempotencyKey, idempotencyOf } from '../request/idempotency-key.js';
 import { parseJsonBody } from '../request/json-body.js';
@@ -13,7 +14,13 @@ import { bodyOf } from '../schema/view.js';
 import { AUDIT_REF_HEADER } from './audit-ref.js';
 import { acceptsBackground, withoutBackground } from './background.js';
 import type { Exchange } from './exchange.js';
-import type { Answer, Route, RouteCaller, RouteInput } from './route.js';
+import {
+  type Answer,
+  BODY_BYTES_MAX,
+  type Route,
+  type RouteCaller,
+  type RouteInput,
+} from './route.js';
 import { type Matched, parameterOf } from './router.js';
 
 const JSON_MEDIA_TYPE = /^ *application\/json *(?:; *charset="?utf-8"? *)?$/i;
@@ -58,10 +65,13 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
     if (route.method !== 'GET') this.key = checkedIdempotencyKey(this.header('idempotency-key'));
   }
 
-  /** Parses and validates the body; keeps no reference to `bytes`. */
-  readBody(bytes: Buffer): void {
+  /** Parses and validates the body; keeps no reference to `received`. */
+  readBody(received: Buffer): void {
     const { body, dialect, ignoresUnknown } = this.route;
     if (body === undefined) return;
+    const bytes = body.acceptsGzip
+      ? decodedBody(received, this.header('content-encoding'), body.bytesMax ?? BODY_BYTES_MAX)
+      : received;
     if (bytes.length > 0) {
       const sent = this.header('content-type')?.trim() ?? '';
       const type = dialect

@@ -163,6 +163,8 @@ export interface Route {
     readonly optional?: boolean;
     /** Default: `BODY_BYTES_MAX`. */
     readonly bytesMax?: number;
+    /** `bytesMax` then also applies after decompression. */
+    readonly acceptsGzip?: boolean;
     /** `application/x-www-form-urlencoded`. Default: JSON. */
     readonly isForm?: boolean;
   };
@@ -215,6 +217,7 @@ interface TypedRoute<Path, Query, Body>
     readonly example: NoInfer<Body>;
     readonly optional?: boolean;
     readonly bytesMax?: number;
+    readonly acceptsGzip?: boolean;
     readonly isForm?: boolean;
   };
   readonly answers: readonly (Omit<ResponseShape, 'body'> & { readonly body?: object })[];

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { BLOCK_WEIGHT } from '#actors/calls/call-store.js';
 import { runHalo } from '#apps/halo/program.js';
@@ -107,6 +108,22 @@ t.test('a device reports its seat’s usage over OTLP, apart from spend', async 
   });
   t.equal((await post([])).status, 400);
   t.equal((await post({ padding: 'x'.repeat(4 * 1024 * 1024) })).status, 413);
+  const postEncoded = async (bytes: Buffer, encoding = 'gzip'): Promise<number> => {
+    const headers = {
+      authorization: `Bearer ${usage}`,
+      'content-type': 'application/json',
+      'content-encoding': encoding,
+    };
+    const url = `${server.url}/api/v1/otlp/v1/logs`;
+    const response = await fetch(url, { method: 'POST', headers, body: bytes });
+    await response.text();
+    return response.status;
+  };
+  const zipped = gzipSync(JSON.stringify(first));
+  t.equal(await postEncoded(zipped), 200);
+  t.equal(await postEncoded(zipped.subarray(0, -9)), 400);
+  t.equal(await postEncoded(zipped, 'br'), 415);
+  t.equal(await postEncoded(gzipSync(`{}${' '.repeat(4 * 1024 * 1024 - 1)}`)), 413);
   for (const bearer of [credential, `${usage}0`])
     t.equal((await post(first, {}, bearer)).status, 401);
   for (const path of ['/seat-usage/token', '/seat-usage', '/hooks', '/auth/device']) {
@@ -138,6 +155,7 @@ t.test('a device reports its seat’s usage over OTLP, apart from spend', async 
     await spend(),
     /Total: \$0.000075 .*self-reported usage at list price.*\nsam +\$0.000152 /s,
   );
+  t.match(await spend('--this-month'), /Total: \$0.000075 .*from \d{4}-\d\d-01 to /);
   t.match(await spend('--last-month'), /from \d{4}-\d\d-01 to /);
   for (const [name, calls] of [
     ['sam', 2],

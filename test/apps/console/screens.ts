@@ -67,6 +67,7 @@ export async function seedMarkup(server: HaloServer): Promise<string[]> {
     '/budgets',
     '/people',
     '/devices',
+    '/api-keys',
     '/gateways',
     '/audit',
     `/kill-list/agent/${name}`,

@@ -17,7 +17,8 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   }
   const row = draft.row(budget.name, subject);
   const replaced = row.ownLimit(budget);
-  if (replaced?.limit !== limit || replaced.untilMs !== untilMs) {
+  const isSame = replaced?.limit === limit && replaced.untilMs === untilMs && !replaced.onlyLowers;
+  if (replaced === undefined || !(isSame || request.isInitial)) {
     const reason = unit.evidence.mask('reason', request.reason);
     unit.evidence.record({
       kind: 'budget.limit-set',
@@ -31,7 +32,8 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
         replaced: replacedLimit(replaced),
       },
     });
-    row.setOverride({ limit, untilMs, reason, by: by.id, atMs: unit.nowMs }, budget);
+    const override = { limit, untilMs, reason, by: by.id, atMs: unit.nowMs };
+    row.setOverride(request.onlyLowers ? { onlyLowers: true, ...override } : override, budget);
   }
   return draft.use(budget, subject).view();
 }

@@ -20,7 +20,7 @@ export interface SeatQuery {
   readonly from?: string | undefined;
   readonly to?: string | undefined;
   readonly days?: number | undefined;
-  readonly month?: 'last' | undefined;
+  readonly month?: 'this' | 'last' | undefined;
   readonly by: readonly (typeof SEAT_GROUPINGS)[number][];
   readonly filter: { readonly [Name in (typeof SEAT_DIMENSIONS)[number]]?: string | undefined };
   readonly top?: number | undefined;

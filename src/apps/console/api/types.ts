@@ -1,7 +1,7 @@
 /** Response types. Most come from the routes' schemas, so an API change can fail the build. */
 
 import type { agentSummary, explanation, revocation, teamSummary } from '#actors/agents/schemas.js';
-import type { apiKey } from '#actors/api-keys/schemas.js';
+import type { listedApiKey } from '#actors/api-keys/schemas.js';
 import type { exportPlan, omission } from '#actors/audit-chain/schemas.js';
 import type { sink } from '#actors/audit-export/schemas.js';
 import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/budgets/schemas.js';
@@ -13,7 +13,7 @@ import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
 import type { callSummary } from '#actors/decisions/summaries/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
-import type { adminTokens } from '#actors/directory/schemas.js';
+import type { adminTokens, apiKeys } from '#actors/directory/schemas.js';
 import type { fleetProfiles } from '#actors/fleet/profiles/schemas.js';
 import type { devicePosture, fleetDevice, fleetSummary, report } from '#actors/fleet/schemas.js';
 import type { gateway } from '#actors/gateways/schemas.js';
@@ -35,7 +35,7 @@ export type Connection = typeof connection.TYPE;
 export type Agent = typeof agentSummary.TYPE;
 export type TokenExplanation = typeof explanation.TYPE;
 export type TokenRevocation = typeof revocation.TYPE;
-export type ApiKey = typeof apiKey.TYPE;
+export type ApiKey = typeof listedApiKey.TYPE;
 export type Catalog = typeof catalog.TYPE;
 export type Budget = typeof budget.TYPE;
 export type ActivityCall = typeof listedCall.TYPE;
@@ -105,6 +105,7 @@ export type Role = Session['roles'][number];
 export interface UserStatus {
   readonly user: string;
   readonly adminTokens?: typeof adminTokens.TYPE;
+  readonly apiKeys?: typeof apiKeys.TYPE;
   readonly known: boolean;
   readonly active: boolean;
   readonly groups: readonly string[];

@@ -19,12 +19,14 @@ import { ErrorDetail } from './view.js';
 
 export type Values = Readonly<Record<string, string>>;
 
-/** A form field. Text fields are required. */
+/** A form field. */
 export interface Field {
   readonly name: string;
   readonly label: string;
   readonly hint?: string;
   readonly initial?: string;
+  /** A text field is required without it. */
+  readonly isOptional?: boolean;
   readonly maxLength?: number;
   readonly choices?: Choices;
   /** Makes the first choice, whose value must be empty, a placeholder that cannot be submitted. */
@@ -102,7 +104,7 @@ function Input({ field }: { readonly field: Field }): VNode {
           ref={input}
           aria-invalid={error !== undefined}
           onInput={(event) => setText(event.currentTarget.value)}
-          required
+          required={!field.isOptional}
           autocomplete="off"
           autocapitalize="off"
           maxLength={field.maxLength ?? QUERY_LENGTH_MAX}

@@ -34,7 +34,7 @@ import {
 } from './credentials.js';
 import { KillRejections } from './kills.js';
 import { ObserveMode, REPEATABLE_MS } from './observe-mode.js';
-import { decideDuringOutage } from './outage-decision.js';
+import { decideDuringOutage, needsBalances } from './outage-decision.js';
 import { OutageReports } from './outage-reports.js';
 import { OutageWatch } from './outage-watch.js';
 import { Pass } from './pass.js';
@@ -258,7 +258,7 @@ export class Admission {
     if (result?.admitted) {
       this.accepted.add(key, result);
       if (!isUp) return this.duringOutage(asker, needs, undefined);
-      if (result.hold !== undefined && config.onOutage.isAuto) {
+      if (result.hold !== undefined && needsBalances(config.onOutage, result)) {
         this.balances.learn(result.hold.items, result.usage ?? [], sentBefore);
         asker.claims?.push(this.balances.claim(result.hold.items));
       }

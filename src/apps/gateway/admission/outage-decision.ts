@@ -27,6 +27,14 @@ export interface OutageGrant {
   readonly unheld: readonly HoldItem[];
 }
 
+/** Whether an outage would limit this caller to its last known balances. */
+export function needsBalances(
+  { isAuto, allowsUnbudgeted }: { readonly isAuto: boolean; readonly allowsUnbudgeted: boolean },
+  { budgets }: Pick<Identified, 'budgets'>,
+): boolean {
+  return isAuto || (allowsUnbudgeted && budgets.some(({ per }) => per === 'key'));
+}
+
 export function decideDuringOutage(
   needs: Pick<AdmissionRequest, 'decision' | 'hold' | 'list'>,
   { checked, observed, accepted }: OutageEvidence,
@@ -40,8 +48,11 @@ export function decideDuringOutage(
     ? planHold(identified.budgets, needs.hold)
     : {};
   if (lacking !== undefined) return new Rejection('budget_subject_missing', lacking);
-  if (unheld.length === 0 || allowsUnbudgeted) return { identified, unheld };
-  if (!observed) return unavailable('budgets');
-  const exceeded = findExceeded(unheld);
+  if (unheld.length === 0) return { identified, unheld };
+  if (!observed && !allowsUnbudgeted) return unavailable('budgets');
+  // Nobody watches an application, so its key's own limit holds even if other budgets fail open.
+  const isOfKey = ({ budget }: HoldItem): boolean =>
+    identified.budgets.some(({ name, per }) => name === budget && per === 'key');
+  const exceeded = findExceeded(allowsUnbudgeted ? unheld.filter(isOfKey) : unheld);
   return exceeded === undefined ? { identified, unheld } : allowanceUsed(exceeded);
 }

@@ -170,7 +170,7 @@ pricesFile: ${PRICES_FILE}
 # must exist there, with the same unit, for example:
 #   budgets: [{name: spend, per: user, unit: microusd, period: month, limit: $50}]
 budgets:
-  - {name: spend, unit: microusd, per: user} # or per team, device, agent, root or all
+  - {name: spend, unit: microusd, per: user} # or per team, device, agent, root, key or all
 
 # metered lets users spend their whole budget, and can exceed it slightly. maximum never exceeds
 # it, but denies a call whose worst case does not fit.

@@ -106,5 +106,6 @@ function budgetsOf(
     if (per === undefined || same.per !== per || same.unit !== unit) continue;
     all.set(name, completed(models ? { name, unit, per, models } : { name, unit, per }));
   }
-  return [...all.values()];
+  // A budget per key is an addition to the others, so it never rejects a caller without a key.
+  return [...all.values()].filter(({ per }) => per !== 'key' || caller.key !== undefined);
 }

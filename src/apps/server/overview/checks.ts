@@ -24,6 +24,7 @@ import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHalodVersions } from './halod-check.js';
 import { checkHookMode } from './hook-mode-check.js';
 import { checkHooks } from './hooks-check.js';
+import { checkKeys } from './keys-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
 import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
@@ -281,6 +282,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'models', role: 'viewer', run: checkCatalogs },
   { name: 'budgets', role: 'viewer', run: checkBudgets },
   { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
+  { name: 'API keys', role: 'viewer', run: checkKeys },
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },

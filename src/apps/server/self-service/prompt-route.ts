@@ -6,6 +6,7 @@ import { requesterOf } from '#actors/devices/requester.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name, opaque } from '#http/schema/schema.js';
 import { client, session } from '../hooks/schemas.js';
+import { keyNotices } from './key-notices.js';
 import { noticesFor } from './notices.js';
 import { notice } from './schemas.js';
 import { updateNotices } from './update-notice.js';
@@ -48,7 +49,11 @@ export const promptRoute: Route = defineRoute({
       recordRepository(context, { user: device.user, session, repository });
     const spender = { user: device.user, device: device.id, agent };
     const update = updateNotices(call.header('user-agent'), clock.wallMs());
-    const notices = [...(await noticesFor(ask, spender, clock.wallMs())), ...update];
+    const [own, keys] = await Promise.all([
+      noticesFor(ask, spender, clock.wallMs()),
+      keyNotices(ask, device.user, clock),
+    ]);
+    const notices = [...own, ...keys, ...update];
     return { status: 200, view: { notices, consoleUrl: publicUrl } };
   },
 });

@@ -59,6 +59,7 @@ const exportLogs = defineRoute({
     struct: jsonObject('An `ExportLogsServiceRequest` in OTLP’s JSON encoding.'),
     example: { resourceLogs: [] },
     bytesMax: EXPORT_BYTES_MAX,
+    acceptsGzip: true,
   },
   answers: [
     {

@@ -33,7 +33,11 @@ export function ActivityLink({ filter }: { readonly filter: Query }): VNode | nu
   );
 }
 
-export function Outcome({ outcome }: Pick<ActivityCall, 'outcome'>): VNode {
+export function Outcome({
+  outcome,
+  toolError,
+}: Pick<ActivityCall, 'outcome' | 'toolError'>): VNode {
+  if (toolError && outcome === 'ok') return <Badge tone="warning">Tool error</Badge>;
   const tone: Tone = outcome === 'ok' ? 'ok' : NEUTRAL.test(outcome) ? 'warning' : 'danger';
   return <Badge tone={tone}>{outcome === 'ok' ? 'OK' : sentenceCase(outcome)}</Badge>;
 }

@@ -16,6 +16,7 @@ const SUBJECT_HINTS = {
   team: 'The team’s name.',
   agent: 'The agent’s name.',
   device: 'The device’s name or ID.',
+  key: 'The key’s ID, which starts with key_.',
   root: 'The ID of the first agent token of a delegation chain.',
   all: 'All callers share the subject “all”.',
   unknown: 'The user, team or agent, exactly as gateways report it.',

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { withQuery } from '../../api/client.js';
 import type { Budget } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { revokeToken } from '../agents/actions.js';
@@ -16,6 +17,14 @@ export function StopSubject({ budget, subject }: Props): VNode | null {
   const kind = subjectKind(budget);
   if (kind === 'all') return null;
   if (kind === 'root') return <ActionButton needs="admin" action={revokeToken(subject)} />;
+  if (kind === 'key') {
+    // A key cannot be killed, but that screen revokes it.
+    return (
+      <a class="button" href={withQuery('/console/api-keys', { q: subject })}>
+        Show API key
+      </a>
+    );
+  }
   if (kind !== undefined) return <KillToggle kind={kind} id={subject} />;
   return (
     <ActionButton needs="admin" action={killOfUnknownKind(subject)}>

@@ -8,6 +8,7 @@ export function subjectKind({ per, subjects }: Budget): Exclude<Budget['per'], '
 /** The word for one subject, such as `team`. */
 export function subjectNoun(budget: Budget): string {
   const kind = subjectKind(budget);
+  if (kind === 'key') return 'API key';
   if (kind === 'root') return 'root token';
   return kind === undefined || kind === 'all' ? 'subject' : kind;
 }

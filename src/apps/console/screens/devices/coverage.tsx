@@ -76,12 +76,14 @@ export function CoverageTotals(): VNode | null {
   const rest = unreported === 0 ? '' : ` No agent is reported by ${counted(unreported, 'device')}.`;
   return (
     <Card title="Coding agents" note={meaning + rest}>
-      <Rows
-        label="Coding agents"
-        columns={TOTAL_COLUMNS}
-        rows={agents}
-        keyOf={({ agent }) => agent}
-      />
+      <div class="rows">
+        <Rows
+          label="Coding agents"
+          columns={TOTAL_COLUMNS}
+          rows={agents}
+          keyOf={({ agent }) => agent}
+        />
+      </div>
     </Card>
   );
 }

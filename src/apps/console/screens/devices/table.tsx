@@ -20,13 +20,13 @@ export function DeviceStatus({ device }: { readonly device: Device }): VNode {
   return device.killed ? <Badge tone="danger">Killed</Badge> : <Badge tone="ok">Active</Badge>;
 }
 
-/** Storage has no index of the times at which devices were last seen. */
 export const DEVICE_SORTING: Sorting = {
   name: 'sort',
   standard: 'enrolled',
   orders: {
     Device: bothWays('name'),
     User: bothWays('user'),
+    'Last seen': bothWays('seen', true),
     Enrolled: bothWays('enrolled', true),
   },
 };

@@ -14,6 +14,7 @@ export const myAccess: Feature = {
     '/console/me/budgets': screen('BudgetsScreen'),
     '/console/me/connections': screen('ConnectionsScreen'),
     '/console/me/teams/:team': screen('LedTeamScreen'),
+    '/console/me/teams/:team/spend': lazyScreens('spend')('SpendScreen'),
     ...STOPPED_CALL_SCREENS,
   },
 };

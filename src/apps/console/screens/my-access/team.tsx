@@ -18,6 +18,14 @@ interface LedTeam {
   readonly requests: readonly AccessRequest[];
 }
 
+function SpendLink({ team }: { readonly team: string }): VNode {
+  return (
+    <a class="button" href={path`/console/me/teams/${team}/spend`}>
+      Spend report
+    </a>
+  );
+}
+
 function TeamRow({ team }: { readonly team: string }): VNode {
   const waiting = useResource<LedTeam>(path`/me/teams/${team}`).data?.requests.length;
   return (
@@ -25,6 +33,7 @@ function TeamRow({ team }: { readonly team: string }): VNode {
       <Named sub={waiting ? `${counted(waiting, 'request')} waiting for you` : undefined}>
         <a href={path`/console/me/teams/${team}`}>{team}</a>
       </Named>
+      <SpendLink team={team} />
     </li>
   );
 }
@@ -46,7 +55,7 @@ export function LedTeamScreen({ params: { team = '' } }: { readonly params: Para
   const resource = useResource<LedTeam>(path`/me/teams/${team}`);
   const scope = { filter: { team }, isLed: true };
   return (
-    <Page title={team} back={['My access', '/console/me']}>
+    <Page title={team} back={['My access', '/console/me']} actions={<SpendLink team={team} />}>
       <View of={resource}>
         {({ budgets }) => (
           <>

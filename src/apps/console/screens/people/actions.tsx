@@ -20,6 +20,10 @@ export function tokenTags(
   return names.length > 0 ? <Tags names={names} /> : undefined;
 }
 
+function keyTags(keys: readonly { name: string }[] = []): VNode | undefined {
+  return keys.length > 0 ? <Tags names={[...new Set(keys.map(({ name }) => name))]} /> : undefined;
+}
+
 /** Counts what a deprovisioning revoked, and lists the credentials that still need rotation. */
 export function Receipt({ of }: { readonly of: UserStatus }): VNode {
   const { user, ended, created, by, at, reason, adminTokens } = of;
@@ -36,6 +40,7 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
             counted(ended.requests, 'access request'),
             ...(ended.keys ? [counted(ended.keys, 'API key')] : []),
           ].join(', '),
+          'Ended API keys': keyTags(of.apiKeys?.ended),
           'Ended admin tokens': tokenTags(adminTokens?.ended),
           'Remaining admin tokens': tokenTags(adminTokens?.remaining),
           By: by,
@@ -93,7 +98,8 @@ export function signOut(user: string): Action<{ revoked: number }> {
   };
 }
 
-export function deprovision(user: string): Action<UserStatus> {
+export function deprovision({ user, apiKeys }: UserStatus): Action<UserStatus> {
+  const keys = keyTags(apiKeys?.held);
   return {
     title: 'Deprovision this user',
     verb: 'Deprovision',
@@ -102,6 +108,12 @@ export function deprovision(user: string): Action<UserStatus> {
     effect:
       'Their devices, sessions and temporary access end immediately, and they cannot sign in. ' +
       'Reinstating them does not bring any of it back. Admin tokens with their name stop working.',
+    preview: () =>
+      keys && (
+        <Notice tone="warning" title="The applications that use these API keys will stop">
+          {keys}
+        </Notice>
+      ),
     fields: [REASON],
     requiresTypedName: true,
     request: ({ reason }) => ({

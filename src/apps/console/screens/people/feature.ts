@@ -1,4 +1,4 @@
-import { path } from '../../api/client.js';
+import { path, withQuery } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
@@ -13,4 +13,15 @@ export const people: Feature = {
   needs: 'viewer',
   screens: { '/console/people': screen('PeopleList'), '/console/people/:user': screen('Person') },
   results: { user: hrefOf, session: (_id, user) => hrefOf(user) },
+};
+
+export const apiKeys: Feature = {
+  label: 'API keys',
+  icon: 'key',
+  section: 'Identity',
+  needs: 'viewer',
+  screens: { '/console/api-keys': screen('AllApiKeys') },
+  problems: {
+    api_key_expiring: (id) => ['Open API keys', withQuery('/console/api-keys', { q: id })],
+  },
 };

@@ -139,6 +139,8 @@ function Holdings({ user }: { readonly user: string }): VNode {
   );
 }
 
+export { AllApiKeys } from './api-keys.js';
+
 export function Person({ params }: { readonly params: Params }): VNode {
   const status = useResource<UserStatus>(path`/users/${params.user ?? ''}`);
   const { data } = status;
@@ -151,7 +153,7 @@ export function Person({ params }: { readonly params: Params }): VNode {
     <>
       <KillToggle kind="user" id={user} />
       {data.active ? (
-        <ActionButton needs="admin" action={deprovision(user)} />
+        <ActionButton needs="admin" action={deprovision(data)} />
       ) : (
         <ActionButton needs="admin" action={reinstate(user)} />
       )}

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { get, type Query, withQuery } from '../../api/client.js';
+import { get, path, type Query } from '../../api/client.js';
 import type { Resource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { SpendReport } from '../../api/types.js';
@@ -17,6 +17,7 @@ import {
 import { Card, Named, Notice, Page } from '../../components/layout.js';
 import { List, type Sorts } from '../../components/list.js';
 import type { Column } from '../../components/table.js';
+import type { Params } from '../../feature.js';
 import { csv } from '../../text/download.js';
 import { sentenceCase } from '../../text/format.js';
 import { ActivityLink, Sessions } from '../activity/calls.js';
@@ -29,8 +30,10 @@ import {
   markedDollars,
   nameOf,
   nounOf,
+  type Scope,
   type SpendItem,
   shortCount,
+  spendUrl,
   useSpend,
 } from './report.js';
 import { SeatUsage } from './seats.js';
@@ -41,6 +44,7 @@ const PERIODS: Choices = [
   ['1', 'Today'],
   ['7', 'Last 7 days'],
   ['', 'Last 30 days'],
+  ['this-month', 'This month'],
   ['last-month', 'Last month'],
   ['90', 'Last 90 days'],
   ['365', 'Last 365 days'],
@@ -230,8 +234,8 @@ function RepositoryAdvice({ items }: Pick<SpendReport, 'items'>): VNode | null {
   );
 }
 
-async function exported(filter: Query, by: Dimension): Promise<Blob> {
-  const { items, total, from, to } = await get<SpendReport>(withQuery('/spend', { ...filter, by }));
+async function exported(scope: Scope, by: Dimension): Promise<Blob> {
+  const { items, total, from, to } = await get<SpendReport>(spendUrl(scope, { by }));
   const counts = ['calls', 'input_tokens', 'cached_tokens', 'output_tokens'];
   const hasPrompts = total.prompts !== undefined;
   if (hasPrompts) counts.push('prompts', 'usd_per_prompt', 'cached_share');
@@ -266,12 +270,17 @@ function leadOf(query: Readonly<Record<string, string>>): string {
 }
 
 function periodOf({ days, from, to }: Readonly<Record<string, string>>): Query {
+  if (days === 'this-month') return { month: 'this' };
   if (days === 'last-month') return { month: 'last' };
   return days === 'custom' ? { from, to } : { days };
 }
 
-export function SpendScreen(): VNode {
-  const { query } = useLocation();
+/** With a `team` in its path, it is the screen of that team's leads, who need no role. */
+export function SpendScreen({ params }: { readonly params: Params }): VNode {
+  const { team: ledTeam } = params;
+  const isLed = ledTeam !== undefined;
+  const { query: given } = useLocation();
+  const query: typeof given = isLed ? { ...given, team: ledTeam } : given;
   const { days } = query;
   const by = DIMENSIONS.find((name) => name === query.by) ?? 'user';
   const chosen = DIMENSIONS.filter((name) => query[name]);
@@ -285,28 +294,36 @@ export function SpendScreen(): VNode {
     without: absent.join(),
     ...periodOf(query),
   };
-  const ranking = useSpend({ filter }, { by, top: RANKED_ROWS });
+  const scope = { filter, isLed };
+  const removable = chosen.filter((name) => !isLed || name !== 'team');
+  const groupings = GROUPINGS.filter(([name]) => !isLed || name !== 'team');
+  const ranking = useSpend(scope, { by, top: RANKED_ROWS });
   const actions = (
     <>
       {(absent.length === 0 || hasSessions) && <ActivityLink filter={callers} />}
-      <DownloadButton name={`spend-by-${by}.csv`} load={() => exported(filter, by)}>
+      <DownloadButton name={`spend-by-${by}.csv`} load={() => exported(scope, by)}>
         Export CSV
       </DownloadButton>
     </>
   );
   return (
-    <Page title="Spend" lead={leadOf(query)} actions={actions}>
+    <Page
+      title="Spend"
+      lead={leadOf(query)}
+      actions={actions}
+      {...(isLed && { back: [ledTeam, path`/console/me/teams/${ledTeam}`] as const })}
+    >
       {ranking.data && <Totals total={ranking.data.total} />}
       {ranking.data && by === 'repository' && chosen.length === 0 && (
         <RepositoryAdvice items={ranking.data.items} />
       )}
       <Card>
         <div class="filters">
-          <SelectFilter name="by" label="Group by" choices={GROUPINGS} />
+          <SelectFilter name="by" label="Group by" choices={groupings} />
           <SelectFilter name="days" label="Period" choices={PERIODS} />
           {days === 'custom' && <TextFilter name="from" label="From" type="date" />}
           {days === 'custom' && <TextFilter name="to" label="To" type="date" />}
-          {chosen.map((name) => (
+          {removable.map((name) => (
             <ChosenFilter
               key={name}
               text={`${sentenceCase(nounOf(name))}: ${query[name]}`}
@@ -321,14 +338,14 @@ export function SpendScreen(): VNode {
             />
           ))}
         </div>
-        <DailySpend scope={{ filter }} by={by} hrefOf={(item) => drillHref(query, item, by)} />
+        <DailySpend scope={scope} by={by} hrefOf={(item) => drillHref(query, item, by)} />
       </Card>
-      {ranking.data?.items.length !== 0 && ranking.error?.status !== 422 && (
+      {ranking.data?.items.length !== 0 && ![403, 422].includes(ranking.error?.status ?? 0) && (
         <Card title={`By ${nounOf(by)}`}>
           <Ranking of={ranking} by={by} />
         </Card>
       )}
-      <SeatUsage scope={{ filter }} by={by} />
+      <SeatUsage scope={scope} by={by} />
       {hasSessions && <Sessions scope={{ filter: { user, team, agent } }} standard="cost" />}
     </Page>
   );

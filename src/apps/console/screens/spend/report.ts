@@ -31,10 +31,13 @@ export interface Scope {
   readonly isLed?: boolean;
 }
 
-export function useSpend({ filter, isOwn, isLed }: Scope, query: Query): Resource<SpendReport> {
+export function spendUrl({ filter, isOwn, isLed }: Scope, query: Query): string {
   const ofOthers = isLed ? '/me/team/spend' : '/spend';
-  const url = withQuery(isOwn ? '/me/spend' : ofOthers, { ...filter, ...query });
-  return useResource(url, REPORT_POLL_MS);
+  return withQuery(isOwn ? '/me/spend' : ofOthers, { ...filter, ...query });
+}
+
+export function useSpend(scope: Scope, query: Query): Resource<SpendReport> {
+  return useResource(spendUrl(scope, query), REPORT_POLL_MS);
 }
 
 export function nameOf(item: SpendItem, by: Dimension): string {

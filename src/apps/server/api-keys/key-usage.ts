@@ -1,0 +1,59 @@
+/** What the daily call totals and the budgets know about API keys. */
+
+import { type ApiKey, apiKeys } from '#actors/api-keys/contract.js';
+import { findKeyBudget, standingIn } from '#actors/api-keys/key-limit.js';
+import { MODEL_AUDIENCE } from '#actors/api-keys/own-audiences.js';
+import { type listedApiKey, USAGE_DAYS } from '#actors/api-keys/schemas.js';
+import { calls } from '#actors/calls/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { RecentMap } from '#runtime/collections/recent-map.js';
+
+/** Every prompt and overview asks whether a key is in use, and the answer reads storage. */
+const CACHED_MS = { used: 3_600_000, unused: 10_000 };
+const CACHED_KEYS_MAX = 10_000;
+
+/** By key ID, on the monotonic clock. */
+const knownUse = new RecentMap<string, { isUsed: boolean; untilMs: number }>(CACHED_KEYS_MAX);
+
+export async function withUsage(
+  ask: Ask,
+  keys: readonly ApiKey[],
+): Promise<View<typeof listedApiKey>[]> {
+  const ids = keys.map(({ id }) => id);
+  const [usage, budget] = await Promise.all([
+    ask(calls).keyUsage({ ids, days: USAGE_DAYS, findsEarlierUse: true }),
+    findKeyBudget(ask),
+  ]);
+  const byId = new Map(usage.map(({ id, ...used }) => [id, used]));
+  const each = keys.map(async (key) => ({
+    ...key,
+    microusd: 0,
+    ...byId.get(key.id),
+    ...(budget && { budget: await standingIn(ask, budget, key.id) }),
+  }));
+  return Promise.all(each);
+}
+
+/**
+ * The keys that are in use and will soon expire, soonest first. Only model calls have totals, so a
+ * key for an MCP server or for egress always counts as in use.
+ */
+export async function expiringKeys(ask: Ask, monotonicMs: number, of?: string): Promise<ApiKey[]> {
+  const keys = await ask(apiKeys).expiring({ of });
+  const ids = keys
+    .map(({ id }) => id)
+    .filter((id) => (knownUse.get(id)?.untilMs ?? -Infinity) <= monotonicMs);
+  if (ids.length > 0) {
+    const usage = await ask(calls).keyUsage({ ids, days: USAGE_DAYS, findsEarlierUse: false });
+    const used = new Set(usage.map(({ id }) => id));
+    for (const id of ids) {
+      const isUsed = used.has(id);
+      knownUse.set(id, { isUsed, untilMs: monotonicMs + CACHED_MS[isUsed ? 'used' : 'unused'] });
+    }
+  }
+  return keys.filter(
+    ({ id, audiences }) =>
+      knownUse.get(id)?.isUsed || audiences.some((one) => one !== MODEL_AUDIENCE),
+  );
+}
