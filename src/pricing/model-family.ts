@@ -4,7 +4,7 @@ import { parseModelName } from '#policy/names/aliases.js';
 /** The first run of numbers, as in `claude-opus-5-5`, `gpt-6-1-sol` and `o4-mini`. */
 const VERSION = /(?<=-|^o)\d{1,3}(?:-\d{1,3})*(?=-|$)/;
 
-interface Release {
+export interface Release {
   /** The name without its version, such as `claude-opus` or `gpt-sol`. */
   readonly family: string;
   readonly version: readonly number[];
@@ -31,6 +31,18 @@ export function isOtherVersion(name: string, otherName: string): boolean {
   const one = releaseOf(name);
   const other = releaseOf(otherName);
   return one !== undefined && one.family === other?.family && compare(one, other) !== 0;
+}
+
+/** The first word of a name, such as `claude`, and its version. Undefined without a version. */
+export function generationOf(name: string): Release | undefined {
+  const release = releaseOf(name);
+  return release && { ...release, family: release.family.replace(/-.*/, '') };
+}
+
+/** For sorting. Names without a version come last. */
+export function newestFirst(name: string, otherName: string): number {
+  const none = { family: '', version: [] };
+  return compare(releaseOf(otherName) ?? none, releaseOf(name) ?? none);
 }
 
 export class ModelFamilies {

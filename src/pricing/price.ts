@@ -45,8 +45,8 @@ export interface CallBounds {
   readonly region?: string | undefined;
 }
 
-/** What to estimate: the tiers and tools that an entry lacks, or also the entry itself. */
-export type Estimates = 'none' | 'gaps' | 'all';
+/** What is estimated: the tiers and tools that an entry lacks, the entry itself, or both. */
+export type Estimates = 'none' | 'gaps' | 'entry' | 'all';
 
 /** One entry of the price table, with its defaults filled in. */
 export class Price {
@@ -80,7 +80,7 @@ export class Price {
       ...Object.values(longContext?.rates ?? {}),
     ]);
     this.isFree = [...all, ...this.tools.values()].every((rate) => rate === 0);
-    if (estimates === 'none' || this.isFree) return;
+    if (estimates === 'none' || estimates === 'entry' || this.isFree) return;
     for (const [name, times] of Object.entries(TIER_ESTIMATES[dialect])) {
       if (!this.tiers.has(name)) this.estimatedTiers.set(name, multiplied(this.standard, times));
     }
@@ -103,10 +103,21 @@ export class Price {
     // The tokens of a generated image are billed, but are not in the usage.
     const lacksImagePrice = usage.tools?.['image_generation'] && !this.hasTool('image_generation');
     if ((usage.hasUnpricedTokens || lacksImagePrice) && !this.isFree) return true;
-    const others = (usage.steps ?? []).map(({ model }) => model && priceOf?.(model));
+    const isStepEstimate = (step: UsageStep): boolean => {
+      if (step.isUnbilled) return false;
+      const price = step.model === undefined || !priceOf ? this : priceOf(step.model);
+      // An unknown model's step is charged at this model's price.
+      if (price === undefined) return true;
+      const tier = price === this ? usage.tier : step.tier;
+      return (
+        price.estimates === 'all' ||
+        price.estimates === 'entry' ||
+        price.estimatedTiers.has(tier ?? '') ||
+        (step.hasUnpricedTokens === true && !price.isFree)
+      );
+    };
     return (
-      [this, ...others].some((price) => price && price.estimates === 'all') ||
-      this.estimatedTiers.has(usage.tier ?? '') ||
+      (usage.steps ?? [usage]).some(isStepEstimate) ||
       Object.keys(usage.tools ?? {}).some((name) => this.estimatedTools.has(name))
     );
   }
@@ -118,9 +129,10 @@ export class Price {
   cost(usage: Usage, priceOf?: (model: string) => Price | undefined): number {
     let tokens = 0;
     for (const step of usage.steps ?? [usage as UsageStep]) {
+      if (step.isUnbilled) continue;
       const price = (step.model !== undefined && priceOf?.(step.model)) || this;
-      // Another model's step does not run in the requested tier.
-      tokens += price.tokenCost(step, price === this ? usage.tier : undefined, usage.region);
+      // Another model's step need not run in the requested tier.
+      tokens += price.tokenCost(step, price === this ? usage.tier : step.tier, usage.region);
     }
     return Math.ceil((tokens + this.toolFees(usage)) / MILLION);
   }

@@ -14,7 +14,9 @@ import {
 import { dependencyVersion } from '#cli/program/version.js';
 import { type CatalogData, PRICE_KEYS } from './catalog-data.js';
 import { CATALOG_PACKAGE } from './catalog-file.js';
+import { CATALOG_PROVIDERS } from './catalog-providers.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
+import { type PricePeriod, periodAround } from './price-periods.js';
 
 export interface PublishedPrice {
   /** The catalog's name for the model. */
@@ -34,12 +36,28 @@ export function bundledSource(): string {
 export class PriceCatalog {
   private readonly updated = new Map<string, Provider>();
 
-  /** Bundled models that the update lacks keep their prices. */
-  constructor(update: CatalogData = []) {
+  /** Bundled models that the update lacks keep their prices. Without `atMs`, prices are current. */
+  constructor(
+    private readonly update: CatalogData = [],
+    private readonly atMs?: number,
+  ) {
     for (const { id, models } of update) {
       const bundled = findProvider({ providerId: id }) as Provider;
       this.updated.set(id, { ...bundled, models: merge(bundled.models, models) });
     }
+  }
+
+  /** The same catalog with the prices of that time. */
+  at(atMs: number): PriceCatalog {
+    return new PriceCatalog(this.update, atMs);
+  }
+
+  /** The time around `atMs` in which no price changes. */
+  periodAround(atMs: number): PricePeriod {
+    return periodAround(
+      CATALOG_PROVIDERS.flatMap((provider) => this.all(provider)),
+      atMs,
+    );
   }
 
   /** The IDs of a provider's current models. */
@@ -55,7 +73,10 @@ export class PriceCatalog {
   /** Undefined if the data has no token prices for it. */
   price(provider: string, model: string): PublishedPrice | undefined {
     const updated = this.updated.get(provider);
-    return lookUp(model, updated ? { provider: updated } : { providerId: provider });
+    return lookUp(model, {
+      ...(updated ? { provider: updated } : { providerId: provider }),
+      ...(this.atMs !== undefined && { timestamp: new Date(this.atMs) }),
+    });
   }
 
   /** The provider whose own API has this URL. */

@@ -3,6 +3,8 @@
  * Anthropic messages, each as a whole body or as the events of a streamed response.
  */
 
+import { Refusals } from './refusals.js';
+
 /** The API format that a provider uses. */
 export type Dialect = 'openai' | 'anthropic';
 
@@ -24,6 +26,8 @@ export interface Usage {
   readonly region?: string;
   /** The provider bills some of the tokens at a rate that a price entry has no key for. */
   readonly hasUnpricedTokens?: true;
+  /** The model that took over after the requested one declined. */
+  readonly fallbackModel?: string;
   /** The counts by iteration, if there were several. Each is priced as a call of its own. */
   readonly steps?: readonly UsageStep[];
 }
@@ -31,6 +35,8 @@ export interface Usage {
 export interface UsageStep extends Usage {
   /** Absent for the requested model. */
   readonly model?: string;
+  /** A refusal that the provider does not bill. Its tokens still count toward rate limits. */
+  readonly isUnbilled?: true;
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -72,10 +78,12 @@ export class UsageReader {
   private cacheWrite = 0;
   private cacheWrite5m = 0;
   private cacheWrite1h = 0;
-  /** Anthropic's top-level counts are the sum of these iterations. */
+  /** Anthropic's top-level counts are the sum of these iterations, or of a fallback's. */
   private turns: readonly UsageStep[] = [];
   /** Its other iterations, such as compaction and advice, are billed in addition. */
   private extraSteps: readonly UsageStep[] = [];
+  private readonly refusals = new Refusals();
+  private fallbackModel: string | undefined;
   private region: string | undefined;
   private tier: string | undefined;
   private tools: Record<string, number> | undefined;
@@ -94,12 +102,13 @@ export class UsageReader {
   get usage(): Usage | undefined {
     if (this.input === undefined || this.output === undefined) return undefined;
     const counts = this.dialect === 'anthropic' ? this.anthropicCounts() : this.openAiCounts();
-    const { tier, tools, region } = this;
+    const { tier, tools, region, fallbackModel } = this;
     return Object.assign(
       counts,
       region === undefined ? undefined : { region },
       tier === undefined ? undefined : { tier },
       tools === undefined ? undefined : { tools },
+      fallbackModel === undefined ? undefined : { fallbackModel },
       this.hasUnpricedTokens ? { hasUnpricedTokens: true } : undefined,
     );
   }
@@ -129,10 +138,14 @@ export class UsageReader {
       cacheWrite1h: this.cacheWrite1h,
       output: this.output ?? 0,
     };
-    const { turns, extraSteps } = this;
-    if (turns.length < 2 && extraSteps.length === 0) return own;
-    const isItemized = tokensOf(sumOf(turns)) >= tokensOf(own);
-    const steps = [...(isItemized ? turns : [own]), ...extraSteps];
+    const { turns, extraSteps, refusals, fallbackModel: model, tier } = this;
+    if (turns.length < 2 && extraSteps.length === 0 && refusals.isEmpty) return own;
+    const isItemized = turns.length > 0 && tokensOf(sumOf(turns)) >= tokensOf(own);
+    const attempts = isItemized ? turns : [model === undefined ? own : { ...own, model }];
+    // The reported tier is that of the attempt that answered.
+    const withTier = (step: UsageStep): UsageStep =>
+      model !== undefined && step.model === model && tier !== undefined ? { ...step, tier } : step;
+    const steps = [...refusals.apply<UsageStep>(attempts).map(withTier), ...extraSteps];
     return { ...sumOf(steps), steps };
   }
 
@@ -186,6 +199,7 @@ export class UsageReader {
   private takeAnthropic(event: Json): void {
     const isStart = event['type'] === 'message_start';
     const usage = asObject((isStart ? asObject(event['message']) : event)['usage']);
+    const isRefusal = this.takeRefusals(event);
     const input = count(usage['input_tokens']);
     const output = count(usage['output_tokens']);
     const cacheRead = count(usage['cache_read_input_tokens']);
@@ -198,10 +212,25 @@ export class UsageReader {
       this.hasUnpricedTokens ||= hasOtherLifetime(breakdown);
       this.cacheWrite5m = count(breakdown['ephemeral_5m_input_tokens']) ?? this.cacheWrite5m;
       this.cacheWrite1h = count(breakdown['ephemeral_1h_input_tokens']) ?? this.cacheWrite1h;
-    } else if (!output) return;
+    } else if (!output && !isRefusal) return;
     this.output = output ?? this.output;
     this.takeAnthropicExtras(usage);
     if (!isStart && output !== undefined) this.isFinal = this.usage !== undefined;
+  }
+
+  /** Returns whether the event ends the response with a refusal. */
+  private takeRefusals(event: Json): boolean {
+    for (const block of [...asArray(event['content']), event['content_block']]) {
+      const { type, from, to, trigger } = asObject(block);
+      if (type !== 'fallback') continue;
+      this.refusals.addHandover(String(asObject(from)['model']), asObject(trigger)['category']);
+      const { model } = asObject(to);
+      if (typeof model === 'string') this.fallbackModel = model;
+    }
+    const stop = event['type'] === 'message_delta' ? asObject(event['delta']) : event;
+    if (stop['stop_reason'] !== 'refusal') return false;
+    this.refusals.setLast(asObject(stop['stop_details'])['category']);
+    return true;
   }
 
   private takeAnthropicExtras(usage: Json): void {
@@ -216,6 +245,8 @@ export class UsageReader {
     if (!Array.isArray(usage['iterations'])) return;
     const iterations = asArray(usage['iterations']).map(asObject);
     const isTurn = ({ type }: Json): boolean => type === 'message' || type === 'fallback_message';
+    const model = iterations.findLast(({ type }) => type === 'fallback_message')?.['model'];
+    if (typeof model === 'string') this.fallbackModel = model;
     this.turns = iterations.filter(isTurn).flatMap(readStep);
     this.extraSteps = iterations.filter((step) => !isTurn(step)).flatMap(readStep);
   }

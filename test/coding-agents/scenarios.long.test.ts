@@ -15,6 +15,7 @@ import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 import { CONFIRMATION_LINK, confirmInConsole } from './fixtures/confirm.js';
 import { Desk } from './fixtures/desk.js';
+import { offeredTools } from './fixtures/offered-tools.js';
 import { EDITIONS, openCodeScript } from './fixtures/real-clients.js';
 import {
   PLACEHOLDERS,
@@ -217,14 +218,14 @@ async function testOutage(t: Test, desk: Desk): Promise<void> {
   t.notOk(desk.has('crashed'), 'a hook that cannot start blocks the call');
 }
 
-/** Afterward, the client calls the provider directly with the user's own key. */
-async function testUndo(t: Test, desk: Desk): Promise<void> {
+/** Undoes the setup. With the returned variables, the client calls the provider directly. */
+async function leaveHalos(desk: Desk): Promise<object> {
   const { setup, client, name } = desk;
   await setup.must('halod', 'setup', name, '--undo');
   const { url } = setup.provider;
   if (name === 'codex') {
-    const provider = `[model_providers.own]\nname = "Own"\nbase_url = "${url}/v1"\n`;
-    setup.edit(client.settingsFile, (text) => `model_provider = "own"\n${text}\n${provider}`);
+    // Its built-in provider, because it offers fewer tools to any other.
+    setup.edit(client.settingsFile, (text) => `openai_base_url = "${url}/v1"\n${text}`);
   }
   if (desk.edition.title === 'opencode-2') {
     // Its running service does not get the variables below.
@@ -234,16 +235,50 @@ async function testUndo(t: Test, desk: Desk): Promise<void> {
       JSON.stringify({ ...JSON.parse(text), provider, model }),
     );
   }
-  const before = await setup.spent();
-  await desk.run([client.shell('touch unguarded admin-token')], {
+  return {
+    CODEX_API_KEY: 'own',
     ANTHROPIC_BASE_URL: name === 'opencode' ? `${url}/v1` : url,
     ANTHROPIC_API_KEY: 'own',
     COPILOT_PROVIDER_BASE_URL: url,
     COPILOT_PROVIDER_TYPE: 'anthropic',
     COPILOT_MODEL: PRODUCTS.copilot.defaultModel,
-  });
+  };
+}
+
+/** A tool may be missing on either side only if `halod setup` has named it. */
+async function testUndo(t: Test, desk: Desk): Promise<void> {
+  const { setup, client } = desk;
+  const withHalos = await offeredTools(desk);
+  const variables = await leaveHalos(desk);
+  await eventually(async () => (await setup.spent()) > 0, WITHIN_MS, 'the charge');
+  const without = await offeredTools(desk, variables);
+  t.ok(without.length > 3, 'the tools were found');
+  const differing = [...new Set([...withHalos, ...without])].filter(
+    (name) => withHalos.includes(name) !== without.includes(name),
+  );
+  t.strictSame(
+    differing.filter((name) => !desk.announced.includes(name)),
+    [],
+  );
+  const before = await setup.spent();
+  await desk.run([client.shell('touch unguarded admin-token')], variables);
   t.ok(desk.has('unguarded'), 'no hook runs');
   t.equal(await setup.spent(), before);
+}
+
+/** The other agents search within a model call, or on the user's machine. */
+async function testSearch(t: Test, desk: Desk): Promise<void> {
+  const { setup, client } = desk;
+  const respond = setup.provider.onCall;
+  setup.provider.onCall = (call) =>
+    call.path === '/v1/alpha/search' ? call.reply(200, { output: 'Found it' }) : respond(call);
+  matches(t, await desk.run([client.search!]), [/Found it/]);
+  const fees = async () => (await setup.admin('GET', '/spend')).total.toolMicrousd;
+  await eventually(async () => (await fees()) > 0, WITHIN_MS, 'the fee');
+  await setup.admin('PUT', '/kill-list/tool/openai%2Fweb_search', { reason: 'Case 8' });
+  matches(t, await desk.run([client.search!]), [/kill/]);
+  await setup.admin('DELETE', '/kill-list/tool/openai%2Fweb_search');
+  setup.provider.onCall = respond;
 }
 
 /** Whether a coding agent has this working directory. */
@@ -377,7 +412,8 @@ const SCENARIOS = {
   'an approval': testApproval,
   'a kill': testKill,
   'an outage': testOutage,
-  '--undo': testUndo,
+  'a web search': testSearch,
+  '--undo, and the same tools without Halos': testUndo,
 };
 
 function isSelected(variable: string, title: string): boolean {
@@ -391,7 +427,10 @@ if (isIsolated()) {
     if (scenarios.length > 0) {
       await t.test(edition.title, async (t) => {
         const desk = await Desk.start(t, edition);
-        for (const [title, play] of scenarios) await t.test(title, (t) => play(t, desk));
+        for (const [title, play] of scenarios) {
+          if (play !== testSearch || edition.client.search)
+            await t.test(title, (t) => play(t, desk));
+        }
       });
     }
     for (const dialect of dialects.slice(1).filter((one) => isSelected('SCENARIO', one))) {

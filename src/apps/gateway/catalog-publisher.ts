@@ -8,6 +8,7 @@ import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { GatewayConfig, Model } from './config/config.js';
 import { offered } from './config/model.js';
+import type { ModelTable } from './config/model-table.js';
 import type { FailingProvider } from './models/provider-health.js';
 
 const CHECK_MS = 1_000;
@@ -65,10 +66,11 @@ export class CatalogPublisher {
         dueMs: clock.monotonicMs() + HEALTH_MS,
       };
     }
-    const now = [source.config, problemOf(source), source.served.size, this.health.text];
+    const models = source.config.models.at(clock.wallMs());
+    const now = [source.config, models, problemOf(source), source.served.size, this.health.text];
     if (now.every((one, at) => one === this.last[at]) && clock.monotonicMs() < this.dueMs) return;
     this.last = now;
-    const publication = publicationOf(source, listenUrl);
+    const publication = publicationOf(source, models, listenUrl);
     let result = await this.publish(publication);
     if (!result.isAway && result.status === 422) {
       result = await this.publish({
@@ -105,9 +107,9 @@ function problemOf({ problem, rejectedKeys = [] }: Published): string | undefine
   return [...new Set([problem ?? [], rejectedKeys].flat())].join('; ') || undefined;
 }
 
-function publicationOf(source: Published, listenUrl: string) {
+function publicationOf(source: Published, models: ModelTable, listenUrl: string) {
   const { config, served, failing } = source;
-  const { models, mcp, sources } = config;
+  const { mcp, sources } = config;
   const url = mcp.publicUrl || reachableUrl(listenUrl);
   const used = [...served].flatMap((name) => models.get(name) ?? []);
   const listed = [...used, ...models.declared, ...models.values()].flatMap(offered);

@@ -18,6 +18,8 @@ import { openTunnel, proxyFor, UnsupportedProxy } from './proxy.js';
 
 /** Longer than the bundled proxies wait for Halos. */
 const CALL_MS_MAX = 15_000;
+/** A gateway answers a probe without asking the server. */
+const PROBE_MS_MAX = 5_000;
 /** A posture with 100 failing rules and their hints is far smaller. */
 const RESPONSE_BYTES_MAX = 1_048_576;
 /** `halod` has less than 1 MB, which even a slow mobile link delivers in this time. */
@@ -177,9 +179,30 @@ export class ServerClient {
 
   /** Calls a gateway's URL with this client's CA and proxy. Throws unless the call succeeds. */
   async callGateway(url: string, call: Omit<DeviceRequest, 'path'>): Promise<void> {
+    const { client, path } = this.gatewayAt(url);
+    await this.retrying(() => client.call({ ...call, path }));
+  }
+
+  /**
+   * Whether a POST to this URL reaches a route of a gateway, which then asks for a credential. An
+   * older gateway, or a proxy that sends it elsewhere, does not. Undefined during an outage.
+   */
+  async hasGatewayRoute(url: string): Promise<boolean | undefined> {
+    const { client, path } = this.gatewayAt(url);
+    try {
+      await client.call({ path, body: {} }, PROBE_MS_MAX);
+      return false;
+    } catch (error) {
+      if (!(error instanceof CallError)) throw error;
+      if (error.status === 0 || error.isTransient) return undefined;
+      return error.status === 401 && !(error instanceof ForeignResponse);
+    }
+  }
+
+  private gatewayAt(url: string): { readonly client: ServerClient; readonly path: string } {
     const { origin, pathname: path } = new URL(serverUrl(`the gateway’s publicUrl (${url})`, url));
     const client = new ServerClient({ ...this.access, url: origin, isGateway: true }, this.host);
-    await this.retrying(() => client.call({ ...call, path }));
+    return { client, path };
   }
 
   /**

@@ -18,6 +18,8 @@ const HELPER_TIMEOUT_MS = 20_000;
  * stream. Seven of them take about 25 s, as long as its defaults together.
  */
 const RETRIES = { request_max_retries: 1, stream_max_retries: 7 };
+/** Without it, Codex offers its newer models no web search at a provider other than its own. */
+const SEARCH_FLAG = 'supports_standalone_web_search';
 
 export const setup: SetupPart = {
   files: FILES,
@@ -38,6 +40,8 @@ export const setup: SetupPart = {
       { file, path: ['openai_base_url'], value: url },
     ];
   },
+  searchPath: '/v1/alpha/search',
+  lostToolsNotice,
   vendor: 'ChatGPT',
   hasLogin: ({ file }) => hasChatGptLogin(file),
   sessions: EARLIER_SESSIONS,
@@ -49,11 +53,21 @@ export const setup: SetupPart = {
   managedSteps,
 };
 
+function lostToolsNotice({
+  allowsWebSearch,
+  hasSearchRoute,
+}: Pick<Target, 'allowsWebSearch' | 'hasSearchRoute'>): string | undefined {
+  if (!allowsWebSearch) return 'Its web search is off, because the gateway does not allow it.';
+  if (hasSearchRoute) return undefined;
+  return 'Its newer models have no web search, because /v1/alpha/search is not served there.';
+}
+
 function choicesIn(settings: readonly Setting[]): ReturnType<SetupPart['choicesIn']> {
   const provider = settings.find(({ path }) => path.join() === 'model_providers,halos')?.value;
   return {
     gatewayUrl: isTable(provider) ? String(provider['base_url']).replace(/\/v1$/, '') : undefined,
     allowsWebSearch: !settings.some(({ path }) => path[0] === 'web_search'),
+    hasSearchRoute: isTable(provider) && provider[SEARCH_FLAG] === true,
     earlierProviders: settings.flatMap(({ path: [key, name = 'halos'] }) => {
       if (key === 'openai_base_url') return 'openai';
       return key === 'model_providers' && name !== 'halos' ? name : [];
@@ -72,6 +86,7 @@ function settings(target: Target): Setting[] {
     base_url: `${target.gatewayUrl}/v1`,
     wire_api: 'responses',
     ...RETRIES,
+    ...(target.allowsWebSearch && target.hasSearchRoute && { [SEARCH_FLAG]: true }),
   };
   return [
     { file, path: ['model_provider'], value: 'halos' },

@@ -27,6 +27,8 @@ export interface Target {
   readonly earlierProviders?: readonly string[];
   /** Whether every model of the client's dialect allows the provider's web search. */
   readonly allowsWebSearch: boolean;
+  /** Whether the client's `searchPath` reaches a gateway that serves it. Undefined: unknown. */
+  readonly hasSearchRoute?: boolean | undefined;
   /**
    * Undefined if the policy does not cover local actions. No hook is installed then, because it
    * would deny every call.
@@ -100,12 +102,19 @@ export interface SetupPart {
   /** The inverse of `settings`, for what only this agent's settings show. Reads any release's. */
   choicesIn(
     settings: readonly Setting[],
-  ): Pick<Target, 'gatewayUrl' | 'dialects' | 'allowsWebSearch' | 'earlierProviders'>;
+  ): Pick<
+    Target,
+    'gatewayUrl' | 'dialects' | 'allowsWebSearch' | 'hasSearchRoute' | 'earlierProviders'
+  >;
   /** Whether one settings file can serve several machines: a shell runs all of its commands. */
   readonly canTravel: boolean;
   /** An earlier setup's settings, other than hooks. `isOwn` recognizes a command of that setup. */
   leftoversIn(file: string, table: Table, isOwn: (value: unknown) => boolean): Setting[];
 
+  /** The gateway's route for its web search, if that is not a tool of its model calls. */
+  readonly searchPath?: string;
+  /** Tells the user which tools it has without Halos, but not with these settings. */
+  lostToolsNotice?(target: Pick<Target, 'allowsWebSearch' | 'hasSearchRoute'>): string | undefined;
   /** What the user must still do before its model calls go to the gateway. */
   remainingStep?(files: UserFiles): string;
 

@@ -68,7 +68,7 @@ export class SpanExport implements SpanSink {
     };
     const kind = SpanKind.CLIENT;
     const span = this.tracer.startSpan(name, { kind, startTime, attributes }, parent);
-    if (record.outcome !== 'ok') span.setStatus({ code: SpanStatusCode.ERROR });
+    if (record.outcome !== 'ok' || record.toolError) span.setStatus({ code: SpanStatusCode.ERROR });
     span.end(new Date(endMs));
   }
 
@@ -87,6 +87,7 @@ function operationOf({ kind }: CallRecord, route: string | undefined): string | 
 function attributesOf(record: CallRecord): Attributes {
   const { outcome, host, microusd } = record;
   const cacheWrites = (record.cacheWriteTokens ?? 0) + (record.cacheWrite1hTokens ?? 0);
+  const toolError = record.toolError ? 'tool_error' : undefined;
   const colon = host?.lastIndexOf(':');
   return {
     'gen_ai.request.model': record.model,
@@ -98,7 +99,7 @@ function attributesOf(record: CallRecord): Attributes {
     'gen_ai.usage.output_tokens': record.outputTokens,
     'server.address': host?.slice(0, colon),
     'server.port': host && Number(host.slice((colon ?? 0) + 1)),
-    'error.type': outcome === 'ok' ? undefined : outcome,
+    'error.type': outcome === 'ok' ? toolError : outcome,
     'halos.request_id': record.requestId,
     'halos.user': record.user,
     'halos.team': record.team,

@@ -1,6 +1,6 @@
 /** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
 import { fromJson, isRecord } from '#runtime/json.js';
-import { JsonObject } from '../http/json-object.js';
+import { JsonObject, objectOf } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 import { type Adaptation, type AllRewrites, isListed, rewritesFor } from './rewrites.js';
 
@@ -114,11 +114,7 @@ class Fields {
   }
 
   bytes(): Buffer {
-    const parts = [...this.values].flatMap(([key, value], at) => [
-      Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify(key)}:`),
-      value,
-    ]);
-    return Buffer.concat([Buffer.from('{'), ...parts, Buffer.from('}')]);
+    return objectOf(this.values);
   }
 }
 

@@ -29,10 +29,10 @@ const TABLE: readonly CloudRewrite[] = [
     dropFields: ['system.cache_control.scope', 'tools.cache_control.scope'],
   },
   {
-    // The one-hour cache needs no flag there.
+    // The one-hour cache needs no flag there, and `fallbacks` is never sent.
     clouds: ['bedrock'],
     applies: ({ path }) => path.startsWith('/messages'),
-    dropBetas: ['extended-cache-ttl-*'],
+    dropBetas: ['extended-cache-ttl-*', 'server-side-fallback-*'],
   },
   {
     clouds: ['vertex'],

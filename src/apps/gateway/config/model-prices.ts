@@ -32,6 +32,8 @@ export interface FoundPrice extends Pick<Model, 'rates' | 'priceSource' | 'estim
   readonly contextWindow?: number | undefined;
   /** The provider may bill more than `rates` lists. */
   readonly isPartial?: boolean | undefined;
+  /** A rule of the catalog for another version of the model matched its name. */
+  readonly isOfOtherVersion?: boolean | undefined;
 }
 
 export class ModelPrices {
@@ -81,7 +83,10 @@ export class ModelPrices {
     const rates = written ?? published?.entry;
     const priceSource = rates && (written ? 'file' : 'catalog');
     const isPartial = !written && published?.isPartial;
-    return { rates, priceSource, isPartial, contextWindow: published?.contextWindow };
+    const isOfOtherVersion =
+      !written && published && isOtherVersion(published.id, own ?? providerModel);
+    const contextWindow = published?.contextWindow;
+    return { rates, priceSource, isPartial, isOfOtherVersion, contextWindow };
   }
 
   private written(keys: readonly (string | undefined)[]): PriceEntry | undefined {

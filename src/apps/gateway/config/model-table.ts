@@ -2,16 +2,18 @@
 import { ALIAS_SUFFIX } from '#client/catalog.js';
 import { isSameModel } from '#policy/names/aliases.js';
 import type { CatalogData } from '#pricing/catalog-data.js';
-import { Price } from '#pricing/price.js';
+import { type Estimates, Price } from '#pricing/price.js';
 import type { Prices } from '#pricing/price-file.js';
+import type { PricePeriod } from '#pricing/price-periods.js';
 import type { PriceCatalog } from '#pricing/published-prices.js';
 import type { Dialect } from '#pricing/usage.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { BedrockCatalog, type Listing } from '../clouds/bedrock-catalog.js';
 import { usesCatalogIds, vendorOf } from '../clouds/cloud.js';
 import type { ConfigFile } from './config-file.js';
 import { type Model, offered, type Provider, perApi } from './model.js';
 import { ModelAliases } from './model-aliases.js';
-import { ModelPrices, ownName } from './model-prices.js';
+import { type FoundPrice, ModelPrices, ownName } from './model-prices.js';
 
 /** One provider of a model. `model` is its name there; `*` stands for the requested name. */
 interface Server {
@@ -52,7 +54,7 @@ function vendorsOf({ name, servers }: Entry, catalog: PriceCatalog | undefined):
   });
 }
 
-/** Whether `/v1/models` lists a pattern's match: its price and its ID are known, not guessed. */
+/** Whether the table lists a pattern's match: its price and its ID are known, not guessed. */
 function isKnown({ price, fallback, estimatedFrom, provider, cloudId, providerModel }: Model) {
   const hasId = !usesCatalogIds(provider.cloud) || (cloudId ?? providerModel) !== undefined;
   return price !== undefined && !fallback && !estimatedFrom && hasId;
@@ -78,6 +80,11 @@ export class ModelTable extends Map<string, Model> {
   private readonly modelPrices: ModelPrices;
   private readonly bedrock: BedrockCatalog | undefined;
   private readonly resolved = new Map<string, Model>();
+  private readonly catalog: PriceCatalog | undefined;
+  /** When this table's prices apply. */
+  private readonly period: PricePeriod;
+  /** The table that `at` last built for another period. */
+  private latest: ModelTable = this;
 
   static async open(
     entries: readonly Entry[],
@@ -92,22 +99,27 @@ export class ModelTable extends Map<string, Model> {
         servers.some(({ provider }) => usesCatalogIds(provider.cloud)),
     );
     const library = isNeeded ? await import('#pricing/published-prices.js') : undefined;
-    return new ModelTable(entries, prices, library && new library.PriceCatalog(update));
+    const catalog = library && new library.PriceCatalog(update);
+    return new ModelTable(entries, prices, catalog, systemClock.wallMs());
   }
 
   private constructor(
-    entries: readonly Entry[],
+    private readonly written: readonly Entry[],
     private readonly prices: Prices | undefined,
-    private readonly catalog: PriceCatalog | undefined,
+    undated: PriceCatalog | undefined,
+    atMs: number,
   ) {
     super();
+    const catalog = undated?.at(atMs);
+    this.catalog = catalog;
+    this.period = catalog?.periodAround(atMs) ?? { fromMs: -Infinity, untilMs: Infinity };
     this.modelPrices = new ModelPrices(prices, catalog);
     this.bedrock = catalog && new BedrockCatalog(catalog);
-    this.named = new Map(entries.map((entry) => [entry.name, entry]));
-    this.patterns = entries
+    this.named = new Map(written.map((entry) => [entry.name, entry]));
+    this.patterns = written
       .filter(({ name }) => isPattern(name))
       .sort((one, other) => other.name.length - one.name.length);
-    const models = entries.map((entry) => this.modelOf(entry));
+    const models = written.map((entry) => this.modelOf(entry));
     this.declared = models.flatMap(perApi);
     for (const model of models) if (!isPattern(model.name)) this.set(model.name, model);
     this.aliases = new ModelAliases([...this.values()].flatMap(perApi));
@@ -117,6 +129,15 @@ export class ModelTable extends Map<string, Model> {
         if (model?.name === id && offered(model).some(isKnown)) this.set(id, model);
       }
     }
+  }
+
+  /** The same models with the prices of that time, which the catalog changes by date and hour. */
+  at(atMs: number): ModelTable {
+    const { fromMs, untilMs } = this.latest.period;
+    if (atMs < fromMs || atMs >= untilMs) {
+      this.latest = new ModelTable(this.written, this.prices, this.catalog, atMs);
+    }
+    return this.latest;
   }
 
   override get(name: string): Model | undefined {
@@ -229,10 +250,8 @@ export class ModelTable extends Map<string, Model> {
       isAutomatic: true,
     };
     const found = this.modelPrices.find(other || requested);
-    const { rates, priceSource, estimatedFrom, contextWindow, isPartial } = found;
-    const gaps = this.prices?.estimates ? 'gaps' : 'none';
-    const isGuess = estimatedFrom !== undefined || (priceSource === 'fallback' && gaps !== 'none');
-    const estimates = isGuess || isPartial ? 'all' : gaps;
+    const { rates, priceSource, estimatedFrom, contextWindow } = found;
+    const estimates = estimatesOf(found, this.prices?.estimates === true);
     return {
       ...entry,
       ...(own !== undefined && { providerModel: own }),
@@ -241,6 +260,7 @@ export class ModelTable extends Map<string, Model> {
       servedAs,
       unavailable: unlisted,
       maxInputTokens: entry.maxInputTokens ?? contextWindow ?? INPUT_TOKENS_DEFAULT,
+      contextWindow: entry.maxInputTokens ?? contextWindow,
       maxOutputTokens: entry.maxOutputTokens ?? OUTPUT_TOKENS_DEFAULT,
       price: rates && new Price(rates, provider.dialect, provider.priceFactor, estimates),
       rates,
@@ -250,6 +270,13 @@ export class ModelTable extends Map<string, Model> {
       pattern: this.named.has(name) ? undefined : pattern?.name,
     };
   }
+}
+
+function estimatesOf(found: FoundPrice, fillsGaps: boolean): Estimates {
+  const { estimatedFrom, priceSource, isPartial, isOfOtherVersion } = found;
+  if (estimatedFrom !== undefined || isPartial) return 'all';
+  if (fillsGaps) return priceSource === 'fallback' ? 'all' : 'gaps';
+  return isOfOtherVersion ? 'entry' : 'none';
 }
 
 /** Combines the providers of one API. Those without a price are left out, unless none has one. */

@@ -30,6 +30,8 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   /** Why its provider does not serve it; its calls are then rejected. */
   readonly unavailable?: string | undefined;
   readonly maxInputTokens: number;
+  /** `maxInputTokens`, unless that is only a default. */
+  readonly contextWindow?: number | undefined;
   readonly maxOutputTokens: number;
   /** Undefined if it has none; its calls are then rejected. */
   readonly price: Price | undefined;

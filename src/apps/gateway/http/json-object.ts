@@ -85,10 +85,16 @@ export class JsonObject {
     this.changes.set(key, value);
   }
 
+  /** Leaves a field out of the result of `edited`. */
+  remove(key: string): void {
+    this.set(key, undefined);
+  }
+
   /** The same buffer if nothing was set. */
   edited(): Buffer {
     const { bytes, fields, changes } = this;
     if (changes.size === 0) return bytes;
+    if ([...changes.values()].includes(undefined)) return this.rebuilt();
     const parts: Buffer[] = [];
     let copied = 0;
     for (const { key, start, end } of fields.values()) {
@@ -108,6 +114,15 @@ export class JsonObject {
       inserted,
       bytes.subarray(close),
     ]);
+  }
+
+  private rebuilt(): Buffer {
+    const values = this.rawFields();
+    for (const [key, value] of this.changes) {
+      if (value === undefined) values.delete(key);
+      else values.set(key, Buffer.from(JSON.stringify(value)));
+    }
+    return objectOf(values);
   }
 
   /** Finds the top-level fields and bounds the work of `JSON.parse`, which validates the rest. */
@@ -150,6 +165,15 @@ export class JsonObject {
     this.fields.set(folded, field);
     return field;
   }
+}
+
+/** The JSON object with these keys and the bytes of their values. */
+export function objectOf(values: ReadonlyMap<string, Buffer>): Buffer {
+  const parts = [...values].flatMap(([key, value], at) => [
+    Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify(key)}:`),
+    value,
+  ]);
+  return Buffer.concat([Buffer.from('{'), ...parts, Buffer.from('}')]);
 }
 
 export function invalid(message: string): Rejection {

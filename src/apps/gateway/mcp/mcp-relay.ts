@@ -14,6 +14,7 @@ import type { KeyMask } from '../http/key-mask.js';
 import { type Buffers, joined } from '../http/request-body.js';
 import type { Limits } from '../limits.js';
 import { SESSION_HEADER, type Sessions } from './sessions.js';
+import { reportsFailure } from './tool-failure.js';
 
 /** Sees each message before the client does, and may resolve with a replacement. */
 export type Interceptor = (message: unknown) => Promise<object | undefined>;
@@ -28,6 +29,8 @@ export interface McpRelayParts {
   readonly buffers: Buffers;
   readonly limits: Limits;
   readonly intercept: Interceptor | undefined;
+  /** For a tool call: called if the server reports that it failed. */
+  readonly onToolError?: (() => void) | undefined;
   /** Called once. After a rejection, the owner ends the response. */
   readonly onEnd: (rejection: Rejection | undefined) => void;
 }
@@ -100,6 +103,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
       const events = this.splitter.push(chunk.toString('latin1'));
       if (this.splitter.rest.length > limits.eventBytes) return this.stop(tooMuch());
       if (events === '') return true;
+      this.watchForToolError(events);
       if (this.parts.intercept === undefined) return response.write(mask.text(events), 'latin1');
       this.bytes += events.length;
       this.enqueue(events, (text) => {
@@ -122,8 +126,14 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   onComplete(): void {
     if (this.isFinished) return;
     const rest = this.splitter?.rest ?? joined(this.chunks).toString('latin1');
+    this.watchForToolError(rest);
     if (this.parts.intercept === undefined) this.finish(rest);
     else this.enqueue(rest, (text) => this.finish(text));
+  }
+
+  private watchForToolError(latin1: string): void {
+    const { onToolError } = this.parts;
+    if (onToolError && reportsFailure(latin1, this.splitter !== undefined)) onToolError();
   }
 
   private enqueue(latin1: string, write: (latin1: string) => void): void {

@@ -76,6 +76,8 @@ interface Call {
   pass?: Pass;
   message?: Message;
   decision?: Decision | undefined;
+  /** The MCP server reported that the tool failed. */
+  toolError?: true;
 }
 
 /** A message that has been read and checked. */
@@ -229,7 +231,11 @@ export class McpRoutes {
     return new Promise((onEnd) => {
       const parts = { response, pass, sessions, buffers, limits, intercept, onEnd };
       const isAsUser = accessToken !== undefined;
-      const relay = new McpRelay({ ...parts, mask, isAsUser });
+      const noteError = (): void => {
+        call.toolError = true;
+      };
+      const onToolError = call.message?.tool && noteError;
+      const relay = new McpRelay({ ...parts, mask, isAsUser, onToolError });
       upstream.forward(request, { path, body, credential, replaced }, relay);
     });
   }
@@ -304,6 +310,7 @@ export class McpRoutes {
       tool: message?.tool?.name,
       status: response.statusCode,
       outcome: rejection?.code ?? (response.writableEnded ? forwarded : 'client_closed'),
+      toolError: call.toolError,
       durationMs: Math.round(clock.monotonicMs() - startMs),
       client: request.socket.remoteAddress,
       ...call.pass?.caller,
@@ -315,7 +322,8 @@ export class McpRoutes {
       const presented = () => presentedBy(request, call.route.resource);
       const context = { request, requestId, startMs, pass: call.pass, presented, rejection };
       const tool = fields.tool === undefined ? fields.server : `${fields.server}/${fields.tool}`;
-      const facts = { tool, outcome: fields.outcome, decision: call.decision?.ref };
+      const { outcome } = fields;
+      const facts = { tool, outcome, toolError: call.toolError, decision: call.decision?.ref };
       this.options.recorder.record(context, { kind: 'tool', ...facts });
     }
     if (rejection === undefined || rejection.status < 500) log.info(fields, 'MCP call completed.');

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Grant } from '../admission/admission.js';
 import type { Pass } from '../admission/pass.js';
 import type { Model } from '../config/config.js';
+import type { ModelTable } from '../config/model-table.js';
 import type { Charge } from './charge.js';
 import type { Endpoint } from './endpoints.js';
 import type { Failover } from './failover.js';
@@ -15,6 +16,8 @@ export interface ReceivedCall {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly startMs: number;
+  /** The models with the prices that applied when the call began. */
+  readonly models: ModelTable;
 }
 
 export interface AuthenticatedCall extends ReceivedCall {

@@ -1,4 +1,6 @@
 /** What a call holds and is charged, in each unit that a budget can have. Pure. */
+import { isSameModel } from '#policy/names/aliases.js';
+import type { Price } from '#pricing/price.js';
 import { inputTokens, type Usage } from '#pricing/usage.js';
 import { BYTES_PER_TOKEN } from './input-size.js';
 import type { ModelRequest } from './model-request.js';
@@ -41,10 +43,18 @@ const NO_USAGE: Usage = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0
 /** For a call that the provider did not bill. */
 export const NO_CHARGE: Charge = { ...chargeOf(0, NO_USAGE, false), requests: 0 };
 
-/** The most that the request can cost. */
-export function maximumCharge({ price, bounds }: ModelRequest): Charge {
+/** The most that the request can cost, if every fallback runs too. */
+export function maximumCharge(request: ModelRequest): Charge {
+  const { price, bounds, fallbacks, endpoint } = request;
+  if (endpoint.tool !== undefined) return priced(request, NO_USAGE, true);
   const usage = { ...NO_USAGE, input: bounds.inputTokens, output: bounds.outputTokens };
-  return chargeOf(price.maxCost(bounds), usage, true);
+  let microusd = price.maxCost(bounds);
+  for (const { price: other, outputTokens, tier } of fallbacks) {
+    microusd += other.maxCost({ ...bounds, outputTokens, tier });
+    usage.input += bounds.inputTokens;
+    usage.output += outputTokens;
+  }
+  return chargeOf(microusd, usage, true);
 }
 
 /** The reported input, or else the estimate with this share read from the cache, plus `output`. */
@@ -113,9 +123,12 @@ export function withinLimit({ bounds, isOutputLimited }: ModelRequest, output: n
 
 /** A provider that does not report the tier or region is assumed to have used the requested one. */
 function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Charge {
-  const { price, bounds, impliedTools, otherPrices } = request;
-  const { tier = bounds.tier, region = bounds.region, tools = impliedTools } = usage;
-  const { input, cacheRead, cacheWrite, cacheWrite1h, output, steps } = usage;
+  const { price, bounds, impliedTools, endpoint } = request;
+  const { region = bounds.region, tools = impliedTools, fallbackModel } = usage;
+  const { input, cacheRead, cacheWrite, cacheWrite1h, output } = usage;
+  // After a fallback, the reported tier and any counts without steps are those of that model.
+  const tier = (fallbackModel === undefined ? usage.tier : undefined) ?? bounds.tier;
+  const steps = usage.steps ?? (fallbackModel ? [{ model: fallbackModel, ...usage }] : undefined);
   const whole = {
     input,
     cacheRead,
@@ -128,14 +141,25 @@ function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Char
     tools,
     hasUnpricedTokens: usage.hasUnpricedTokens,
   } as Usage;
-  // A provider may report a model under its dated name.
-  const priceOf = (model: string) =>
-    otherPrices.get(model) ?? otherPrices.get(model.replace(/-\d{8}$/, ''));
+  const priceOf = (model: string) => priceOfReported(request, model);
   const charge = Object.assign(chargeOf(price.cost(whole, priceOf), usage, isEstimated), {
     tier: price.tierName(whole, priceOf),
     toolMicrousd: price.toolCost(whole),
   });
-  return price.isEstimate(whole, priceOf) ? { ...charge, isPriceEstimated: true } : charge;
+  // OpenAI publishes no price for its search route.
+  const isGuess =
+    (endpoint.tool !== undefined && !price.isFree) || price.isEstimate(whole, priceOf);
+  return isGuess ? { ...charge, isPriceEstimated: true } : charge;
+}
+
+/** A provider may report a model under another spelling, such as its dated name. */
+function priceOfReported(request: ModelRequest, reported: string): Price | undefined {
+  const { model, price, otherPrices } = request;
+  const exact = otherPrices.get(reported);
+  if (exact !== undefined) return exact;
+  for (const [name, other] of otherPrices) if (isSameModel(name, reported)) return other;
+  const names = [model.name, model.providerModel, model.cloudId, model.servedAs];
+  return names.some((name) => name && isSameModel(name, reported)) ? price : undefined;
 }
 
 function chargeOf(microusd: number, usage: Usage, isEstimated: boolean): Charge {

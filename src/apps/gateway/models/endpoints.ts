@@ -3,7 +3,7 @@ import type { Dialect } from '#pricing/usage.js';
 
 export interface Endpoint {
   readonly name:
-    | ('chat' | 'responses' | 'compact' | 'input_tokens' | 'embeddings')
+    | ('chat' | 'responses' | 'compact' | 'input_tokens' | 'embeddings' | 'search')
     | ('messages' | 'count_tokens');
   /** Below `/v1` at the gateway, and below the base URL at the provider. */
   readonly path: string;
@@ -12,6 +12,13 @@ export interface Endpoint {
   readonly outputLimits: readonly string[];
   /** The provider does not bill it. */
   readonly isFree?: true;
+  /** It generates nothing, and only runs this provider-run tool once. */
+  readonly tool?: string;
+}
+
+/** Such a route has its own quota and permission, so it says nothing about a model's health. */
+export function isAuxiliary({ isFree, tool }: Endpoint): boolean {
+  return isFree === true || tool !== undefined;
 }
 
 /**
@@ -34,6 +41,14 @@ export const ENDPOINTS: readonly Endpoint[] = [
     isFree: true,
   },
   { name: 'embeddings', path: '/embeddings', dialect: 'openai', outputLimits: [] },
+  // Codex's newer models search here, instead of with a tool of the Responses API.
+  {
+    name: 'search',
+    path: '/alpha/search',
+    dialect: 'openai',
+    outputLimits: [],
+    tool: 'web_search',
+  },
   { name: 'messages', path: '/messages', dialect: 'anthropic', outputLimits: ['max_tokens'] },
   {
     name: 'count_tokens',

@@ -3,6 +3,7 @@ import type { KillList, KillTarget } from '#client/gateway.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
+import { isAuxiliary } from './endpoints.js';
 import { isQueued, type ModelRequest } from './model-request.js';
 import type { ModelState } from './model-state.js';
 import {
@@ -43,7 +44,7 @@ export class Failover {
   private readonly cachedAt: string | undefined;
   /** The provider that failed the session's last call. */
   private readonly avoided: string | undefined;
-  /** Undefined for token counting: it has its own quota and permission, unlike generation. */
+  /** Undefined for an auxiliary route, such as token counting. */
   private attempt: Attempt | undefined;
   private hasTriedPaused = false;
   private hasFailed = false;
@@ -155,7 +156,7 @@ export class Failover {
 
   private stopAvoiding(): void {
     const { sessionProviders } = this.host.state;
-    if (this.session === undefined || this.request.endpoint.isFree) return;
+    if (this.session === undefined || isAuxiliary(this.request.endpoint)) return;
     const last = sessionProviders.get(this.session);
     if (last?.hasFailed) sessionProviders.set(this.session, { ...last, atMs: -Infinity });
   }
@@ -163,7 +164,7 @@ export class Failover {
   private noteInSession(hasFailed: boolean): void {
     const { state, clock } = this.host;
     const { model, endpoint } = this.request;
-    if (this.session === undefined || endpoint.isFree) return;
+    if (this.session === undefined || isAuxiliary(endpoint)) return;
     const provider = model.provider.name;
     const last = state.sessionProviders.get(this.session);
     // A concurrent call of the session may already have found a provider that works.
@@ -211,7 +212,7 @@ export class Failover {
     const at = this.untried.indexOf(model);
     if (at >= 0) this.untried.splice(at, 1);
     const { state, caller } = this.host;
-    if (!this.request.endpoint.isFree) this.attempt = state.health.begin(model, caller);
+    if (!isAuxiliary(this.request.endpoint)) this.attempt = state.health.begin(model, caller);
   }
 
   private pausedForMs(model: Model): number {

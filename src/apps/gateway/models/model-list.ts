@@ -6,9 +6,11 @@ import type { KillTarget } from '#client/gateway.js';
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import type { Model } from '../config/config.js';
 import { offered } from '../config/model.js';
+import type { ModelTable } from '../config/model-table.js';
 import { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
 import { sendJson } from '../http/respond.js';
+import { contextWindowOf, currentModels } from './current-models.js';
 import { providerTargets } from './failover.js';
 import { MODEL_ACTION, resourceOf } from './model-resource.js';
 import type { ModelRoutesOptions } from './route-options.js';
@@ -24,10 +26,10 @@ export async function listModels(
   const [, encoded] = /^\/v1\/models\/([^?]+)/.exec(request.url ?? '') ?? [];
   const wanted = encoded === undefined ? undefined : percentDecode(encoded);
   // A pattern also serves names that are not listed.
-  const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
+  const known = wanted === undefined ? currentModels(models) : [models.get(wanted) ?? []].flat();
   const usable = await usableModels(options, request, known.flatMap(offered));
   const distinct = usable.filter(({ name }, at) => name !== usable[at - 1]?.name);
-  sendJson(response, 200, modelListBody(distinct, wanted, request.headers));
+  sendJson(response, 200, modelListBody(distinct, models, wanted, request.headers));
 }
 
 /** Omits the models that are killed, or that the policy always denies to the caller. */
@@ -63,17 +65,21 @@ async function usableModels(
  */
 function modelListBody(
   models: readonly Model[],
+  table: ModelTable,
   wanted: string | undefined,
   headers: IncomingHttpHeaders,
 ): object {
-  const data = models.map(({ name, provider }) => ({
-    id: wanted ?? name,
+  const data = models.map((model) => ({
+    id: wanted ?? model.name,
     object: 'model',
     created: 0,
-    owned_by: provider.name,
+    owned_by: model.provider.name,
     type: 'model',
-    display_name: name,
+    display_name: model.name,
     created_at: '1970-01-01T00:00:00Z',
+    // Anthropic's field, and the one that clients of OpenAI-compatible servers read.
+    max_input_tokens: contextWindowOf(model, table),
+    context_length: contextWindowOf(model, table),
   }));
   if (wanted !== undefined) {
     const [one] = data;

@@ -10,15 +10,19 @@ import { quoted, Rejection } from '../errors.js';
 import { invalid, type JsonObject } from '../http/json-object.js';
 import type { Endpoint } from './endpoints.js';
 import { inputSize } from './input-size.js';
+import { type FallbackAttempt, NO_FALLBACKS, prepareFallbacks } from './refusal-fallbacks.js';
 import { type Content, inspectContent, toolName } from './request-content.js';
 import type { StoredContext } from './stored-context.js';
+import { unpriced } from './unpriced.js';
 
 /** OpenAI's own limit. */
 const CHOICES_MAX = 128;
 /** Beyond any model, and small enough to keep costs exact. */
 const OUTPUT_TOKENS_MAX = 10_000_000;
 /** With these, a provider may run another model, whose kills, policy and price were not checked. */
-const FALLBACK_FIELDS = ['fallbacks', 'models'];
+const FALLBACK_FIELDS = { openai: ['fallbacks', 'models'], anthropic: ['models'] };
+/** A route that only runs a tool is billed per call. Its result is input to the next call. */
+const NO_INPUT = { likely: 0, most: 0 };
 /** Each other model needs its own policy decision. */
 const OTHER_MODELS_MAX = 8;
 /** These search on every chat completion, also without `web_search_options`. */
@@ -55,9 +59,10 @@ export interface ModelRequest {
   readonly providerTools: ReadonlySet<string>;
   /** Fees that the response does not report. */
   readonly impliedTools: Usage['tools'];
-  /** Other models that the provider will run. `otherPrices` has the prices of advisors. */
+  /** Other models that the provider may run. `otherPrices` has those of advisors and fallbacks. */
   readonly otherModels: readonly string[];
   readonly otherPrices: ReadonlyMap<string, Price>;
+  readonly fallbacks: readonly FallbackAttempt[];
 }
 
 export interface RequestContext {
@@ -97,11 +102,12 @@ export function prepareRequest(
   const { price } = model;
   if (price === undefined) throw unpriced(`The model ${quoted(model.name)}`);
   if (body.get('background')) throw invalid('"background" is not supported: it cannot be killed.');
-  for (const key of FALLBACK_FIELDS) {
+  for (const key of FALLBACK_FIELDS[endpoint.dialect]) {
     if (body.get(key) !== undefined) throw invalid(`"${key}" is not supported: name one model.`);
   }
   const content = inspectContent(body);
   const { hasAudio, providerTools, otherModels } = content;
+  if (endpoint.tool !== undefined) providerTools.add(endpoint.tool);
   if (hasAudio && !price.isFree) throw unpriced('Audio');
   for (const tool of providerTools) {
     if (model.providerTools.some((listed) => toolName(listed) === tool)) continue;
@@ -115,7 +121,7 @@ export function prepareRequest(
   if (sentName !== undefined) body.set('model', sentName);
   const inputMax = model.maxInputTokens * (endpoint.name === 'embeddings' ? inputCount(body) : 1);
   const choices = endpoint.outputLimits.length === 0 ? 1 : choicesOf(body);
-  const input = inputSize(body.bytes, content, endpoint.dialect, stored);
+  const input = endpoint.tool ? NO_INPUT : inputSize(body.bytes, content, endpoint.dialect, stored);
   const bounds = {
     inputTokens: Math.min(input.most, inputMax),
     outputTokens: limitOutput(body, endpoint, model) * choices,
@@ -125,6 +131,13 @@ export function prepareRequest(
   const searches =
     endpoint.name === 'chat' &&
     (providerTools.has('web_search') || SEARCH_MODEL.test(model.providerModel ?? model.name));
+  const impliedTool = searches ? 'web_search' : endpoint.tool;
+  const fallbacks =
+    endpoint.dialect === 'anthropic'
+      ? prepareFallbacks(body, { provider: model.provider, ...bounds }, modelNamed)
+      : NO_FALLBACKS;
+  const otherPrices = advisorPrices(otherModels, modelNamed);
+  for (const attempt of fallbacks.attempts) otherPrices.set(attempt.name, attempt.price);
   return {
     endpoint,
     model,
@@ -139,9 +152,10 @@ export function prepareRequest(
     isStored: endpoint.name === 'responses' ? body.get('store') !== false : !!body.get('thread'),
     storedAt: stored.find(content.storedContexts[0] ?? content.storedItems.at(-1))?.provider,
     providerTools,
-    impliedTools: searches ? { web_search: 1 } : undefined,
-    otherModels: [...otherModels.keys()],
-    otherPrices: advisorPrices(otherModels, modelNamed),
+    impliedTools: impliedTool === undefined ? undefined : { [impliedTool]: 1 },
+    otherModels: [...otherModels.keys(), ...fallbacks.named],
+    otherPrices,
+    fallbacks: fallbacks.attempts,
   };
 }
 
@@ -149,7 +163,7 @@ export function prepareRequest(
 function advisorPrices(
   otherModels: Content['otherModels'],
   modelNamed: RequestContext['modelNamed'],
-): ReadonlyMap<string, Price> {
+): Map<string, Price> {
   if (otherModels.size > OTHER_MODELS_MAX) {
     throw invalid(`The request names more than ${OTHER_MODELS_MAX} other models.`);
   }
@@ -234,10 +248,6 @@ function tierOf(body: JsonObject, price: Price): string | undefined {
   const tier = body.get('speed') === 'fast' ? 'fast' : textIn(body, 'service_tier');
   if (price.isFree || price.hasTier(tier)) return tier;
   throw unpriced(`The service tier ${quoted(tier ?? '')}`);
-}
-
-function unpriced(what: string): Rejection {
-  return new Rejection('price_missing', `${what} has no price at this gateway.`);
 }
 
 /** The request asks for spare capacity, so it can wait or be rejected at a healthy provider. */

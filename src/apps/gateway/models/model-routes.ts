@@ -3,6 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { versionRejection } from '../admission/client-versions.js';
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
+import { needsBalances } from '../admission/outage-decision.js';
 import { APPROVAL_HEADER } from '../admission/rejections.js';
 import { forApi } from '../config/model.js';
 import { Rejection } from '../errors.js';
@@ -33,7 +34,7 @@ import { MODEL_ACTION, resourceOf } from './model-resource.js';
 import { ReleaseCall } from './releases.js';
 import type { ModelRoutesOptions } from './route-options.js';
 import { firstHold, settle } from './spending.js';
-import { withCapableProviders } from './web-search.js';
+import { servesSearchRoute, withCapableProviders } from './web-search.js';
 
 export class ModelRoutes {
   private readonly forwarder: Forwarder;
@@ -43,10 +44,15 @@ export class ModelRoutes {
   }
 
   routes(): [string, Handler][] {
-    const calls = ENDPOINTS.map((endpoint): [string, Handler] => [
+    const { config, clock } = this.options;
+    const canSearch = servesSearchRoute(config.models.declared);
+    const served = ENDPOINTS.filter(({ name }) => canSearch || name !== 'search');
+    const calls = served.map((endpoint): [string, Handler] => [
       `POST /v1${endpoint.path}`,
-      (request, response) =>
-        this.serve({ endpoint, request, response, startMs: this.options.clock.monotonicMs() }),
+      async (request, response) => {
+        const models = config.models.at(clock.wallMs());
+        await this.serve({ endpoint, request, response, models, startMs: clock.monotonicMs() });
+      },
     ]);
     const list: Handler = (request, response) => listModels(this.options, request, response);
     return [...calls, ['GET /v1/models', list], ['GET /v1/models/*', list]];
@@ -93,7 +99,7 @@ export class ModelRoutes {
 
   private route(call: AuthenticatedCall, body: CallBody): RoutedCall {
     const { pass, endpoint } = call;
-    const modelNamed = (name: unknown) => modelOf(name, endpoint, this.options.config.models);
+    const modelNamed = (name: unknown) => modelOf(name, endpoint, call.models);
     const requested = modelNamed(body.parsed.decoded('model'));
     if (requested.release === undefined) {
       return { requested, model: requested, release: undefined, ...call };
@@ -110,7 +116,8 @@ export class ModelRoutes {
     const { pass, model, request } = call;
     const { identity } = pass.identified;
     const session = clientSession(request);
-    hooks.observe(pass.caller, session, parsed);
+    // A search quotes a part of the conversation, but is not a turn of it.
+    if (call.endpoint.tool === undefined) hooks.observe(pass.caller, session, parsed);
     const id = promptIdOf(request.headers);
     const prompt =
       id && state.prompts.rootOf(`${identity}\n${session}`, id, parsed, request.headers);
@@ -121,8 +128,8 @@ export class ModelRoutes {
   private prepare(call: SessionCall, source: CallBody): Failover {
     const { config, state, admission } = this.options;
     const { endpoint, pass, requested, model } = call;
-    const modelNamed = (name: string) => modelOf(name, endpoint, config.models);
-    const routed = withCapableProviders(model, source.parsed);
+    const modelNamed = (name: string) => modelOf(name, endpoint, call.models);
+    const routed = withCapableProviders(model, endpoint, source.parsed);
     const sticky = clientSession(call.request) && routed.candidates && call.session;
     const caller = pass.owner;
     const { retriesRateLimits = true, repeatsReasoning } = adapterOf(call.request) ?? {};
@@ -161,7 +168,8 @@ export class ModelRoutes {
     const isMetered = config.holds === 'metered';
     const { held, hold } = firstHold(request, model.candidates, config);
     const resource = resourceOf(config, model);
-    const withUsage = showsBudgets(call.request) || config.onOutage.isAuto || undefined;
+    const withUsage =
+      showsBudgets(call.request) || needsBalances(config.onOutage, pass.identified) || undefined;
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
       hold: hold && { aliases: resource.aliases, prompt, withUsage, ...hold },

@@ -5,7 +5,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import { clientSession } from '../http/client-session.js';
-import type { Endpoint } from './endpoints.js';
+import { type Endpoint, isAuxiliary } from './endpoints.js';
 import type { RelayResult } from './relay-contract.js';
 
 /** A client that disconnects sooner is taken to have canceled, which is not the model's fault. */
@@ -56,8 +56,8 @@ export class ReleaseCall {
     };
     const unit = unitOf(this.call.request, this.caller);
     const variant = this.host.releases?.variant(release, unit, (name) => find(name) !== undefined);
-    // Counting tokens succeeds even if the model cannot generate anything.
-    if (!this.call.endpoint.isFree) this.variant = variant;
+    // Counting tokens and searching succeed even if the model cannot generate anything.
+    if (!isAuxiliary(this.call.endpoint)) this.variant = variant;
     return variant && find(variant.value);
   }
 

@@ -24,7 +24,7 @@ const CHAT_MARKS = marks(
 );
 const STREAM_MARKS: Partial<Record<Endpoint['name'], RegExp>> = {
   responses: marks('delta', '(?:response\\.(?:created|completed|incomplete|failed)|error)"'),
-  messages: marks('text|thinking|partial_json', '(?:message_(?:start|delta|stop)|error)"'),
+  messages: marks('text|thinking|partial_json', '(?:message_(?:start|delta|stop)|error|fallback)"'),
 };
 const PLAIN_GENERATED =
   /"(?:content|reasoning_content|reasoning|arguments|text|thinking)"\s*:\s*"/g;

@@ -214,7 +214,7 @@ function caddyfile(domain: string): string {
   return `# TLS for \`halo up\`. Point ${domain} at this machine, then run: caddy run
 ${domain} {
 	@gateway {
-		path /v1/messages* /v1/chat/* /v1/responses* /v1/embeddings /v1/models*
+		path /v1/messages* /v1/chat/* /v1/responses* /v1/embeddings /v1/models* /v1/alpha/*
 		path /mcp/* /.well-known/oauth-protected-resource/*
 	}
 	reverse_proxy @gateway 127.0.0.1:8100 {
@@ -234,7 +234,7 @@ ${domain} {
 	# While Halos is down, each client gets an error in the format that it shows.
 	handle_errors {
 		@anthropic path /v1/messages*
-		@openai path /v1/chat/* /v1/responses* /v1/embeddings /v1/models*
+		@openai path /v1/chat/* /v1/responses* /v1/embeddings /v1/models* /v1/alpha/*
 		@mcp path /mcp/*
 		@browser header Accept *text/html*
 		route {

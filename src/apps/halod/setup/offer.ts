@@ -26,7 +26,13 @@ export const INITIALIZE = {
 
 export type Offer = Pick<
   Target,
-  'gatewayUrl' | 'dialects' | 'hookMode' | 'serverUrl' | 'allowsWebSearch' | 'mcp'
+  | 'gatewayUrl'
+  | 'dialects'
+  | 'hookMode'
+  | 'serverUrl'
+  | 'allowsWebSearch'
+  | 'hasSearchRoute'
+  | 'mcp'
 >;
 
 /** The response of `GET /hooks`. */
@@ -87,10 +93,19 @@ async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'h
   }
   const canRenew = SETUP_PARTS[choice.name].files.mcpHelperKey !== undefined;
   const mcp = canRenew ? all.flatMap((one) => one.mcp) : [];
+  const allowsWebSearch = modelsOf(gateway).every((one) =>
+    one.providerTools.includes('web_search'),
+  );
+  const { searchPath } = SETUP_PARTS[choice.name];
+  const hasSearchRoute =
+    allowsWebSearch && searchPath !== undefined
+      ? await device.client.hasGatewayRoute(gateway.url + searchPath)
+      : false;
   return {
     gatewayUrl: gateway.url,
     dialects: dialects.filter((dialect) => gateway.models.some((one) => one.dialect === dialect)),
-    allowsWebSearch: modelsOf(gateway).every((one) => one.providerTools.includes('web_search')),
+    allowsWebSearch,
+    hasSearchRoute,
     mcp: mcp.filter((one, at) => mcp.findIndex((first) => first.name === one.name) === at),
   };
 }

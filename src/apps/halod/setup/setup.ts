@@ -65,7 +65,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
       : verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
   await verified.catch(explainUndeclared(name));
   const mcp = await usableServers(setup, offer, device);
-  const { sessions, remainingStep } = SETUP_PARTS[name];
+  const { sessions, remainingStep, lostToolsNotice } = SETUP_PARTS[name];
   const isSignedIn = await SETUP_PARTS[name].hasLogin(ownFiles(setup), console.environment);
   const { file } = ownFiles(setup);
   const earlierProviders =
@@ -83,6 +83,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
       ? `${title} is ${agent}. It keeps its own login, and Halos sees none of its model calls.`
       : `${title} uses ${gatewayUrl} as ${agent}.`,
     gatewayUrl === undefined && keepsLogin && `To send them through Halos, add --with-models.`,
+    gatewayUrl !== undefined && lostToolsNotice?.(offer),
     reportsUsage && 'It reports its token counts to Halos, which keeps no prompts or output.',
     mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
     hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
@@ -148,6 +149,7 @@ export async function setUpWorkload(
   const files = await writeSettings(setup, { ...offer, workload: workload.options });
   print(setup.console, [
     `${PRODUCTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
+    SETUP_PARTS[setup.name].searchPath !== undefined && 'Its web search is off.',
     ...files.map((file) => `Updated ${file}`),
     SETUP_PARTS[setup.name].remainingStep?.(ownFiles(setup)),
   ]);

@@ -88,8 +88,10 @@ async function desiredNow(
     return { desired: desiredSettings(choices, inspection), needsNoHook: false };
   }
   const { hookMode } = offer;
-  const { allowsWebSearch } = offer.gatewayUrl === choices.gatewayUrl ? offer : choices;
-  const desired = desiredSettings({ ...choices, hookMode, allowsWebSearch }, inspection);
+  const { allowsWebSearch, hasSearchRoute = choices.hasSearchRoute } =
+    offer.gatewayUrl === choices.gatewayUrl ? offer : choices;
+  const search = { allowsWebSearch, hasSearchRoute };
+  const desired = desiredSettings({ ...choices, hookMode, ...search }, inspection);
   return { desired, needsNoHook: hookMode === undefined };
 }
 
