@@ -146,13 +146,13 @@ const SORTS: Sorts<ApiKey> = {
 };
 
 const CREATED: Column<ApiKey> = [
-      'Created',
-      ({ createdAt, createdBy }) => (
-        <Named sub={`by ${createdBy}`}>
-          <Time at={createdAt} />
-        </Named>
-      ),
-    ];
+  'Created',
+  ({ createdAt, createdBy }) => (
+    <Named sub={`by ${createdBy}`}>
+      <Time at={createdAt} />
+    </Named>
+  ),
+];
 
 const OWNER: Column<ApiKey> = ['Owner', ({ user }) => <UserLink user={user} />];
 
@@ -176,7 +176,11 @@ function columns(whose: 'all' | 'user' | 'own'): Column<ApiKey>[] {
     ['Audiences', ({ audiences }) => <Tags names={audiences} />],
     ...(whose === 'all' ? [] : [CREATED]),
     ['Expires', (key) => <Expiry {...key} />],
-    ['Last used', ({ lastUsedOn }) => lastUsedOn ? <span class="nowrap">{lastUsedOn}</span> : 'No model calls'],
+    [
+      'Last used',
+      ({ lastUsedOn }) =>
+        lastUsedOn ? <span class="nowrap">{lastUsedOn}</span> : 'No model calls',
+    ],
     ['Last 30 days', (key) => <Spend {...key} />],
     ['Actions', (key) => <ActionButton needs={needs} action={revoke(key)} />, 'actions'],
   ];
