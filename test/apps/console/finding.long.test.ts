@@ -107,7 +107,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await field('Search').fill('through ci');
     await shows('Rules', 1, [/no-deploys/]);
     await page.getByRole('link', { name: '2 to deny' }).click();
-    await shows('Calls', 5, [/no-deploys/, /no-deploys/]);
+    await shows('Calls', 4, [/deploy api.*no-deploys/s, /deploy web.*no-deploys/s]);
     await page.locator('tbody a').first().click();
     await page.getByRole('link', { name: 'Rule no-deploys' }).click();
     await tab.sees('own.cedar, line 1');
