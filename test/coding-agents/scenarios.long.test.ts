@@ -160,6 +160,20 @@ async function testDenial(t: Test, desk: Desk): Promise<void> {
   ]);
 }
 
+/** The first terminal starts the agent's background service, if it has one. */
+async function testTwoTerminals(t: Test, desk: Desk): Promise<void> {
+  const change = desk.client.shell('./aws ecs update-service');
+  desk.write('aws', '#!/bin/sh\necho "$AWS_PROFILE" >> profiles\n');
+  await desk.stopService();
+  await desk.run([change], { AWS_PROFILE: 'dev' });
+  const results = await desk.run([change, desk.client.shell('echo Continued')], {
+    AWS_PROFILE: 'prod',
+  });
+  matches(t, results, [/Leave production alone/, /Continued/]);
+  await desk.run([change], { AWS_PROFILE: 'staging' });
+  t.equal(desk.setup.read('profiles'), 'dev\nstaging\n');
+}
+
 async function testConfirmation(t: Test, desk: Desk): Promise<void> {
   const push = desk.client.shell('./git push --force');
   const [denial = ''] = await desk.run([push]);
@@ -408,6 +422,7 @@ const SCENARIOS = {
   'the work of others, after a resume and for a sub-agent': testParallelWork,
   'its events are like the recorded ones': testRecording,
   'a denial': testDenial,
+  'two terminals with different targets': testTwoTerminals,
   'a confirmation': testConfirmation,
   'an approval': testApproval,
   'a kill': testKill,

@@ -1,8 +1,9 @@
 /** `halod connect`: opens the console page on which the user connects an MCP server. */
-import { spawn } from 'node:child_process';
+
 import type { connection } from '#actors/connections/schemas.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { spawnDetached } from './detach.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';
 import { isRejected } from './server-client.js';
@@ -69,7 +70,5 @@ function openBrowser(url: string, { environment: env }: Console, { platform }: H
   // An opener would also run a file, or another scheme's handler.
   if (!/^https?:\/\/[!-~]+$/.test(url)) return;
   const program = env['BROWSER'] || OPENERS[platform] || 'xdg-open';
-  spawn(program, [url], { env, detached: true, stdio: 'ignore' })
-    .on('error', () => undefined)
-    .unref();
+  spawnDetached([program, url], { env });
 }

@@ -31,6 +31,8 @@ export interface Host {
   readonly exit: (code: number) => void;
   /** Called for each request that gets no response. */
   readonly onUnreachable?: () => void;
+  /** Set in a resident process. Ends it, and lets the hook decide a call that was not sent. */
+  readonly handBack?: () => void;
   /** Set if a resident process began this hook's call so long ago, and failed. */
   readonly begunAgoMs?: number;
 }

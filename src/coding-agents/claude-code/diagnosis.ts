@@ -1,11 +1,12 @@
 /** Finds the settings and variables with which Claude Code would bypass Halos. */
 
 import { type Finding, problem } from '../finding.js';
+import { activeVariables, type OffSwitch } from '../off-switches.js';
 import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
 import type { Environment, Machine } from '../parts/files.js';
 import { halodHooks } from '../settings/hook-settings.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
-import { type Table, valueAt } from '../settings/table.js';
+import { isTable, type Table, valueAt } from '../settings/table.js';
 import { FILES, projectFiles } from './files.js';
 import { managedFiles } from './managed-settings.js';
 import { sandboxFindings } from './sandbox.js';
@@ -14,7 +15,22 @@ import { USAGE_KEYS } from './usage.js';
 
 type Source = readonly [file: string, table: Table];
 
+const DISABLE_ALL = 'disableAllHooks';
+const MANAGED_ONLY = 'allowManagedHooksOnly';
+const OFF_SWITCHES: readonly OffSwitch[] = [
+  { kind: 'variable', name: 'CLAUDE_CODE_SAFE_MODE', sparesManaged: true },
+  { kind: 'variable', name: 'CLAUDE_CODE_SIMPLE' },
+  { kind: 'variable', name: 'CLAUDE_CODE_RESTRICTED', sparesManaged: true },
+  { kind: 'setting', name: DISABLE_ALL },
+  { kind: 'setting', name: MANAGED_ONLY },
+  { kind: 'option', name: '--safe-mode' },
+  { kind: 'option', name: '--bare' },
+  { kind: 'option', name: '--restricted' },
+  { kind: 'option', name: '--setting-sources project' },
+];
+
 export const diagnosis: DiagnosisPart = {
+  offSwitches: OFF_SWITCHES,
   overridingVariables: OVERRIDING_VARIABLES,
   proxyVariables: /^(https?|all)_proxy$/i,
   caVariables: ['NODE_EXTRA_CA_CERTS'],
@@ -66,11 +82,15 @@ async function overridesOf(
   // Only managed settings can turn off a managed hook.
   const hasManagedHook = managed.some(([, table]) => halodHooks(table).length > 0);
   for (const [source, table] of hasHook ? (hasManagedHook ? managed : sources) : []) {
-    if (table['disableAllHooks'] === true) report(source, 'disableAllHooks', 'turns off the hook');
+    if (table[DISABLE_ALL] === true) report(source, DISABLE_ALL, 'turns off the hook');
+  }
+  for (const [source, { env }] of hasHook ? sources : []) {
+    for (const name of activeVariables(OFF_SWITCHES, isTable(env) ? env : {}, hasManagedHook)) {
+      report(source, name, 'turns off the hook');
+    }
   }
   for (const [source, table] of hasHook && !hasManagedHook ? managed : []) {
-    const key = 'allowManagedHooksOnly';
-    if (table[key] === true) report(source, key, 'turns off the hook');
+    if (table[MANAGED_ONLY] === true) report(source, MANAGED_ONLY, 'turns off the hook');
   }
   for (const [source, table] of gatewayUrl === undefined ? [] : sources) {
     if (source === file) continue;

@@ -17,7 +17,14 @@ const HOOK_STATES = {
   ignored: 'Codex does not load the hook: a setting of yours or your administrator’s prevents it.',
 };
 
+const HOOK_FEATURES = ['hooks', 'codex_hooks'];
+
 export const diagnosis: DiagnosisPart = {
+  offSwitches: [
+    ...HOOK_FEATURES.map((key) => ({ kind: 'setting', name: `features.${key} = false` }) as const),
+    { kind: 'option', name: '--disable hooks' },
+    { kind: 'option', name: '--ignore-user-config' },
+  ],
   overridingVariables: [],
   proxyVariables: /^(http|all)_proxy$/i,
   caVariables: ['CODEX_CA_CERTIFICATE', 'SSL_CERT_FILE'],
@@ -57,9 +64,7 @@ async function overridesOf({ file, gatewayUrl, hasHook }: Installed): Promise<Fi
   const table = await tableOrEmpty(file);
   const findings: Finding[] = [];
   const hookSwitch = (settings: Table): string | undefined =>
-    ['hooks', 'codex_hooks'].find(
-      (key) => hasHook && valueAt(settings, ['features', key]) === false,
-    );
+    HOOK_FEATURES.find((key) => hasHook && valueAt(settings, ['features', key]) === false);
   const key = hookSwitch(table);
   if (key) findings.push(problem(`features.${key} in ${file} turns off the hook.`, 'Remove it.'));
   for (const [name, source, profile] of await profilesOf(file, table)) {

@@ -11,8 +11,9 @@ import { tableOrEmpty } from '../settings/read-settings.js';
 import { directoryOf, managedFiles } from './files.js';
 import { BASE_URL, KEY_COMMAND, loadingAdvice, MODEL } from './setup.js';
 
+const DISABLE_ALL = 'disableAllHooks';
 /** Its settings can have comments, so they are searched instead of parsed. */
-const DISABLES_HOOKS = /^(?:(?!\/\/).)*"disableAllHooks"\s*:\s*true/m;
+const DISABLES_HOOKS = new RegExp(String.raw`^(?:(?!//).)*"${DISABLE_ALL}"\s*:\s*true`, 'm');
 /** The first bytes of the byte order marks of UTF-8 and UTF-16. */
 const MARK_BYTES: readonly unknown[] = [0xef, 0xfe, 0xff];
 const PROJECT_FILES = ['.github/copilot', '.claude'].flatMap((directory) =>
@@ -20,6 +21,7 @@ const PROJECT_FILES = ['.github/copilot', '.claude'].flatMap((directory) =>
 );
 
 export const diagnosis: DiagnosisPart = {
+  offSwitches: [{ kind: 'setting', name: DISABLE_ALL }],
   overridingVariables: ['COPILOT_PROVIDER_BEARER_TOKEN', 'COPILOT_PROVIDERS_CONFIG'],
   proxyVariables: /^https?_proxy$/i,
   caVariables: ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'],
@@ -57,7 +59,7 @@ async function overridesOf(
   for (const source of hasHook && !isManaged ? sources : []) {
     const text = await readFile(source).then(decodeText, () => '');
     if (!DISABLES_HOOKS.test(text)) continue;
-    findings.push(problem(`disableAllHooks in ${source} turns off the hook.`, 'Remove it.'));
+    findings.push(problem(`${DISABLE_ALL} in ${source} turns off the hook.`, 'Remove it.'));
   }
   const providers = join(own, 'providers.json');
   const listed = (await tableOrEmpty(providers))['providers'];

@@ -8,13 +8,17 @@ import { ancestorsOf } from '../settings/ancestors.js';
 import { valueAt } from '../settings/table.js';
 import { GATEWAY } from './setup.js';
 
-const PURE = 'OPENCODE_PURE';
 /** An entry of `plugins` in OpenCode 2. The file can have comments, so it is searched. */
 const REMOVES_PLUGIN =
   /^(?:(?!\s\/\/|^\/\/).)*("-(?:\*|halos(?:\.\*|\.managed)?)")\s*(?:[,\]]|\/\/)/m;
 
 /** The plugin replaces the provider's URL and key, wherever the user has set them. */
 export const diagnosis: DiagnosisPart = {
+  offSwitches: [
+    { kind: 'variable', name: 'OPENCODE_PURE' },
+    { kind: 'setting', name: '"plugins": ["-halos"]' },
+    { kind: 'option', name: '--pure' },
+  ],
   overridingVariables: [],
   proxyVariables: /^http_proxy$/i,
   caVariables: ['NODE_EXTRA_CA_CERTS'],
@@ -39,10 +43,5 @@ export const diagnosis: DiagnosisPart = {
       return entry === undefined ? [] : [problem(text, 'Remove it.')];
     });
     return (await Promise.all(findings)).flat();
-  },
-  variableFindings(_, environment) {
-    if (!/^(?:1|true|yes|on)$/i.test(environment[PURE] ?? '')) return [];
-    const fix = `Run \`unset ${PURE}\`, and remove it from your shell’s profile.`;
-    return [problem(`${PURE} turns off the plugin that connects OpenCode to Halos.`, fix)];
   },
 };

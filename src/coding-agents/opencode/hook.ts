@@ -38,7 +38,7 @@ const TOOLS = new Map<string, Tool>([
 export const hook: HookPart = {
   files: FILES,
   toolEventOf(
-    { tool, args, sessionID, directory, worktree = directory, servers, major },
+    { tool, args, sessionID, directory, worktree = directory, servers, major, hasEnvironment },
     { home },
   ) {
     if (typeof tool !== 'string' || !Array.isArray(servers)) {
@@ -64,6 +64,8 @@ export const hook: HookPart = {
       otherNames,
       // The plugin of release 1.2 names no version, and only OpenCode 1 loads it.
       major: typeof major === 'number' ? major : 1,
+      // The service of OpenCode 2 has the variables of whichever terminal started it.
+      hasOtherEnvironment: Number(major) >= 2 && hasEnvironment !== true,
       attachments: mentionedFiles(prompt, String(worktree), home),
     };
   },

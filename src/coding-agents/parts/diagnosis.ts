@@ -1,6 +1,7 @@
 /** What `halod status` must know about a coding agent to find out why it bypasses Halos. */
 import type { Clock } from '#runtime/time/clock.js';
 import type { Finding } from '../finding.js';
+import type { OffSwitch } from '../off-switches.js';
 import type { Settings } from '../profiles/entries.js';
 import type { Table } from '../settings/table.js';
 import type { Environment, Machine } from './files.js';
@@ -26,6 +27,8 @@ export type Run = (
 ) => Promise<{ readonly failure?: string; readonly isMissing?: boolean }>;
 
 export interface DiagnosisPart {
+  /** `overridesOf` looks for the settings among them. */
+  readonly offSwitches: readonly OffSwitch[];
   /** Environment variables that take precedence over the settings. */
   readonly overridingVariables: readonly string[];
   /** Matches the variables whose proxy it uses for an `http://` URL, even on loopback. */

@@ -37,6 +37,8 @@ export interface ToolEvent {
   readonly server?: ReportedServer | undefined;
   /** The program that sent the event, if it is not this agent; see `senderText`. */
   readonly sender?: string;
+  /** The call gets other variables than the hook has, so the targets that they select are unknown. */
+  readonly hasOtherEnvironment?: boolean | undefined;
   /** The major version of the agent, if the event reveals it. */
   readonly major?: number | undefined;
 }

@@ -34,9 +34,19 @@ export async function reportCoverage(
   save(state, SAVED_NAME, { text, atMs });
 }
 
-/** For the key helper, which is all that runs if an agent skips its hooks. Never rejects. */
-export function refreshCoverage(device: Device, surroundings: Surroundings): Promise<void> {
+/**
+ * For setup, and for the key helper, which is all that runs if an agent skips its hooks. Never
+ * rejects. Resolves with whether the server has the report.
+ */
+export function refreshCoverage(
+  device: Device,
+  surroundings: Surroundings,
+  timeoutMs = REFRESH_MS_MAX,
+): Promise<boolean> {
   return surveyAgents(surroundings, 'none')
-    .then((agents) => reportCoverage(agents, device, surroundings, REFRESH_MS_MAX))
-    .catch(() => undefined);
+    .then((agents) => reportCoverage(agents, device, surroundings, timeoutMs))
+    .then(
+      () => true,
+      () => false,
+    );
 }

@@ -3,7 +3,7 @@ import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSyn
 import { basename, dirname, join } from 'node:path';
 
 import { encodingOf } from '#runtime/text/decode-text.js';
-import { attempt } from '../attempt.js';
+import { look } from './denied-reads.js';
 
 /** For one path, which keeps its search to milliseconds. */
 const ENTRIES_MAX = 2_000;
@@ -65,7 +65,7 @@ export class Search {
   }
 
   private namesIn(directory: string): string[] {
-    const names = this.isExhausted ? [] : (attempt(() => readdirSync(directory)) ?? []);
+    const names = this.isExhausted ? [] : (look(() => readdirSync(directory)) ?? []);
     this.entriesLeft -= names.length;
     return names.slice(0, ENTRIES_MAX);
   }
@@ -95,12 +95,17 @@ function accepts(symbol: string, letter: string): boolean {
 }
 
 export function statsOf(path: string): Stats | undefined {
-  return attempt(() => lstatSync(path, { throwIfNoEntry: false }));
+  return look(() => lstatSync(path, { throwIfNoEntry: false }));
+}
+
+/** Follows links. */
+export function exists(path: string): boolean {
+  return look(() => statSync(path, { throwIfNoEntry: false })) !== undefined;
 }
 
 /** Empty for a missing file. Undefined if it is unreadable, too large, or not a regular file. */
 export function readText(path: string): string | undefined {
-  return attempt(() => {
+  return look(() => {
     const stats = statSync(path, { throwIfNoEntry: false });
     if (stats === undefined) return '';
     if (!stats.isFile() || stats.size > TEXT_BYTES_MAX) return undefined;
@@ -110,5 +115,5 @@ export function readText(path: string): string | undefined {
 }
 
 export function realPathOf(path: string): string {
-  return attempt(() => realpathSync.native(path)) ?? path;
+  return look(() => realpathSync.native(path)) ?? path;
 }

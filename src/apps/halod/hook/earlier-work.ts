@@ -1,7 +1,7 @@
 /**
  * Finds out whether a delete or an overwrite loses work that is not the session's own. Files that
  * it has created are mostly scratch files, and asking about those would be a nuisance.
- * Beyond a limit, work is assumed.
+ * Beyond a limit, and in what cannot be read, work is assumed.
  */
 import type { Stats } from 'node:fs';
 import { basename, dirname, relative, sep } from 'node:path';
@@ -10,6 +10,7 @@ import { isWithin } from '#coding-agents/hooks/places.js';
 import type { Loss, LossDetails } from '#coding-agents/hooks/workspace.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Authorship } from './authorship.js';
+import { watchDeniedReads } from './denied-reads.js';
 import { realPathOf, Search, statsOf } from './disk.js';
 import { repositoryOf } from './project.js';
 import { keepsMost } from './replacement.js';
@@ -39,10 +40,11 @@ export class EarlierWork {
     const { startMs } = this.session.authorship.activity.head;
     const hasOldFile = (one: string): boolean =>
       this.isLate || new Search().hasFile(one, (_, stats) => stats.mtimeMs < startMs);
+    const wasDenied = watchDeniedReads();
     const parts = this.unsavedParts(new Search(false), path, loss, hasOldFile);
-    return (
-      parts?.some((one) => !(one.isBelow && one.kind === 'ignored') && hasOldFile(one.path)) ?? true
-    );
+    const isLost = (one: Unsaved): boolean =>
+      !(one.isBelow && one.kind === 'ignored') && hasOldFile(one.path);
+    return (parts?.some(isLost) ?? true) || wasDenied();
   }
 
   /** The fact `unrecoverable`. */
@@ -51,8 +53,9 @@ export class EarlierWork {
     const mayHoldWork = (one: string): boolean =>
       this.holdsWork(one, this.projectOf(one), 'other', false) &&
       !(loss === 'content' && this.isSaved(one));
+    const wasDenied = watchDeniedReads();
     const parts = this.unsavedParts(new Search(), path, loss, mayHoldWork, follows);
-    if (parts !== undefined) return parts.some((part) => this.isWork(part));
+    if (parts !== undefined) return parts.some((part) => this.isWork(part)) || wasDenied();
     // Too many files match. Their extension, or the folder around them, can still rule out a loss.
     if (!basename(path).includes('*') || follows) return true;
     return !isGenerated(basename(path), 'other') && this.isUnrecoverable(dirname(path), 'tree');

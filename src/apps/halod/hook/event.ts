@@ -1,6 +1,6 @@
 /** Reads a client's `PreToolUse` event, and turns it into the body of a hook call. */
 
-import { existsSync, readlinkSync, realpathSync } from 'node:fs';
+import { existsSync, readlinkSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
@@ -12,6 +12,7 @@ import { isRecord, parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
 import { attempt } from '../attempt.js';
 import { Authorship } from './authorship.js';
+import { exists, realPathOf } from './disk.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
 import { repositoryName } from './remote.js';
 import { SessionActivity } from './session-activity.js';
@@ -90,7 +91,8 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // A free-form tool has text as its input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const position = { cwd: directory, start, authorship: sentEvent.authorship };
+  const { authorship, hasOtherEnvironment } = sentEvent;
+  const position = { cwd: directory, start, authorship, hasOtherEnvironment };
   const workspace = workspaceOf(position, input, source, realPath);
   const own =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
@@ -133,7 +135,7 @@ export function unreadableCall(client: CodingAgent, home: string): HookBody {
 
 /** Also follows a link to a file that does not exist yet, which a write would create. */
 function realPath(path: string, links = 0): string {
-  if (existsSync(path)) return attempt(() => realpathSync.native(path)) ?? path;
+  if (exists(path)) return realPathOf(path);
   if (dirname(path) === path) return path;
   const parent = realPath(dirname(path), links);
   const own = join(parent, basename(path));

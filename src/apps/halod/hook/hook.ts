@@ -3,6 +3,7 @@
  * has a deadline, and a failure blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
+import { opendirSync } from 'node:fs';
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
@@ -25,6 +26,7 @@ import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
 import { ApprovalWait } from './approval-wait.js';
 import { block, EXIT_BLOCKED } from './block.js';
+import { look, watchDeniedReads } from './denied-reads.js';
 import { bodyOf, type HookBody, parseEvent, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { decideOnOlderServer, withFallback } from './older-servers.js';
@@ -98,8 +100,14 @@ async function decideEvent(
   onWait: WaitListener,
 ): Promise<Partial<HookResult>> {
   const event = await arriving;
+  const wasDenied = watchDeniedReads();
   const sent = parseEvent(event, source);
   const body = await bodyOf(sent, source);
+  if (host.handBack !== undefined) {
+    // This process may be in the sandbox of another session, which also binds the Git that it runs.
+    look(() => opendirSync(body.directory).closeSync());
+    if (wasDenied()) host.handBack();
+  }
   const device = await source.device();
   // Another program's event does not show that this agent runs its hook.
   const isOwnEvent = sent.adapter === source.client && sent.sender === undefined;

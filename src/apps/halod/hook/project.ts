@@ -1,9 +1,9 @@
 /** Finds the project of a session: the repository, or else the directory, in which it began. */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { isWithin } from '#coding-agents/hooks/places.js';
-import { attempt } from '../attempt.js';
-import { realPathOf } from './disk.js';
+import { look } from './denied-reads.js';
+import { exists, realPathOf } from './disk.js';
 
 /** `HEAD`, `commondir` and a worktree's `.git` each hold one path. */
 const FILE_BYTES_MAX = 8 * 1024;
@@ -25,7 +25,7 @@ export function projectsOf({ cwd, start: given }: Position, home: string): strin
   if (repository === undefined || isWithin(home, repository)) return [start];
   const main = realPathOf(mainGitDirectory(repository));
   if (!isWorktreeOf(repository, main)) return [repository];
-  const listed = attempt(() => readdirSync(join(main, 'worktrees'))) ?? [];
+  const listed = look(() => readdirSync(join(main, 'worktrees'))) ?? [];
   const candidates = new Set([
     repositoryOf(cwd),
     basename(main) === '.git' ? dirname(main) : undefined,
@@ -54,7 +54,7 @@ function linkedWorktree(entry: string): string | undefined {
 
 /** The top of the working tree that contains the directory. */
 export function repositoryOf(directory: string): string | undefined {
-  if (existsSync(join(directory, '.git'))) return directory;
+  if (exists(join(directory, '.git'))) return directory;
   return dirname(directory) === directory ? undefined : repositoryOf(dirname(directory));
 }
 
@@ -66,12 +66,10 @@ export function gitDirectoryOf(repository: string): string {
 
 /** Undefined unless it is a small regular file, since reading a pipe could block the hook. */
 export function textOf(path: string, bytesMax = FILE_BYTES_MAX): string | undefined {
-  try {
+  return look(() => {
     const stats = statSync(path);
     return stats.isFile() && stats.size <= bytesMax ? readFileSync(path, 'utf8') : undefined;
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 /** The Git directory that all worktrees of a repository share. */

@@ -10,6 +10,7 @@ import { isWithin } from '#coding-agents/hooks/places.js';
 import { SETTINGS_DIRECTORIES } from '#coding-agents/hooks/tool-calls.js';
 import { type Environment, movedDirectory, settingsDirectory } from '#coding-agents/parts/files.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import { look } from './denied-reads.js';
 
 /** A file or directory that rules know as `usual`. */
 interface Location {
@@ -129,19 +130,11 @@ function inPlace(root: string, names: readonly string[]): Location[] {
 /** A linked directory, such as one of skills, holds no settings, and is often a project. */
 function linkedFiles({ usual, actual }: Location): Location[] {
   if (!isDirectory(actual)) return [];
-  try {
-    return readdirSync(actual, { withFileTypes: true })
-      .filter((entry) => entry.isSymbolicLink() && !isDirectory(join(actual, entry.name)))
-      .map(({ name }) => ({ usual: join(usual, name), actual: join(actual, name) }));
-  } catch {
-    return [];
-  }
+  return (look(() => readdirSync(actual, { withFileTypes: true })) ?? [])
+    .filter((entry) => entry.isSymbolicLink() && !isDirectory(join(actual, entry.name)))
+    .map(({ name }) => ({ usual: join(usual, name), actual: join(actual, name) }));
 }
 
 function isDirectory(path: string): boolean {
-  try {
-    return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
-  } catch {
-    return false;
-  }
+  return look(() => statSync(path, { throwIfNoEntry: false }))?.isDirectory() ?? false;
 }

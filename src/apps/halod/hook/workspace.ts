@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Workspace } from '#coding-agents/hooks/files.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
+import type { ToolEvent } from '#coding-agents/parts/hook.js';
 import type { Authorship } from './authorship.js';
-import { readText } from './disk.js';
+import { exists, readText } from './disk.js';
 import { EarlierWork } from './earlier-work.js';
 import type { EventSource } from './gateway-route.js';
 import { Junctions } from './junctions.js';
@@ -15,7 +15,7 @@ import { settingsVariables, usualPathFinder } from './usual-paths.js';
 
 /** This device, as a tool call in `cwd` sees it. */
 export function workspaceOf(
-  position: Position & { readonly authorship: Authorship },
+  position: Position & Pick<ToolEvent, 'hasOtherEnvironment'> & { readonly authorship: Authorship },
   { command, workdir }: JsonObject,
   source: EventSource,
   realPath: Workspace['realPath'],
@@ -51,9 +51,9 @@ export function workspaceOf(
     onWrite: (path, isWhole, content) => edits.onWrite(path, isWhole, content),
     onRewrite: (directory) => edits.onRewrite(directory),
     linkTargets: (path) => junctions.targetsOf(path),
-    variable: (name) => environment[name] ?? '',
+    ...(!position.hasOtherEnvironment && { variable: (name: string) => environment[name] ?? '' }),
     readText,
     realPath,
-    exists: existsSync,
+    exists,
   };
 }

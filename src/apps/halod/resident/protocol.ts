@@ -26,7 +26,7 @@ export interface FromHook {
 export interface FromResident {
   /** The first message. The hook sends nothing before it. */
   readonly greeting?: { readonly pid: number; readonly surroundings: string };
-  /** The call was not begun. */
+  /** The call was not sent to the server, and the hook must decide it. */
   readonly isDeclined?: boolean;
   readonly out?: string;
   readonly err?: string;

@@ -87,6 +87,10 @@ class HookProcess {
       input: () => this.input,
       stopSignal: () => signal,
       isCallerGone: () => signal.aborted,
+      handBack: () => {
+        this.send({ isDeclined: true });
+        this.host.exit(0);
+      },
       exit: (exitCode) => {
         this.send({ exitCode });
         this.host.exit(exitCode);

@@ -5,6 +5,7 @@ import type { Console } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { CODING_AGENTS, isNewerAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { refreshCoverage } from '../coverage/report.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 import { refreshAfterSetup, withoutSection } from '../profile/command.js';
@@ -15,6 +16,9 @@ import { isInstalled } from './machine.js';
 import { printManagedScript } from './managed-script.js';
 import { AgentUnavailable } from './offer.js';
 import { printSettings, setUp, setUpWorkload, undo } from './setup.js';
+
+/** How long an unavailable server delays a setup or an undo that has already succeeded. */
+const REPORT_MS_MAX = 3_000;
 
 export const SETUP_OPTIONS = [
   { name: 'hooks-only', help: 'Check tool calls, and leave model calls and the login alone' },
@@ -53,6 +57,11 @@ export async function setupCommand(
   const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
   if (given.on('undo')) {
     await withoutSection(name, surroundings, () => undo(setup), false);
+    // After the last agent's undo, nothing starts halod again to report it.
+    const device = await deviceOf(given, console, host).catch(() => undefined);
+    if (device && !(await refreshCoverage(device, surroundings, REPORT_MS_MAX))) {
+      console.out('The server was not notified. To report this later, run `halod status`.\n');
+    }
     return EXIT_DONE;
   }
   if (given.on('if-installed') && !isInstalled(name, console.environment)) {
@@ -77,6 +86,7 @@ export async function setupCommand(
         return EXIT_DONE;
       }
       await refreshAfterSetup(device, state, console, host);
+      await refreshCoverage(device, surroundings, REPORT_MS_MAX);
     }
   } else if (given.on('hooks-only') || given.on('print')) {
     throw new UsageError('--hooks-only and --print need a device, not --workload');

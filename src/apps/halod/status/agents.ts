@@ -1,4 +1,6 @@
 /** The rows of `halod status` that show what each coding agent has really done. */
+import { namesOf } from '#coding-agents/off-switches.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import type { AgentStatus } from '../coverage/survey.js';
 
@@ -13,9 +15,12 @@ export function evidenceRows(status: AgentStatus): Row[] {
     ['last hook', lastHookAt === null ? 'none seen' : lastHookAt + (needsCall ? before : '')],
   ];
   if (!needsCall) return rows;
+  const options = namesOf(DIAGNOSIS_PARTS[agent].offSwitches, 'option').join(', ');
+  const skipping: Row[] = options ? [['hint', `These options turn off the hook: ${options}`]] : [];
   return [
     ...rows,
     ['to confirm', `Restart \`${PRODUCTS[agent].program}\`, have it run \`ls\`, and check again.`],
+    ...skipping,
     ['hint', 'If that does not confirm it, tell your Halos administrator.'],
   ];
 }

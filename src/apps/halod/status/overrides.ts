@@ -1,10 +1,13 @@
 /** Finds the variables, files and profiles that take precedence over what setup wrote. */
 import { type Finding, problem } from '#coding-agents/finding.js';
 import type { CodingAgent } from '#coding-agents/names.js';
+import { activeVariables, variableProblem } from '#coding-agents/off-switches.js';
 import type { Installed } from '#coding-agents/parts/diagnosis.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isTable } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
@@ -22,7 +25,7 @@ export async function overridesOf(
   installed: Installed & { readonly name: CodingAgent },
   { environment, host, device }: Surroundings,
 ): Promise<Finding[]> {
-  const { name, file, gatewayUrl } = installed;
+  const { name, file, gatewayUrl, hasHook } = installed;
   const { title } = PRODUCTS[name];
   const part = DIAGNOSIS_PARTS[name];
   const variables = part.overridingVariables
@@ -33,6 +36,9 @@ export async function overridesOf(
         `Run \`unset ${one}\`, and remove it from your shell’s profile.`,
       ),
     );
+  const managed = await Promise.all(SETUP_PARTS[name].managedFiles(host).map(tableOrEmpty));
+  const switches = activeVariables(part.offSwitches, environment, managed.some(hasHalodHook));
+  if (hasHook || gatewayUrl !== undefined) variables.push(...switches.map(variableProblem));
   const { env } = await tableOrEmpty(file);
   const ofClient = { ...environment, ...(isTable(env) && (env as Environment)) };
   const hasOwnCa = (device?.caFile ?? device?.identity.ca) !== undefined;

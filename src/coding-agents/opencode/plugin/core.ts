@@ -60,11 +60,11 @@ function logEnd(session, call, task) {
 }
 
 // Never rejects. The code is null if the program could not start, or was stopped.
-function run(program, args, input, { timeoutMs, signal, onLine = () => false }) {
+function run(program, args, input, { timeoutMs, signal, env, onLine = () => false }) {
   return new Promise((resolve) => {
     const ended = { code: null, out: '', err: '' };
     let rest = '';
-    const child = spawn(program, args, { signal, windowsHide: true });
+    const child = spawn(program, args, { signal, env, windowsHide: true });
     const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
     for (const name of ['error', 'close']) child.on(name, () => clearTimeout(timer));
     child.on('error', (error) => resolve({ ...ended, err: 'Halos: ' + error.message }));
@@ -103,21 +103,23 @@ function connect(host) {
     return root;
   };
 
-  const runHook = ({ exec, args, timeoutSec }, event, signal) => {
+  const runHook = ({ exec, args, timeoutSec }, event, signal, env) => {
     const onLine = (line) => {
       const { type, message } = parse(line);
       if (type === 'progress') quietly(() => host.show(event.root.id, message));
       return type === 'progress';
     };
-    return run(exec, args, JSON.stringify(event), { timeoutMs: timeoutSec * 1000, signal, onLine });
+    const timeoutMs = timeoutSec * 1000;
+    return run(exec, args, JSON.stringify(event), { timeoutMs, signal, env, onLine });
   };
 
   // Only a hook that exits with code 0 and prints nothing allows the call.
-  const decide = async (call, signal) => {
+  const decide = async (call, signal, env) => {
     const root = await rootOf(call.sessionID);
     const event = { ...call, directory, worktree, servers: await host.servers(), major, root };
+    if (env) event.hasEnvironment = true;
     for (const hook of readSettings().hooks?.preToolUse ?? []) {
-      const { code, out, err } = await runHook(hook, event, signal);
+      const { code, out, err } = await runHook(hook, event, signal, env);
       if (code === 0 && out.trim() === '' && !signal.aborted) continue;
       const reason = parse(out).permissionDecisionReason ?? err.trim();
       throw new Error(reason || 'Halos blocked this call, which it could not check.');
@@ -125,11 +127,12 @@ function connect(host) {
   };
 
   return {
-    async check(tool, args, sessionID, callID) {
+    // The hook runs with env, which are the variables that the call gets.
+    async check(tool, args, sessionID, callID, env) {
       const call = { sessionID, callID, stop: new AbortController() };
       running.add(call);
       try {
-        await decide({ tool, args, sessionID, tool_use_id: callID }, call.stop.signal);
+        await decide({ tool, args, sessionID, tool_use_id: callID }, call.stop.signal, env);
       } catch (error) {
         // The terminal hides the errors of some tools. The rest of the text instructs the model.
         const [text] = error.message.split(/ (?:Show the user this|Do not try to|Tell the user,)/);

@@ -22,17 +22,43 @@ async function setup(context) {
   return () => stop.abort();
 }
 
-async function guardTools({ tool, permission, event }, halos, signal) {
+async function guardTools({ tool, shell, permission, event }, halos, signal) {
   // The running calls of execute. The tools that such a script calls have the script's ID.
   const scripts = new Set();
   const backgroundShells = new Map();
+  // The service has the variables of the first terminal. Those of a command are known only when
+  // its shell is created, so its call is decided then. These calls have not got there yet.
+  const undecided = new Map();
+  let createsShells = shell?.hook !== undefined;
 
-  await tool.hook('execute.before', async ({ tool: name, input, sessionID, id }) => {
-    await halos.check(name, input, sessionID, id);
+  await tool.hook('execute.before', async (call) => {
+    const { tool: name, input, sessionID, id } = call;
+    if (name === 'shell' && createsShells) undecided.set(id, { call });
+    else await halos.check(name, input, sessionID, id);
     if (name === 'execute') scripts.add(id);
   });
 
-  await tool.hook('execute.after', ({ tool: name, sessionID, id, result }) => {
+  await shell?.hook?.('create.before', async ({ command, cwd, env }) => {
+    const entries = [...undecided.values()];
+    const own = entries.find(({ call }) => call.input?.command === command);
+    // Another plugin may have rewritten the command. Without any call, the user has entered it.
+    const entry = own ?? entries.find(({ hasShell }) => !hasShell) ?? entries[0];
+    if (entry === undefined) return;
+    const { call } = entry;
+    entry.hasShell = true;
+    if (own) undecided.delete(call.id);
+    // A command in a remote workspace gets that machine's variables.
+    const variables = env?.HOME || env?.USERPROFILE ? env : undefined;
+    const args = { ...call.input, command, workdir: cwd };
+    await halos.check('shell', args, call.sessionID, call.id, variables);
+  });
+
+  await tool.hook('execute.after', ({ tool: name, sessionID, id, status: outcome, result }) => {
+    // A plugin has replaced the tool with one that creates no shell.
+    if (outcome === 'completed' && undecided.has(id) && !undecided.get(id).hasShell) {
+      createsShells = false;
+    }
+    undecided.delete(id);
     if (name === 'execute') scripts.delete(id);
     const { shellID, status } = result?.output ?? {};
     if (shellID && status === 'running') {
@@ -56,6 +82,7 @@ async function guardTools({ tool, permission, event }, halos, signal) {
     for await (const { type, data } of event.subscribe({ signal })) {
       if (type === 'session.tool.failed') {
         scripts.delete(data.id);
+        undecided.delete(data.id);
         halos.end(data.sessionID, data.id);
       } else if (/^session[.]execution[.](?:succeeded|failed|interrupted)$/.test(type)) {
         halos.end(data.sessionID);
