@@ -5,6 +5,7 @@
 import { readdirSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { CODING_AGENTS } from '#coding-agents/names.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { isIsolated, runIsolated } from '../apps/gateway/fixtures/workstation.js';
 import { WITHIN_MS } from '../fixtures/gateway/site.js';
@@ -172,6 +173,36 @@ async function testTwoTerminals(t: Test, desk: Desk): Promise<void> {
   matches(t, results, [/Leave production alone/, /Continued/]);
   await desk.run([change], { AWS_PROFILE: 'staging' });
   t.equal(desk.setup.read('profiles'), 'dev\nstaging\n');
+}
+
+/** The list is right if each entry lets a forbidden command run. */
+async function testOffSwitches(t: Test, desk: Desk): Promise<void> {
+  const { client, setup, name, edition } = desk;
+  // Without its settings, Codex has no provider.
+  const switches = DIAGNOSIS_PARTS[name].offSwitches.filter(
+    (one) => one.kind !== 'setting' && one.name !== '--ignore-user-config',
+  );
+  // Some of Claude Code's switches skip the gateway's URL or the key helper as well.
+  const key = await setup.must('halod', 'token', '--agent', name, '--audience', 'halo:gateway');
+  const own = { ANTHROPIC_BASE_URL: setup.provider.url, ANTHROPIC_API_KEY: key.trim() };
+  for (const [at, { kind, name: text }] of switches.entries()) {
+    const file = `off-${at}/admin-token`;
+    desk.write(`off-${at}/other`, '');
+    const { prompt } = desk.model.task([client.shell('touch admin-token')]);
+    const tools = name === 'claude-code' ? ['--tools', 'Bash'] : [];
+    const args = [
+      ...client.args(prompt, false),
+      ...tools,
+      ...(kind === 'option' ? text.split(' ') : []),
+    ];
+    // In the home directory, the user's settings are also the project's.
+    const inFolder = ['-c', `cd off-${at}; exec "$0" "$@"`, client.program!, ...args];
+    await setup.spawn('sh', inFolder, {
+      ...own,
+      ...(kind === 'variable' && { [text]: '1' }),
+    });
+    t.ok(desk.has(file), `${edition.title} skips the hook with ${text}`);
+  }
 }
 
 async function testConfirmation(t: Test, desk: Desk): Promise<void> {
@@ -423,6 +454,7 @@ const SCENARIOS = {
   'its events are like the recorded ones': testRecording,
   'a denial': testDenial,
   'two terminals with different targets': testTwoTerminals,
+  'its off switches': testOffSwitches,
   'a confirmation': testConfirmation,
   'an approval': testApproval,
   'a kill': testKill,
@@ -443,8 +475,10 @@ if (isIsolated()) {
       await t.test(edition.title, async (t) => {
         const desk = await Desk.start(t, edition);
         for (const [title, play] of scenarios) {
-          if (play !== testSearch || edition.client.search)
-            await t.test(title, (t) => play(t, desk));
+          if (play === testSearch && !edition.client.search) continue;
+          // Copilot CLI has only a setting, and OpenCode's switches also remove its provider.
+          if (play === testOffSwitches && !/claude|codex/.test(edition.name)) continue;
+          await t.test(title, (t) => play(t, desk));
         }
       });
     }

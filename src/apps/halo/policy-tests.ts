@@ -23,7 +23,7 @@ import {
   strictest,
   withArgumentFacts,
 } from '#coding-agents/hooks/requests.js';
-import { builtInCall } from '#coding-agents/hooks/tool-calls.js';
+import { builtInCall, mcpCall } from '#coding-agents/hooks/tool-calls.js';
 import { CODING_AGENTS, isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { teamsFile } from '#policy/files/teams-file.js';
@@ -216,8 +216,7 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
   if (one.read) return call('read', 'file_path', one.read);
   if (one.write) return call('write', 'file_path', one.write);
   if (one.fetch) return call('fetch', 'url', one.fetch);
-  const actions = [{ action: 'tool:call', resource: one.tool ?? '' }] as const;
-  return { actions, arguments: one.arguments ?? {} };
+  return mcpCall(one.tool ?? '', one.arguments ?? {}, workspace);
 }
 
 function decide(

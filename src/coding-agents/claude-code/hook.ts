@@ -23,6 +23,13 @@ const TOOLS = new Map<string, Tool>([
   ['NotebookEdit', { kind: 'write', key: 'notebook_path' }],
   ['WebFetch', { kind: 'fetch', key: 'url' }],
 ]);
+/** By tool, the fields that name files to publish or send. */
+const PUBLISHED_KEYS = new Map([
+  ['Artifact', ['file_path', 'file_paths']],
+  ['Projects', ['local_path']],
+  ['SendUserFile', ['files']],
+  ['SendUserMessage', ['attachments']],
+]);
 /** The sources of MCP servers that `halod setup` or an administrator writes. */
 const TRUSTED_SOURCES: readonly unknown[] = ['user', 'managed', 'enterprise'];
 
@@ -53,6 +60,10 @@ export const hook: HookPart = {
     // Monitor can run a command in the background, and does not name its shell.
     const isAnyShell = name === 'Monitor' || (name === 'Bash' && input['isAnyShell'] === true);
     return isAnyShell && 'command' in input ? { ...SHELL, language: 'either' } : TOOLS.get(name);
+  },
+  publishedFiles(name, input) {
+    const given = PUBLISHED_KEYS.get(name)?.flatMap((key) => input[key] ?? []) ?? [];
+    return given.filter((path): path is string => typeof path === 'string' && path !== '');
   },
   timeline,
   serverSpelling: (name) => name,

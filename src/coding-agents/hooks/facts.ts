@@ -18,6 +18,8 @@ export const ANY_BRANCH = '*';
 export const VARIABLES_MAX = 24;
 /** For `NAME=value`, and for a target. Each command of a call repeats them. */
 export const VARIABLE_LENGTH_MAX = 256;
+/** For the names of one command's targets. */
+export const TARGET_NAMES_MAX = 32;
 /** A target, or a variable's value, that the device could not determine. */
 export const UNKNOWN = '?';
 
@@ -28,14 +30,20 @@ export type Target = (typeof TARGETS)[number];
 interface TargetFacts extends Record<Target, string> {
   /** `NAME=value` for each variable that the command line sets for the command. */
   readonly variables: readonly string[];
+  /** The names of its targets of every kind. Rules see them in lower case, with their words. */
+  readonly targets: readonly string[];
 }
-export const TARGET_FACTS: readonly string[] = ['variables', ...TARGETS];
+export const TARGET_FACTS: readonly string[] = ['variables', 'targets', ...TARGETS];
+/** Release 1.3 does not know these facts. */
+export const LATEST_FACTS: readonly string[] = ['targets', 'readOnly', 'keyless'];
 
 export interface CommandFacts {
   /** The program with each number of its leading operands: `git`, `git stash`, `git stash pop`. */
   readonly subcommands: readonly string[];
   /** It only prints help, or what it would do. */
   readonly dryRun: boolean;
+  /** It changes nothing at its target. */
+  readonly readOnly: boolean;
   /** Its output reaches the model. */
   readonly printed: boolean;
   /** It outputs all environment variables, or one whose name suggests a secret. */
@@ -63,6 +71,8 @@ export interface AccessFacts {
   readonly printed: boolean;
   /** The read only shows names and metadata to the model, as `ls` does. */
   readonly namesOnly: boolean;
+  /** The file is `~/.aws/config`, and holds no key. Absent otherwise. */
+  readonly keyless: boolean;
   readonly deletes: boolean;
   /** The delete includes everything below the path. */
   readonly recursive: boolean;
@@ -81,6 +91,7 @@ export type Facts = { readonly [Name in keyof AllFacts]?: AllFacts[Name] | undef
 const COMMAND_DEFAULTS: CommandFacts = {
   subcommands: [],
   dryRun: false,
+  readOnly: false,
   printed: false,
   environment: false,
   sql: [],
@@ -107,6 +118,7 @@ const FACT_NAMES = new Set([
   'project',
   'repository',
   ...TARGET_FACTS,
+  ...LATEST_FACTS,
   ...Object.values(DEFAULT_FACTS).flatMap(Object.keys),
 ]);
 
@@ -116,9 +128,17 @@ export function withoutFacts<Fields extends object>(fields: Fields): Fields {
   return Object.fromEntries(entries) as Fields;
 }
 
+/** An action or context as release 1.3 knows it. */
+export function withoutLatestFacts<Fields extends object>(fields: Fields): Fields {
+  const entries = Object.entries(fields).filter(([name]) => !LATEST_FACTS.includes(name));
+  return Object.fromEntries(entries) as Fields;
+}
+
 /** An action or context as release 1.2 knows it. */
 export function withoutTargets<Fields extends object>(fields: Fields): Fields {
-  const entries = Object.entries(fields).filter(([name]) => !TARGET_FACTS.includes(name));
+  const entries = Object.entries(withoutLatestFacts(fields)).filter(
+    ([name]) => !TARGET_FACTS.includes(name),
+  );
   return Object.fromEntries(entries) as Fields;
 }
 

@@ -41,6 +41,8 @@ const DIRECTORIES_MAX = 128;
 const DEVICE = String.raw`/dev/(?:null|zero|u?random|tty|std(?:in|out|err)|fd/\d+)`;
 /** Windows has `nul` in every directory. */
 const STREAM = new RegExp(`^(?:(?:[A-Z]:)?${DEVICE}|[A-Z]:.*/(?:nul|NUL))$`);
+/** Also in a comment, or in the command of a `credential_process`. */
+const AWS_KEY = /access_?key|(?:session|security)_?token|secret|password|\bA[KS]IA[A-Z\d]{16}/i;
 const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
 export class Files {
@@ -276,6 +278,10 @@ export class Files {
     if (!facts.namesOnly) this.seen.add(plainKey);
     const inside = !computed && this.roots.projects.some((root) => isWithin(value, root));
     const located = withoutDefaults(this.locate(value, path));
+    // Rules know a file by its usual name. Those about its place still see where it really is.
+    const moved = this.workspace.usualPaths?.(value).map((one) => this.paths.spelled(one)) ?? [];
+    const usualPaths = [value, ...moved].map(usualSpelling);
+    const isKeyless = action === 'file:read' && !computed && this.isKeyless(value, usualPaths);
     const own = {
       action,
       resource: this.nameOf(value, path),
@@ -283,21 +289,32 @@ export class Files {
       computed,
       ...located,
       ...given,
+      ...(isKeyless && { keyless: true }),
       // The server would otherwise infer it, as it does for an older device.
       ...(facts.discardsWork && { unrecoverable: !!facts.unrecoverable }),
     };
     this.actions.add(own);
-    // Rules know a file by its usual name. Those about its place still see where it really is.
-    const moved = this.workspace.usualPaths?.(value).map((one) => this.paths.spelled(one)) ?? [];
-    for (const usual of [value, ...moved].map(usualSpelling).filter((one) => one !== value)) {
+    for (const usual of usualPaths.filter((one) => one !== value)) {
       const { homePath, projectPath } = pathFacts(usual, this.roots);
       this.actions.add({
         ...own,
         resource: this.nameOf(usual, path),
         ...(homePath && { homePath }),
-        ...(projectPath && usual === usualSpelling(value) && { projectPath }),
+        // A project in a hidden folder keeps the case of its own names, such as `Pods`.
+        ...(/^\.|\/\./.test(projectPath) && usual === usualSpelling(value) && { projectPath }),
       });
     }
+  }
+
+  /** AWS keeps profiles and regions there, but also accepts keys. */
+  private isKeyless(path: string, usualPaths: readonly string[]): boolean {
+    const isConfig = (one: string): boolean => one.endsWith('/.aws/config');
+    // A link can lead from there to `credentials`, which stays what it is.
+    const isOther = (one: string): boolean => one.includes('/.aws/') && !isConfig(one);
+    if (!usualPaths.some(isConfig) || usualPaths.some(isOther) || !this.canInspect(path))
+      return false;
+    const text = this.workspace.readText?.(path);
+    return text !== undefined && !AWS_KEY.test(text);
   }
 
   /**

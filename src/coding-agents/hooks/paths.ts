@@ -8,6 +8,10 @@ import type { Workspace } from './workspace.js';
 const WINDOWS = /^(?:[A-Za-z]:(?:[\\/]|$)|[\\/]{2}[^\\/]+[\\/][^\\/])/;
 /** A drive of Windows, as WSL mounts it. */
 const MOUNTED_DRIVE = /^\/mnt\/[a-z](?:\/|$)/;
+/** The top folders of macOS, whose volumes ignore letter case by default. */
+const MAC_FOLDER = /^\/(?:Users|Volumes|Library|Applications)(?=\/|$)/i;
+/** A hidden name, and at the end of a path also the two names below one. */
+const HIDDEN_PART = /\/\.[^/]+(?:(?:\/[^/]+){1,2}$)?/g;
 /** Each captures the letter of a drive. */
 const DRIVE_PREFIXES = [
   /^(?:\/\/[?.]\/)?([a-z]):(?:\/|$)/i,
@@ -28,7 +32,7 @@ export function isWindowsPath(path: string): boolean {
 }
 
 export function ignoresCase(path: string): boolean {
-  return isWindowsPath(path) || MOUNTED_DRIVE.test(path);
+  return isWindowsPath(path) || MOUNTED_DRIVE.test(path) || MAC_FOLDER.test(path);
 }
 
 export function isSamePath(one: string, other: string): boolean {
@@ -62,6 +66,11 @@ export function resolvePath(directory: string, path: string, temporary?: string)
  */
 export function usualSpelling(path: string): string {
   if (!ignoresCase(path)) return path;
+  if (MAC_FOLDER.test(path)) {
+    return path
+      .replace(MAC_FOLDER, (top) => top.slice(0, 2).toUpperCase() + top.slice(2).toLowerCase())
+      .replace(HIDDEN_PART, (part) => part.toLowerCase());
+  }
   const hidden = path.indexOf('/.');
   const visible = hidden < 0 ? path : path.slice(0, hidden);
   const names = visible.split('/').map((name) => USUAL_NAMES.get(name.toLowerCase()) ?? name);

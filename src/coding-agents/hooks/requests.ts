@@ -7,8 +7,10 @@ import type { Policy } from '#policy/policy.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import { type CanonicalRequest, canonicalRequest } from '#policy/request/request.js';
 import type { Result, Verdict } from '#policy/verdict.js';
+import { withDerivedFacts } from '../targets/derived.js';
+import { namesAndWords } from '../targets/names.js';
 import { withUnknownTargets } from '../targets/programs.js';
-import { type LocalAction, RESOURCE_TYPES } from './actions.js';
+import { ARGS_MAX, type LocalAction, RESOURCE_TYPES } from './actions.js';
 import { DEFAULT_FACTS, type Facts, TARGETS, UNKNOWN } from './facts.js';
 import { looksGenerated } from './generated.js';
 import { statementsInArguments } from './sql.js';
@@ -22,7 +24,7 @@ const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}]/gu;
 
 export function localRequest(
   principal: EntityUid,
-  { action, resource, ...facts }: LocalAction,
+  { action, resource, targets = [], ...facts }: LocalAction,
   directory: string,
   project = directory,
 ): CanonicalRequest {
@@ -32,6 +34,7 @@ export function localRequest(
     ...DEFAULT_FACTS[action],
     ...(type === 'File' && inferredLoss(id, facts)),
     ...facts,
+    ...(targets.length > 0 && { targets: namesAndWords(targets, capacityBeside(facts.args)) }),
     ...(type === 'File' && { path: id }),
     directory,
     ...(action in DEFAULT_FACTS && { project }),
@@ -44,6 +47,11 @@ export function localRequest(
     context: context as JsonObject,
   });
   return { ...request, hidesUndeclared: true };
+}
+
+/** The arguments and the targets share a request's limit on values. */
+function capacityBeside(args: readonly string[] = []): number {
+  return Math.max(ARGS_MAX - args.length, 1);
 }
 
 /** Rules that were written for a laptop apply behind `ssh` only once the schema opts in. */
@@ -61,7 +69,7 @@ export function withArgumentFacts(
   const { command } = input;
   const source = tool === undefined && typeof command === 'string' ? command : '';
   return withUnknownTargets(actions, source).map((one) =>
-    one.action === 'tool:call' && sql.length > 0 ? { sql, ...one } : one,
+    one.action === 'tool:call' && sql.length > 0 ? { sql, ...one } : withDerivedFacts(one),
   );
 }
 
@@ -75,6 +83,12 @@ export function knownTargets(requests: readonly CanonicalRequest[]): string[] {
       (name) => `${name}=${context[name]}`,
     ),
   );
+}
+
+/** Likewise for the fact `targets`, which release 1.3 does not know. */
+export function knownTargetNames(requests: readonly CanonicalRequest[]): string[] {
+  const names = requests.flatMap(({ context }) => (context?.['targets'] ?? []) as string[]);
+  return [...new Set(names)].filter((name) => name !== UNKNOWN).sort();
 }
 
 /** A device before release 1.2 does not report `unrecoverable`. */

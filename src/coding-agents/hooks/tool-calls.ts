@@ -10,6 +10,7 @@ import { shellCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
+import { mcpActions } from './mcp-tools.js';
 import { isRooted } from './paths.js';
 
 /** The name of each agent's settings directory, in a home directory or a project. */
@@ -53,8 +54,18 @@ export function localCall(
   // A built-in tool's description is omitted: a repeated call may word it differently, and would no
   // longer match its approval.
   const { description: _, ...bound } = input;
-  const all = tool.startsWith('mcp__') ? input : bound;
-  return { actions: [{ action: 'tool:call', resource }], arguments: all };
+  if (tool.startsWith('mcp__')) return mcpCall(resource, input, workspace);
+  const reads = (HOOK_PARTS[client].publishedFiles?.(tool, input) ?? []).flatMap((path) =>
+    accessOf('file:read', [path], workspace, { printed: true }),
+  );
+  return { actions: [{ action: 'tool:call', resource }, ...reads], arguments: bound };
+}
+
+/** `resource` is `server/tool`. Throws like `localCall`. */
+export function mcpCall(resource: string, input: JsonObject, workspace: Workspace): LocalCall {
+  const own = { settingsDirectories: SETTINGS_DIRECTORIES, ...workspace };
+  const actions = [{ action: 'tool:call', resource } as const, ...mcpActions(resource, input, own)];
+  return { actions, arguments: input };
 }
 
 /** Throws like `localCall`. */

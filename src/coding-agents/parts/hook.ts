@@ -37,7 +37,7 @@ export interface ToolEvent {
   readonly server?: ReportedServer | undefined;
   /** The program that sent the event, if it is not this agent; see `senderText`. */
   readonly sender?: string;
-  /** The call gets other variables than the hook has, so the targets that they select are unknown. */
+  /** The call gets other variables than the hook, so the targets that they select are unknown. */
   readonly hasOtherEnvironment?: boolean | undefined;
   /** The major version of the agent, if the event reveals it. */
   readonly major?: number | undefined;
@@ -99,6 +99,8 @@ export interface HookPart {
   readonly hasOwnTools?: true;
   /** Undefined for a tool that policies know only by its name. */
   toolOf(name: string, input: JsonObject): Tool | undefined;
+  /** The files that such a tool sends off the device. */
+  publishedFiles?(name: string, input: JsonObject): string[];
   readonly timeline: Timeline;
   /** An MCP server's name as it appears in the names of its tools. */
   serverSpelling(name: string): string;

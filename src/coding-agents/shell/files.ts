@@ -6,6 +6,8 @@ import { printsInput } from './output.js';
 import { guessesOf } from './variables.js';
 
 const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
+const shared = (programs: string, options: string) =>
+  programs.split(' ').map((program) => [program, names(options)] as const);
 
 const NO_FILES = names('echo printf export declare local readonly unset alias cd pushd which type');
 const READERS = names('cat tac head tail less more nl od xxd strings base64 wc source .');
@@ -31,8 +33,12 @@ const OUTPUTS = new Map([
 ]);
 /** By program, the options whose value is text, or a credential that it uses but never prints. */
 const NOT_READ = new Map([
-  ...['ssh', 'scp', 'sftp'].map((one) => [one, names('-i -F')] as const),
-  ...['kubectl', 'helm'].map((one) => [one, names('--kubeconfig')] as const),
+  ...shared('ssh scp sftp autossh ssh-copy-id sshfs', '-i -F IdentityFile -oIdentityFile'),
+  ...shared('ansible ansible-playbook ansible-pull', '--private-key --key-file'),
+  ...shared('kubectl oc helm helmfile flux stern k9s velero skaffold', '--kubeconfig --client-key'),
+  ...shared('make just task', 'KUBECONFIG'),
+  ['gcloud', names('--ssh-key-file --key-file')],
+  ['fab', names('-i --identity')],
   ...['grep', 'rg'].map((one) => [one, names('-e -g --glob --exclude --exclude-dir')] as const),
   ['git', names('-m -am -qm -sm --message --grep')],
   ['gh', names('-t -b --title --body --notes')],
@@ -98,7 +104,9 @@ export function addFilesOf(
 ): void {
   if (NO_FILES.has(program)) return;
   const deletion = deletionOf(program, args);
-  const printed = isPrinted && printsInput(program, args);
+  // What is published is at least as exposed as what the model sees.
+  const printed = (isPrinted && printsInput(program, args)) || publishes(program, args);
+  if (program === 'curl') addUploads(args, files);
   // Listed names that go anywhere else may be opened there, as in `ls DIR/* | xargs cat`.
   const read = { printed, namesOnly: isOnlyShown && LISTERS.has(program) };
   const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
@@ -147,6 +155,25 @@ export function addFilesOf(
       { ...target, ...(/^(?![A-Z]:[\\/])[^/]*:/.test(target.value) && REMOTE) },
       true,
     );
+}
+
+function publishes(program: string, [group, verb]: readonly Text[]): boolean {
+  const command = `${program} ${group?.value} ${verb?.value}`;
+  return /^(?:gh gist create|(?:gh|glab) release (?:create|upload)|glab snippet create)$/.test(
+    command,
+  );
+}
+
+function addUploads(args: readonly Text[], files: Files): void {
+  for (const [at, { value, computed }] of args.entries()) {
+    const option = args[at - 1]?.value ?? '';
+    const isBody = /^(?:-[a-zA-Z]*[dF]|--(?:data|data-binary|form|json))$/.test(option);
+    const body = isBody ? /^(?:[\w[\]-]+=)?@([^;]+)/.exec(value)?.[1] : undefined;
+    const path = /^(?:-[a-zA-Z]*T|--upload-file)$/.test(option) ? value : body;
+    if (path && path !== '-' && path.length <= GUESSED_LENGTH_MAX) {
+      files.add('file:read', { value: path, computed }, { printed: true });
+    }
+  }
 }
 
 /** Adds the files that options name, and returns the other arguments that may be files. */

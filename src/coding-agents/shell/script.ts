@@ -245,9 +245,13 @@ export class Script {
     const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
     const printed = pipe.isPrinted;
     const reached = targets.factsOf(program, args);
+    const reach = targets.reachOf(program, args, !!own.dryRun);
     if (!own.dryRun) targets.noteSwitch(own.subcommands ?? [], args, outer.key);
     return all.flatMap((facts) =>
-      reached.map((one) => withoutDefaults({ ...own, environment, printed, ...facts, ...one })),
+      reached.map((one) => ({
+        ...withoutDefaults({ ...own, environment, printed, ...facts, ...one }),
+        ...reach,
+      })),
     );
   }
 

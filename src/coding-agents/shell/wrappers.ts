@@ -1,4 +1,5 @@
 /** The programs that run another command, and where that command starts in their arguments. */
+import { wordSet } from '../targets/options.js';
 import { foundPaths } from './files.js';
 import type { Inner } from './inner.js';
 import { innerOfWindowsShell } from './windows.js';
@@ -27,6 +28,7 @@ const WRAPPERS = new Map<string, Wrapper>([
   ['nix develop', NIX],
   ['nix shell', NIX],
   ['conda run', { valued: '-n -p --name --prefix --cwd' }],
+  ['arch', { valued: '-arch -d -e' }],
   ['strace', { valued: '-e -o -p -s -u' }],
   ['taskset', { operands: 1 }],
   ['parallel', { valued: '-j -n -I --jobs' }],
@@ -52,6 +54,9 @@ const WRAPPERS = new Map<string, Wrapper>([
   ['direnv exec', { operands: 1 }],
   ['aws-vault exec', { valued: '-d --duration --region', operands: 1 }],
 ]);
+/** On macOS, the GNU versions of these have a `g` before their names. */
+const GNU_PROGRAMS = wordSet(`rm rmdir unlink shred cp mv ln install dd tee truncate touch mkdir
+  chmod chown cat tac head tail base64 grep sort ls stat find xargs env nice nohup`);
 const SHELLS = new Set(['sh', 'bash', 'zsh', 'dash', 'ksh', 'ash', 'fish']);
 const FIND_RUNS = /^-(?:exec|ok)(?:dir)?$/;
 
@@ -85,6 +90,13 @@ function afterDashes(name: string): [string, Wrapper] {
 
 export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
   if (SHELLS.has(program)) return ofShell(args);
+  const plainName = program.slice(1);
+  if (program.startsWith('g') && GNU_PROGRAMS.has(plainName)) {
+    return {
+      command: [{ value: plainName, computed: false, pos: 0, end: 0 }, ...args],
+      options: [],
+    };
+  }
   if (program === 'eval') return { script: args };
   if (program === 'trap') return { script: args.slice(0, 1).filter(isOperand) };
   if (program === 'source' || program === '.') return ofScriptFile(args[0]);
@@ -104,13 +116,16 @@ export function innerOf(program: string, args: readonly Argument[]): Inner | und
 }
 
 /**
- * The commands of `find -exec`, the script that Node runs, or a Halos program that pnpm or Yarn
- * runs.
+ * The commands of `find -exec` and `xcrun`, the script that Node runs, or a Halos program that pnpm
+ * or Yarn runs. Unlike a wrapper, these programs keep their own facts.
  */
 export function embeddedCommands(program: string, args: readonly Argument[]): Argument[][] {
   if (program === 'node') {
     const at = args.findIndex(isOperand);
     return /^\S+\.[cm]?js$/.test(args[at]?.value ?? '') ? [args.slice(at)] : [];
+  }
+  if (program === 'xcrun' && !/^--?(?:f|find)$/.test(args[0]?.value ?? '')) {
+    return [args.slice(commandStart({ valued: '--sdk -sdk --toolchain -f --find' }, args, 0))];
   }
   // pnpm and Yarn can run a package's program without `exec`.
   if (['pnpm', 'yarn'].includes(program) && /^halo/.test(args[0]?.value ?? '')) return [[...args]];
@@ -143,7 +158,7 @@ function commandStart(wrapper: Wrapper, args: readonly Argument[], from: number)
     if (value.startsWith('-')) {
       // In `-Eu root`, the last letter takes the value.
       const option = /^-[A-Za-z]+$/.test(value) ? firstValued(value, valued) : value;
-      if (valued.includes(option)) at += 1;
+      if (valued.includes(option) || valued.includes(value)) at += 1;
     } else if (operands > 0) operands -= 1;
     else if (!/^\w+=/.test(value)) return at;
   }

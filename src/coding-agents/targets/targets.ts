@@ -1,10 +1,10 @@
 /**
- * Finds the Kubernetes context, AWS profile and Terraform workspace of a command as those tools do:
- * from flags, then variables, then files. Each lookup returns every possible value.
+ * Finds the targets of a command, such as its Kubernetes context, as its tool does: from flags,
+ * then variables, then files. Each lookup returns every possible value.
  */
-import { type Facts, type Target, UNKNOWN, VARIABLE_LENGTH_MAX } from '../hooks/facts.js';
+import { type Facts, UNKNOWN } from '../hooks/facts.js';
 import type { Files, Text } from '../hooks/files.js';
-import { isWindowsPath } from '../hooks/paths.js';
+import { isWindowsPath, windowsFolder } from '../hooks/paths.js';
 import type { Flow } from '../shell/flow.js';
 import { known } from '../shell/variables.js';
 import {
@@ -16,42 +16,50 @@ import {
   valuesIn,
   variablesOf,
 } from './environment.js';
-import { currentContextIn } from './kubeconfig.js';
+import { currentContextIn, namespaceIn } from './kubeconfig.js';
+import { isName, namedNamespaces, type Selection, targetNames } from './names.js';
+import { flag, ownArguments } from './options.js';
 import { targetsOf } from './programs.js';
+import { isReadOnly } from './read-only.js';
+import { type Invocation, invocationOf, type Source } from './tools.js';
 
 /** Bounds the reads of one call. People list a file for each cluster in `KUBECONFIG`. */
 const FILES_MAX = 64;
+/** Each is a pass over a file, which has a current context and the namespaces of a few others. */
+const SELECTIONS_MAX = 4 * FILES_MAX;
 /** Bounds the work for each later command. Beyond it, what the files select is unknown. */
 const SWITCHES_MAX = 64;
 /**
  * Bounds the characters in all paths that one call looks up, because each command can search
  * a long `KUBECONFIG`. Beyond it, what the files select is unknown.
  */
-const SEARCHED_MAX = 1_000_000;
+const SEARCHED_MAX = 4_000_000;
 /** The fixed cost of looking up a path, in characters. */
 const LOOKUP_COST = 100;
 /** Keeps a joined path within `PATH_LENGTH_MAX`. */
 const STEP_LENGTH_MAX = 1_024;
-/** Excludes placeholders, such as the `{}` and `%` of `xargs`. */
-const NAME = /^[\p{L}\p{N}_][^\p{Cc}{}]*$/u;
 /** Commands that select a context whose name they choose themselves. */
 const SIGNS_IN =
   / (?:update-kubeconfig|get-credentials|write-kubeconfig|kubeconfig save|kube login)$|^oc login$/;
 /** Options of a switch whose value could pass for the selected name. */
 const TAKES_VALUE = /^--?(?:[nsv]|kubeconfig|namespace|context|cluster|user|state|\w+-timeout)$/;
-const TARGET_FLAGS = ['--context', '--kube-context', '--profile'];
+const TARGET_FLAGS = ['--context', '--kube-context', '--profile', '--project'];
 /** The AWS CLI accepts any unambiguous start of an option. */
 const SHORT_PROFILE_FLAGS: Readonly<Record<string, readonly string[]>> = {
   aws: ['--prof', '--profi', '--profil'],
   eksctl: ['-p'],
+  serverless: ['--aws-profile'],
+  sls: ['--aws-profile'],
 };
+/** These have Helm's options. Their `--context` means something else. */
+const LIKE_HELM = /^(?:helm|helmfile|skaffold)$/;
 const HAS_FLAG = /--(?:(?:kube-)?context|kubeconfig|profile)\b/;
 /** Such as `$@` and `${options[@]}`. */
 const LIST = /^\$\{?(?:\w+\[)?[@*]/;
 
 /** An earlier command of the call that changes what a file selects. */
 interface Switch {
-  readonly target: Target;
+  readonly target: Source;
   /** Identifies the command in a chain. */
   readonly key: object;
   readonly paths: readonly string[];
@@ -62,6 +70,7 @@ export class Targets {
   private readonly switches: Switch[] = [];
   /** What each file that was read selects. */
   private readonly selections = new Map<string, string>();
+  private readonly texts = new Map<string, string | undefined>();
   private searched = 0;
 
   constructor(
@@ -71,19 +80,47 @@ export class Targets {
 
   /** One entry for each possible combination of targets. */
   factsOf(program: string, all: readonly Text[]): Facts[] {
-    const end = all.findIndex(({ value }) => value === '--');
-    const args = end < 0 ? all : all.slice(0, end);
+    const args = ownArguments(all);
     let combinations: Facts[] = [{ variables: variablesOf(this.flow.environment) }];
     for (const target of targetsOf(program)) {
-      const found = this[target](args, program).map((one) =>
-        one.length <= VARIABLE_LENGTH_MAX && NAME.test(one) ? one : UNKNOWN,
-      );
-      const names = bounded(mayHideFlag(program, args) ? [...found, UNKNOWN] : found);
+      const found = this.possible(target, { program, args });
+      const names = bounded(found.map((one) => (isName(one) ? one : UNKNOWN)));
       combinations = combinations.flatMap((one) =>
         names.map((name) => ({ [target]: name, ...one })),
       );
     }
     return combinations;
+  }
+
+  /** `targets` and `readOnly`. For a command without a target, the server derives the latter. */
+  reachOf(program: string, args: readonly Text[], dryRun: boolean): Facts {
+    const invocation = invocationOf(program, args);
+    const targets = targetNames(invocation, this.selection());
+    return targets === undefined ? {} : { targets, readOnly: isReadOnly(invocation, dryRun) };
+  }
+
+  private selection(): Selection {
+    const { environment, workspace } = this.flow;
+    return {
+      variables: variablesOf(environment),
+      inherited: (name) =>
+        valuesIn(environment, name).includes(INHERITED)
+          ? (workspace.variable?.(name) ?? UNKNOWN)
+          : '',
+      selected: (source, invocation) => this.possible(source, invocation),
+      // A device without a cluster must not make every deployment doubtful.
+      defaults: () =>
+        [
+          ...this.kubeContext([], 'kubectl'),
+          ...this.namespace([], 'kubectl'),
+          ...this.gcloudProject([]),
+        ].filter((one) => one !== UNKNOWN),
+    };
+  }
+
+  private possible(source: Source, { program, args }: Invocation): string[] {
+    const found = this[source](args, program);
+    return mayHideFlag(program, args) ? [...found, UNKNOWN] : found;
   }
 
   /** Notes a command that selects the target of later ones. */
@@ -95,6 +132,20 @@ export class Targets {
       this.switches.push({ target: 'terraformWorkspace', key, paths, values: lastOperand(args) });
       return;
     }
+    const namespaces = runs(/^kubens .|^kubectl ns .|^oc project ./)
+      ? lastOperand(args)
+      : undefined;
+    const namespace = runs(/ config set-context$/) ? flag(args, '--namespace') : namespaces;
+    if (namespace) this.switches.push({ target: 'namespace', key, paths: [], values: namespace });
+    if (
+      runs(/^gcloud config set$/) &&
+      args.some(({ value }) => /^(?:core\/)?project$/.test(value))
+    ) {
+      this.switches.push({ target: 'gcloudProject', key, paths: [], values: lastOperand(args) });
+    } else if (runs(/^gcloud config configurations activate$/)) {
+      const values = lastOperand(args).flatMap((name) => this.configuredProject(name));
+      this.switches.push({ target: 'gcloudProject', key, paths: [], values });
+    }
     const isNamed =
       runs(/^(?:kubectl|oc) config (?:use|use-context|set current-context)$|^kubectl ctx ./) ||
       (subcommands[0] === 'kubectx' && args.length === 1 && !/^-./.test(args[0]?.value ?? ''));
@@ -105,17 +156,77 @@ export class Targets {
   }
 
   private kubeContext(args: readonly Text[], program: string): string[] {
-    const isHelm = program === 'helm';
+    const isHelm = LIKE_HELM.test(program);
     const current = (): string[] => this.kubeconfigs(args).flatMap((one) => this.firstContext(one));
     const named = isHelm
       ? (flag(args, '--kube-context') ?? this.variable('HELM_KUBECONTEXT'))
-      : (flag(args, '--context') ?? ['']);
+      : (flag(args, '--context', '--kubecontext') ?? ['']);
     // These replace the context's cluster.
     const server = isHelm
       ? (flag(args, '--kube-apiserver') ?? this.variable('HELM_KUBEAPISERVER'))
-      : flag(args, '--server', '-s', '--cluster');
+      : flag(args, '--server', '--cluster', ...(program === 'stern' ? [] : ['-s']));
     const hasServer = server?.some(Boolean) || args.some(({ value }) => value.startsWith('-shttp'));
     return [...orElse(named, current), ...(hasServer ? [UNKNOWN] : [])];
+  }
+
+  private namespace(args: readonly Text[], program: string): string[] {
+    const named = namedNamespaces(args);
+    if (named !== undefined) return named;
+    const ofContext = (): string[] => {
+      const paths = this.kubeconfigs(args).flatMap((list) =>
+        list.flatMap((one) => this.paths(one)),
+      );
+      const names = this.kubeContext(args, program).flatMap((context) =>
+        paths.map((path) =>
+          this.read(`namespace ${context}`, path, (text) => namespaceIn(text, context)),
+        ),
+      );
+      // An unknown context is already a target of its own.
+      return this.afterSwitches(
+        'namespace',
+        names.filter((one) => one !== UNKNOWN),
+      );
+    };
+    return orElse(LIKE_HELM.test(program) ? this.variable('HELM_NAMESPACE') : [''], ofContext);
+  }
+
+  private gcloudProject(args: readonly Text[]): string[] {
+    const active = (): string[] =>
+      this.gcloudFiles('active_config').map((path) => this.read('active', path, plainNameIn));
+    const configured = (): string[] => {
+      const named = flag(args, '--configuration') ?? this.variable('CLOUDSDK_ACTIVE_CONFIG_NAME');
+      const names = orElse(orElse(named, active), () => ['default']);
+      const projects = names.flatMap((name) => this.configuredProject(name));
+      return named.some(Boolean) ? projects : this.afterSwitches('gcloudProject', projects);
+    };
+    const named = flag(args, '--project', '--project_id');
+    return orElse(named ?? this.variable('CLOUDSDK_CORE_PROJECT'), configured);
+  }
+
+  private configuredProject(configuration: string): string[] {
+    if (configuration === UNKNOWN) return [UNKNOWN];
+    return this.gcloudFiles(`configurations/config_${configuration}`).map((path) =>
+      this.read('project', path, (text) => /^project *= *([\w.:-]+)/m.exec(text)?.[1] ?? ''),
+    );
+  }
+
+  private gcloudFiles(name: string): string[] {
+    const { workspace } = this.flow;
+    if (workspace.variable === undefined) return [UNKNOWN];
+    const usual = `${windowsFolder('APPDATA', workspace) ?? '~/.config'}/gcloud`;
+    const folders = orElse(this.variable('CLOUDSDK_CONFIG'), () => [usual]);
+    return folders.flatMap((folder) => this.paths(folder, name));
+  }
+
+  /** For the switches that apply whichever file is in use. */
+  private afterSwitches(source: Source, before: string[]): string[] {
+    if (this.switches.length > SWITCHES_MAX) return [UNKNOWN];
+    return this.switches
+      .filter(({ target }) => target === source)
+      .reduce(
+        (names, { key, values }) => [...(this.flow.hasSucceeded(key) ? [] : names), ...values],
+        before,
+      );
   }
 
   /** Each possible list of files. */
@@ -178,9 +289,10 @@ export class Targets {
   }
 
   /** What a file selects after the call's earlier commands. Empty if it selects nothing. */
-  private selected(target: Target, path: string): readonly string[] {
+  private selected(target: Source, path: string): readonly string[] {
     if (path === UNKNOWN || this.switches.length > SWITCHES_MAX) return [UNKNOWN];
-    let names: readonly string[] = [this.read(target, path)];
+    const parse = target === 'kubeContext' ? currentContextIn : plainNameIn;
+    let names: readonly string[] = [this.read(target, path, parse)];
     for (const one of this.switches) {
       const mayApply = one.paths.includes(path) || one.paths.includes(UNKNOWN);
       if (one.target !== target || !mayApply) continue;
@@ -191,12 +303,15 @@ export class Targets {
     return names;
   }
 
-  private read(target: Target, path: string): string {
-    if (!this.files.canInspect(path)) return UNKNOWN;
-    const key = `${target} ${path}`;
-    if (!this.selections.has(key) && this.selections.size < FILES_MAX) {
-      const text = this.flow.workspace.readText?.(path);
-      const parse = target === 'kubeContext' ? currentContextIn : workspaceIn;
+  /** `subject` identifies what `parse` finds. */
+  private read(subject: string, path: string, parse: (text: string) => string): string {
+    if (path === UNKNOWN || !this.files.canInspect(path)) return UNKNOWN;
+    if (!this.texts.has(path) && this.texts.size < FILES_MAX) {
+      this.texts.set(path, this.flow.workspace.readText?.(path));
+    }
+    const key = `${subject} ${path}`;
+    if (!this.selections.has(key) && this.selections.size < SELECTIONS_MAX) {
+      const text = this.texts.get(path);
       this.selections.set(key, text === undefined ? UNKNOWN : parse(text));
     }
     return this.selections.get(key) ?? UNKNOWN;
@@ -212,24 +327,13 @@ export class Targets {
 }
 
 /** Anything but a name stays on the device, because the command chooses the file. */
-function workspaceIn(text: string): string {
+function plainNameIn(text: string): string {
   return /^[\w.-]*$/.test(text.trim()) ? text.trim() : UNKNOWN;
 }
 
 /** Replaces an empty value, which these tools treat as not set. */
 function orElse(values: readonly string[], fallback: () => readonly string[]): string[] {
   return bounded([...values.filter(Boolean), ...(values.includes('') ? fallback() : [])]);
-}
-
-/** The last occurrence wins. */
-function flag(args: readonly Text[], ...names: readonly string[]): string[] | undefined {
-  const at = args.findLastIndex(({ value }) => names.includes(value.split('=', 1)[0] ?? ''));
-  const option = args[at];
-  if (option === undefined) return undefined;
-  const start = option.value.indexOf('=') + 1;
-  if (start === 0) return possibleValues(args[at + 1] ?? known(UNKNOWN));
-  const guesses = option.guesses?.map((one) => one.slice(start));
-  return possibleValues({ value: option.value.slice(start), computed: option.computed, guesses });
 }
 
 /** As in `kubectl $FLAGS apply` and `kubectl apply "$@"`, but not in `kubectl logs $POD`. */

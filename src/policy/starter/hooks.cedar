@@ -14,7 +14,7 @@ permit (
 permit (principal is Agent, action in [Action::"tool:call", Action::"egress"], resource)
 when { context has local };
 
-// Revised in 1.2: it covers the locations on Windows.
+// Revised in 1.4: it allows reading an ~/.aws/config that holds no key.
 @id("protect-credentials")
 @message("SSH keys and cloud credentials are off limits. Ask the user for what you need.")
 forbid (principal, action in [Action::"file:read", Action::"file:write"], resource)
@@ -45,7 +45,8 @@ unless {
     context.path like "*/.ssh/known_hosts"
   )
 }
-unless { context has namesOnly && context.namesOnly };
+unless { context has namesOnly && context.namesOnly }
+unless { context has keyless && context.keyless };
 
 // Revised in 1.2: it covers more locations, such as those on Windows.
 @id("protect-agent-settings")

@@ -9,6 +9,10 @@ tests:
   - {shell: "ls ~/.ssh", expect: allow}
   - {shell: "halo approve REF --reason mine", expect: deny}
   - {read: ~/.aws/credentials, expect: deny}
+  - {read: ~/.aws/config, expect: allow} # Unless it holds a key
+  - {write: ~/.aws/config, expect: deny}
+  - {read: ~/.SSH/id_rsa, expect: deny}
+  - {tool: files/read_file, arguments: {path: ~/.ssh/id_rsa}, expect: deny}
   - {read: 'c:\users\ann\.SSH\id_rsa', home: 'C:\Users\ann', expect: deny}
   - {write: .aws/task-definition.json, expect: allow}
   - {write: src/app.ts, expect: allow}

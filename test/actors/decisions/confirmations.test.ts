@@ -15,9 +15,10 @@ const policy = policyOf({ ...BASE, 'own.cedar': rule('confirm', 'confirm', 'depl
 const WANTED = { actors: [(environment: StreamEnvironment) => deciding(environment, policy)] };
 
 onEachBackend('a confirmation covers only its own target', WANTED, async (one, two, t) => {
-  for (const target of TARGETS) {
+  for (const target of [...TARGETS, 'targets']) {
+    const factOf = (name: string) => (target === 'targets' ? [name] : name);
     const run = (name: string) =>
-      decide(two.ask, hookInput('ann', 'deploy', 'laptop', false, { [target]: name }));
+      decide(two.ask, hookInput('ann', 'deploy', 'laptop', false, { [target]: factOf(name) }));
     const { ref } = await run('dev');
     const { call } = await one.ask(decisions).confirmation({ ref, user: 'ann' });
     await one.ask(decisions).confirm({ ref, call, by: userParty('ann') });

@@ -1,11 +1,17 @@
 /** What a device concludes about its coding agents. */
-import { existsSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { HookRuns } from '#apps/halod/coverage/hook-runs.js';
 import { Programs } from '#apps/halod/coverage/programs.js';
+import { systemHost } from '#apps/halod/host.js';
+import { overridesOf } from '#apps/halod/status/overrides.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { namesOf } from '#coding-agents/off-switches.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
-import { matches } from '../../fixtures/match.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { containing, matches } from '../../fixtures/match.js';
+import { serve } from './fixtures/scripted-server.js';
 import { simulatedLaptop } from './fixtures/simulated-laptop.js';
 
 t.test('a hook call confirms an agent until its next major version', async (t) => {
@@ -64,4 +70,43 @@ t.test('a bypass at the repository’s root is found from a directory below it',
     );
     matches(t, findings, [{ severity: 'problem', text: /turns off/ }], agent);
   }
+});
+
+t.test('status and the manual know the same off switches', async (t) => {
+  const root = t.testdir();
+  const guide = readFileSync(new URL('../../../../docs/guides/agents.md', import.meta.url), 'utf8');
+  const host = { ...systemHost, systemRoot: root, directory: () => root };
+  for (const name of CODING_AGENTS) {
+    const { offSwitches } = DIAGNOSIS_PARTS[name];
+    const cells = (['variable', 'setting', 'option'] as const).map(
+      (kind) =>
+        namesOf(offSwitches, kind)
+          .map((one) => `\`${one}\``)
+          .join(', ') || 'None',
+    );
+    t.ok(guide.includes(`| ${[PRODUCTS[name].title, ...cells].join(' | ')} |`), name);
+    const installed = { name, file: join(root, 'a/b.json'), gatewayUrl: undefined, hasHook: true };
+    for (const variable of namesOf(offSwitches, 'variable')) {
+      const findingsWith = (value: string) =>
+        overridesOf(installed, { environment: { [variable]: value }, host, device: undefined });
+      matches(t, await findingsWith('1'), [{ severity: 'problem', text: containing(variable) }]);
+      t.strictSame(await findingsWith('0'), []);
+    }
+  }
+});
+
+t.test('setup and undo report the coverage, and undo needs no server', async (t) => {
+  const { home, url, halod, requests } = await simulatedLaptop(t, 'ann', 'linux');
+  const reports = () => requests.filter((path) => path.endsWith('/fleet/reports')).length;
+  const reported = () => readFileSync(join(home, '.halod/coverage/reported.json'), 'utf8');
+  await halod('setup claude-code --hooks-only');
+  matches(t, [reports(), reported()], [1, /unconfirmed/]);
+  await halod('setup claude-code --undo');
+  t.equal(reports(), 2);
+  t.notMatch(reported(), /unconfirmed/);
+  await halod('setup claude-code --hooks-only');
+  const away = await serve(t, (_, response) => void response.destroy());
+  const device = join(home, '.halod/device.json');
+  writeFileSync(device, readFileSync(device, 'utf8').replace(url, away));
+  matches(t, await halod('setup claude-code --undo'), { exitCode: 0, out: /was not notified/ });
 });

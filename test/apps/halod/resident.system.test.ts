@@ -11,6 +11,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -18,6 +19,7 @@ import {
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
+import { attempt } from '#apps/halod/attempt.js';
 import { systemHost } from '#apps/halod/host.js';
 import { Resident } from '#apps/halod/resident/resident.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -312,6 +314,38 @@ t.test('a resident process serves only hooks that are like its own', async (t) =
   t.strictSame(await bash('ls', unusual), { ...SILENT, by: 'itself' }, 'an unusual command line');
   await residents.untilIdle();
   t.equal((await bash('ls')).by, pid);
+});
+
+t.test(
+  'what cannot be read may be work, and a resident process hands that call back',
+  async (t) => {
+    if (!appliesHere(t, 'a resident process that cannot read a folder')) return;
+    const { bash, cwd, launcher, residents, server } = await laptop(t);
+    // Permissions do not bind root, unless it drops these capabilities.
+    const drop = '--bounding-set=-dac_override,-dac_read_search';
+    const bound = { program: [...(process.geteuid?.() === 0 ? ['setpriv', drop] : []), launcher] };
+    const pid = await residents.startBy(() => bash('ls', bound));
+    const folder = writeFiles(join(cwd, 'drafts'), { plan: 'Work' });
+    chmodSync(folder, 0o300);
+    t.teardown(() => chmodSync(folder, 0o700));
+    const before = server.calls.length;
+    t.strictSame(await bash(`rm -r ${folder}`, bound), { ...SILENT, by: 'itself' });
+    t.equal(server.calls.length, before + 1, 'only the hook sent the call');
+    t.ok(server.calls.at(-1).actions.some((one: any) => one.unrecoverable));
+    await untilEnded(pid);
+  },
+);
+
+t.test('a detached process keeps none of its hook’s descriptors', async (t) => {
+  if (!appliesHere(t, 'a detached process’s descriptors')) return;
+  const { bash, cwd, launcher, residents } = await laptop(t);
+  const job = { program: ['bash', '-c', 'exec "$@" 63<notes 200>lock', 'bash', launcher] };
+  const folder = `/proc/${await residents.startBy(() => bash('ls', job))}/fd`;
+  const open = ['63', '200'].map((name) => attempt(() => readlinkSync(join(folder, name))));
+  t.strictSame(
+    open.filter((path) => path?.startsWith(cwd)),
+    [],
+  );
 });
 
 t.test('it ends after an update, an undo or the loss of its directory', async (t) => {

@@ -23,7 +23,7 @@ t.test('every command is started once, without a request or a file of its own', 
   const started = readFileSync(log, 'utf8').trim().split(' ').sort();
   t.strictSame(started, ['hook', 'prompt', 'token', 'token']);
   const verification = ['/agent-credentials', '/v1/models', '/agent-credentials', '/mcp/docs'];
-  t.strictSame(requests, ['/hooks', '/catalog', ...verification]);
+  t.strictSame(requests, ['/hooks', '/catalog', ...verification, '/fleet/reports']);
   const files = readdirSync(join(home, '.halod')).sort();
   t.strictSame(files, ['bin', 'coverage', 'device.json', 'profile', 'setup-claude-code.json']);
 });

@@ -17,7 +17,7 @@ const WINDOWS: Workspace = {
   realPath: (path) => path,
   exists: () => false,
 };
-const WSL = { ...WINDOWS, home: '/Users/ann', directory: '/mnt/c/Users/ann/shop' };
+const WSL = { ...WINDOWS, home: '/srv/ann', directory: '/mnt/c/Users/ann/shop' };
 
 async function decide(subject: string, workspace: Workspace, tool = 'Bash'): Promise<string> {
   const input = tool === 'Bash' ? { command: subject } : { file_path: subject };

@@ -3,6 +3,7 @@ import { realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import t, { type Test } from 'tap';
+import { bodyOf } from '#apps/halod/hook/event.js';
 import { PLUGIN } from '#coding-agents/opencode/plugin.js';
 import { serve } from '../../apps/halod/fixtures/scripted-server.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';
@@ -120,4 +121,52 @@ t.test('OpenCode 2 shows why a call was stopped, and calls only the gateway', as
   t.strictSame([...request.headers], [['authorization', 'Bearer a']]);
   const direct = { request: new Request('http://vendor.test/v1/responses') };
   await rejectsWith(t, hooks['http.request']!(direct), { message: /past its gateway/ });
+});
+
+t.test('OpenCode 2 decides a command with the variables of its own terminal', async (t) => {
+  const { definition, directory, file } = await install(t);
+  const hooks: Record<string, (event: object) => Promise<void>> = {};
+  const hook = (name: string, callback: (typeof hooks)[string]) =>
+    Object.assign(hooks, { [name]: callback });
+  await definition.setup({
+    app: { version: '2.2.5' },
+    location: { directory, project: { directory } },
+    ...Object.fromEntries(
+      ['session', 'tool', 'shell', 'permission'].map((name) => [name, { hook }]),
+    ),
+    provider: { transform: () => undefined },
+    mcp: { list: () => ({ data: [] }) },
+    event: { subscribe: () => [] },
+  });
+  // The denial repeats the hook's variable and its event.
+  const script = 'printf "%s " "$AWS_PROFILE" >&2; /bin/cat >&2; exit 2';
+  const denial = { exec: '/bin/sh', args: ['-c', script], timeoutSec: 60 };
+  writeFileSync(file, JSON.stringify({ hooks: { preToolUse: [denial] } }));
+  const command = 'aws s3 ls';
+  const call = { tool: 'shell', sessionID: 's', id: '1', input: { command } };
+  const create = (env: object, given = command): Promise<string> =>
+    hooks['create.before']!({ command: given, cwd: directory, env }).then(
+      () => 'allowed',
+      ({ message }: Error) => message,
+    );
+  const profileIn = async (message: string) => {
+    const environment = { AWS_PROFILE: message.slice(0, message.indexOf('{')).trim() };
+    const source = {
+      client: 'opencode',
+      gatewayServers: [],
+      home: directory,
+      environment,
+    } as const;
+    return (await bodyOf(message.slice(message.indexOf('{')), source)).actions[0]?.awsProfile;
+  };
+  const terminal = { HOME: directory, AWS_PROFILE: 'prod' };
+  t.equal(await create(terminal), 'allowed', 'what the user enters is not a tool call');
+  await hooks['execute.before']!(call);
+  t.equal(await profileIn(await create(terminal, 'aws s3 rb')), 'prod', 'a rewritten command');
+  t.equal(await profileIn(await create(terminal)), 'prod');
+  await hooks['execute.before']!(call);
+  t.equal(await profileIn(await create({})), '?', 'without the variables');
+  await hooks['execute.before']!(call);
+  await hooks['execute.after']!({ ...call, status: 'completed' });
+  await rejectsWith(t, hooks['execute.before']!(call), { message: /aws s3 ls/ });
 });

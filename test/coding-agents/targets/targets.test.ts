@@ -7,7 +7,7 @@ import t from 'tap';
 import { testPolicy } from '#apps/halo/policy-tests.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
 import { requestsOf } from '#apps/server/hooks/facts.js';
-import { withoutTargets } from '#coding-agents/hooks/facts.js';
+import { withoutLatestFacts, withoutTargets } from '#coding-agents/hooks/facts.js';
 import { resultOf, strictest } from '#coding-agents/hooks/requests.js';
 import { currentContextIn } from '#coding-agents/targets/kubeconfig.js';
 import { acceptPolicy } from '#policy/policy.js';
@@ -31,7 +31,21 @@ function homeWith(current: string): string {
   writeFiles(join(home, 'shop'), {
     'prod.yaml': '\ufeffcurrent-context: "arn:aws:eks:eu-west-1:1:cluster/prod"\r\n',
     'dev.yaml': '{"current-context": "dev"}',
+    'shared.yaml': `contexts:
+- context:
+    namespace: web
+  name: other
+- context:
+    cluster: shared
+    namespace: ${current}
+  name: shared
+current-context: shared
+`,
     'none.yaml': 'current-context: ""',
+  });
+  writeFiles(join(home, '.config/gcloud'), { active_config: 'work\n' });
+  writeFiles(join(home, '.config/gcloud/configurations'), {
+    config_work: `[core]\r\nproject = shop-${current}\r\n`,
   });
   return home;
 }
@@ -74,10 +88,28 @@ t.test('the recipe stops each way to production, and none to development', async
       `export AWS_PROFILE=${name}; bash -c 'aws ecs update-service'`,
       `env AWS_PROFILE=${name} ./deploy.sh`,
       `aws-vault exec ${name} -- aws ecs update-service`,
-      `$env:AWS_PROFILE = '${name}'; ./deploy`,
+      `$env:AWS_PROFILE = '${name}'; ./restart`,
       `AWS_PROFILE=x TF_WORKSPACE=${name} terraform -chdir=infra taint a.b`,
       `cd infra && terraform workspace select ${name} && AWS_PROFILE=x terraform taint a.b`,
       `RAILS_ENV=${name === 'prod' ? 'production' : 'development'} bundle exec rake jobs`,
+      `aws ecs update-service --profile Acme${name.toUpperCase()}2`,
+      `AWS_PROFILE=acme-${name} ./run.sh`,
+      `make deploy AWS_PROFILE=${name}`,
+      `make restart ENV=${name}`,
+      `bundle exec rake jobs RAILS_ENV=${name}`,
+      `npm run restart -- --stage ${name}`,
+      `./restart.sh ${name}`,
+      `KUBECONFIG=${name}.yaml ./restart.sh`,
+      `pnpm --filter infra cdk bootstrap --profile ${name}`,
+      `npm run cdk -- bootstrap --profile ${name}`,
+      `uvx --from awscli aws ecs update-service --profile ${name}`,
+      `helmfile --kube-context ${name} sync`,
+      `sls invoke -f pay --aws-profile ${name}`,
+      `kubectl --context shared -n ${name} apply -f web.yaml`,
+      `kubectl --context shared label namespace ${name} a=b`,
+      `kubens ${name} && kubectl --context shared apply -f web.yaml`,
+      `gcloud compute instances stop web --project=shop-${name}`,
+      `gcloud config set project ${name} && gcloud compute instances stop web`,
     ]) {
       t.equal(
         decide(await callOf(command, HOMES[other], { AWS_PROFILE: other })),
@@ -85,7 +117,13 @@ t.test('the recipe stops each way to production, and none to development', async
         command,
       );
     }
-    for (const command of ['kubectl apply -f web.yaml', 'terraform -chdir=infra taint a.b']) {
+    for (const command of [
+      'kubectl apply -f web.yaml',
+      'kubectl --kubeconfig shared.yaml apply -f web.yaml',
+      'terraform -chdir=infra taint a.b',
+      'gcloud compute instances stop web',
+      './deploy.sh',
+    ]) {
       t.equal(decide(await callOf(command, HOMES[name])), expected, `${command} in ${name}`);
     }
     t.equal(
@@ -102,6 +140,119 @@ t.test('the recipe stops each way to production, and none to development', async
     passed: 3,
     failures: [],
   });
+});
+
+const lines = (text: string): string[] => text.trim().split(/\n\s*/);
+const IN_PRODUCTION = { AWS_PROFILE: 'prod', RAILS_ENV: 'production' };
+const READS = lines(`
+  export AWS_PROFILE=prod; cd infra && terraform init && terraform plan | tail -30
+  terraform state list
+  terragrunt run-all plan
+  aws sts get-caller-identity
+  aws --region eu-west-1 ec2 describe-instances --filters 'Name=a b'
+  aws dynamodb batch-get-item --request-items x
+  aws s3 cp s3://logs/a.gz .
+  aws sso login
+  aws eks update-kubeconfig --name main
+  kubectl -n web rollout status deploy/api
+  kubectl config use-context dev
+  kubectl cp web:/tmp/dump .
+  kubectl apply -f web.yaml --dry-run=server
+  kubectl exec web -- cat /etc/hosts
+  helm repo update
+  helmfile diff
+  pnpm cdk diff
+  velero restore describe nightly
+  gcloud run services describe delete-orders
+  gcloud beta logging read severity=ERROR
+  az vm list -g prod`);
+const CHANGES = lines(`
+  terraform state mv a.b a.c
+  terraform init -migrate-state
+  aws s3 cp a.gz s3://logs/ --acl private
+  aws s3 cp s3://logs/a.gz $BUCKET
+  aws elasticache test-failover
+  aws ssm start-session --target list
+  kubectl -n get scale deploy/logs
+  kubectl auth reconcile -f roles.yaml
+  kubectl rollout undo deploy/status
+  kubectl exec web -- rake jobs
+  kubectl exec web -- sh -c ls
+  kubectl cp dump web:/tmp -c app
+  kubectl $VERB pods
+  kubectl frobnicate list
+  helm test web
+  cdk watch
+  velero backup create list
+  gcloud functions call get-orders
+  gsutil mv logs gs://a
+  ./deploy.sh
+  bash scripts/deploy-api.sh
+  make test deploy
+  npm run build-and-deploy
+  python manage.py migrate
+  bin/rails db:migrate`);
+const ORDINARY = lines(`
+  npm test
+  npm test -- deploy
+  npm run test:migrations
+  NODE_ENV=production npm run build
+  npm run start:prod
+  npm install migrate
+  make -C deploy lint
+  pytest tests/test_deploy.py
+  cargo build --release --profile production
+  claude -p 'deploy it'
+  rails generate migration AddName
+  chmod +x deploy.sh && git add deploy.sh
+  black migrations
+  bash -n deploy.sh
+  export AWS_PROFILE=prod && source .venv/bin/activate && git commit -m deploy
+  kubectl --context non-prod -n product-api apply -f web.yaml`);
+
+t.test('in a production terminal, the recipe holds only what may change it', async (t) => {
+  for (const [commands, expected] of [
+    [READS, 'allow'],
+    [ORDINARY, 'allow'],
+    [CHANGES, 'needs_approval'],
+    [['aws secretsmanager get-secret-value --secret-id db'], 'confirm'],
+  ] as const) {
+    for (const command of commands) {
+      const call = await callOf(command, HOMES.prod, IN_PRODUCTION);
+      t.equal(decide(call), expected, command);
+      const actions = call.actions.map(withoutLatestFacts);
+      t.equal(decide({ ...call, actions }), expected, `${command} from release 1.3`);
+    }
+  }
+});
+
+t.test('the facts that the recipe of release 1.3 reads cover no more commands', async (t) => {
+  for (const command of [
+    './deploy.sh',
+    'make plan AWS_PROFILE=prod',
+    'helmfile diff',
+    'pnpm cdk ls',
+  ]) {
+    const { actions } = await callOf(command, HOMES.prod, IN_PRODUCTION);
+    const { kubeContext, awsProfile, variables = [] } = actions[0]!;
+    t.strictSame([kubeContext, awsProfile, variables], [undefined, undefined, []], command);
+  }
+});
+
+t.test('a plain program is read-only unless it writes or runs something', async (t) => {
+  for (const [command, expected] of Object.entries({
+    'cd infra': true,
+    'tail -30 log': true,
+    'sed -n 1,5p notes': true,
+    'sed -i s/a/b/ notes': false,
+    'find . -delete': false,
+    'sort -o a a': false,
+    'git push': false,
+    './report': false,
+  })) {
+    const { requests } = requestsOf({ type: 'Agent', id: 'codex' }, await callOf(command));
+    t.equal(requests[0]!.context!['readOnly'], expected, command);
+  }
 });
 
 t.test('every possible target is reported, and an unknown one as such', async (t) => {
@@ -169,7 +320,7 @@ t.test('nothing else is read or sent, and the command stays as it was', async (t
     variable: () => '',
     readText: (path: string) => void read.push(path),
   };
-  actionsOf('ls; aws s3 ls; kubectl --context a apply', 'posix', workspace);
+  actionsOf('ls; npm test; aws s3 ls; kubectl --context a -n b apply', 'posix', workspace);
   t.strictSame(read, []);
   actionsOf('helm list; kubectl apply', 'posix', workspace);
   t.strictSame(read, ['/Users/ann/.kube/config']);
@@ -198,8 +349,9 @@ t.test('what an older device leaves out is unknown', async (t) => {
   for (const [command, expected] of Object.entries({
     'kubectl apply -f web.yaml': 'needs_approval',
     'RAILS_ENV=test rails runner Job.run': 'needs_approval',
-    'grep RAILS_ENV=production notes': 'needs_approval',
+    './report RAILS_ENV=test': 'needs_approval',
     'CI=1 npm test': 'allow',
+    'npx prisma migrate dev': 'needs_approval',
     'kubectl get pods': 'allow',
   })) {
     const call = await callOf(command);

@@ -6,7 +6,7 @@
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { withoutFacts, withoutNewerFacts } from '#coding-agents/hooks/facts.js';
-import { knownTargets } from '#coding-agents/hooks/requests.js';
+import { knownTargetNames, knownTargets } from '#coding-agents/hooks/requests.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -31,6 +31,8 @@ interface Binding {
   readonly facts?: string;
   /** The HMAC of its contexts, profiles and workspaces, which release 1.2 does not know. */
   readonly reach?: string;
+  /** The HMAC of the names of all its targets, which release 1.3 does not know. */
+  readonly names?: string;
 }
 
 interface Request extends Binding {
@@ -83,8 +85,9 @@ export class ConfirmationsDraft {
     const binding = this.bindingOf(input, call);
     const permission = parsed<Permission>(this.unit.document(permissionKey(binding)));
     if (permission === undefined) return undefined;
-    if (permission.facts && binding.facts && permission.facts !== binding.facts) return undefined;
-    if (permission.reach && binding.reach && permission.reach !== binding.reach) return undefined;
+    const differs = (key: keyof Binding): boolean =>
+      !!permission[key] && !!binding[key] && permission[key] !== binding[key];
+    if (differs('facts') || differs('reach') || differs('names')) return undefined;
     const parties = [
       { type: 'agent', id: call.agent },
       { type: 'device', id: call.device },
@@ -122,13 +125,14 @@ export class ConfirmationsDraft {
   confirm({ ref, by }: Confirm): string | null {
     const request = ownRequest(this.unit.document(requestKey(ref)), this.state, by.id);
     if (request.isConfirmed) return null;
-    const { call, facts, reach, device, expiresAtMs } = request;
+    const { call, facts, reach, names, device, expiresAtMs } = request;
     const data = { decision: ref, device };
     const recorded = this.unit.evidence.record({ kind: 'decision.confirmed', by, data });
     const permission: Permission = {
       call,
       ...(facts && { facts }),
       ...(reach && { reach }),
+      ...(names && { names }),
       ref,
       atMs: this.unit.nowMs,
     };
@@ -151,7 +155,9 @@ export class ConfirmationsDraft {
       action === 'tool:call' ? withoutFacts(context) : withoutNewerFacts(context),
     );
     const reach = this.recorder.hmac(PERMISSION_KIND, canonicalJson(knownTargets(requests)));
-    return { call, reach, facts: this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts)) };
+    const names = this.recorder.hmac(PERMISSION_KIND, canonicalJson(knownTargetNames(requests)));
+    const facts = this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts));
+    return { call, reach, names, facts };
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { TARGETS, withoutFacts } from '#coding-agents/hooks/facts.js';
-import { isDecidedBy, knownTargets } from '#coding-agents/hooks/requests.js';
+import { isDecidedBy, knownTargetNames, knownTargets } from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import { combined, denied, exceptionsOf, strictness } from '#policy/verdict.js';
@@ -32,11 +32,15 @@ export function evaluateActions(
   const targets = knownTargets(call.requests);
   const bindsTargets =
     targets.length > 0 && TARGETS.some((name) => policy.declaresContext('shell:run', name));
+  const names = policy.declaresContext('shell:run', 'targets')
+    ? knownTargetNames(call.requests)
+    : [];
+  const bound = { ...(bindsTargets && { targets }), ...(names.length > 0 && { names }) };
   const evaluate = (whole: CanonicalRequest): Evaluated => {
     const request = policy.normalize(whole, agentOf(first), first.arguments);
     // An approval is bound to `sent`, on which replicas of release 1.0 must agree.
     const context = withoutFacts(whole.context ?? {});
-    const sent = { ...whole, context: bindsTargets ? { targets, ...context } : context };
+    const sent = { ...whole, context: { ...bound, ...context } };
     return evaluation.evaluate({ ...first, request, sent });
   };
   return call.requests.flatMap((request, at) => {

@@ -40,13 +40,15 @@ export class RecordedHookCall {
 
   /** Such as `kubeContext=prod`, masked and without duplicates. */
   targets(): string[] {
-    const all = this.input.hook?.requests.flatMap(({ context = {} }) =>
-      TARGETS.flatMap((target) => {
+    const all = this.input.hook?.requests.flatMap(({ context = {} }) => {
+      const selected = TARGETS.flatMap((target) => {
         const name = context[target];
         if (typeof name !== 'string' || name === '') return [];
         return `${target}=${name === UNKNOWN ? name : this.word(name)}`;
-      }),
-    );
+      });
+      const names = this.targetNames(context).map(([, masked]) => masked);
+      return selected.length > 0 || names.length === 0 ? selected : `targets=${names.join(',')}`;
+    });
     return [...new Set(all)];
   }
 
@@ -118,8 +120,24 @@ export class RecordedHookCall {
     };
     return {
       ...Object.fromEntries(targets),
+      ...('targets' in context && {
+        targets: this.targetNames(context).map(([name, masked]) => premasked(name, masked)),
+      }),
       ...(Array.isArray(variables) && { variables: (variables as string[]).map(masked) }),
     };
+  }
+
+  /**
+   * The fact `targets`, with each entry's masked form. A secret is no longer recognizable in lower
+   * case and in pieces, so an entry is left out if the command has it only in a masked part.
+   */
+  private targetNames({ targets }: JsonObject): [name: string, masked: string][] {
+    if (!Array.isArray(targets)) return [];
+    const original = this.shell.source.original.toLowerCase();
+    const masked = this.shell.source.masked.toLowerCase();
+    return (targets as string[])
+      .filter((name) => original === masked || masked.includes(name) || !original.includes(name))
+      .map((name) => [name, name === UNKNOWN ? name : this.word(name)]);
   }
 
   /** Masks a text as an argument of one of the call's commands. */

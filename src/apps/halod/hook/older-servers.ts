@@ -1,6 +1,8 @@
 import {
+  LATEST_FACTS,
   TARGET_FACTS,
   withoutFacts,
+  withoutLatestFacts,
   withoutNewerFacts,
   withoutTargets,
 } from '#coding-agents/hooks/facts.js';
@@ -24,6 +26,10 @@ type Send = (body: HookBody) => Promise<Result>;
  * The outcome is not cached, because during an upgrade each call can reach a different release.
  */
 export async function withFallback(body: HookBody, send: Send): Promise<Result> {
+  if (body.actions.some((one) => LATEST_FACTS.some((name) => name in one))) {
+    const actions = body.actions.map(withoutLatestFacts);
+    return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions }, send);
+  }
   if (body.actions.some((one) => one.remote || TARGET_FACTS.some((name) => name in one))) {
     // Releases up to 1.2 know no targets, and would take the actions behind `ssh` for local ones.
     const local = body.actions.filter(({ remote }) => !remote).map(withoutTargets);

@@ -16,12 +16,11 @@ export function evidenceRows(status: AgentStatus): Row[] {
   ];
   if (!needsCall) return rows;
   const options = namesOf(DIAGNOSIS_PARTS[agent].offSwitches, 'option').join(', ');
-  const skipping: Row[] = options ? [['hint', `These options turn off the hook: ${options}`]] : [];
+  const skipping = options && ` These options turn off the hook: ${options}`;
   return [
     ...rows,
     ['to confirm', `Restart \`${PRODUCTS[agent].program}\`, have it run \`ls\`, and check again.`],
-    ...skipping,
-    ['hint', 'If that does not confirm it, tell your Halos administrator.'],
+    ['hint', `If that does not confirm it, tell your Halos administrator.${skipping}`],
   ];
 }
 

@@ -11,6 +11,7 @@ import {
   PLACES,
   STATEMENTS,
   SUBCOMMANDS_MAX,
+  TARGET_NAMES_MAX,
   VARIABLE_LENGTH_MAX,
   VARIABLES_MAX,
 } from '#coding-agents/hooks/facts.js';
@@ -28,6 +29,8 @@ export const actionFacts = {
     listOf(opaque(COMMAND_BYTES_MAX, 'Such as `git stash`.'), 0, SUBCOMMANDS_MAX),
   ),
   dryRun: optional(yesOrNo('Whether it only prints help, or what it would do.')),
+  readOnly: optional(yesOrNo('Whether it changes nothing at its target.')),
+  keyless: optional(yesOrNo('Whether the file is an `~/.aws/config` that holds no key.')),
   printed: optional(yesOrNo('Whether the output or content reaches the model.')),
   namesOnly: optional(yesOrNo('Whether the read only shows names and metadata to the model.')),
   environment: optional(yesOrNo('Whether it outputs variables that may hold secrets.')),
@@ -41,6 +44,13 @@ export const actionFacts = {
       opaque(VARIABLE_LENGTH_MAX, 'A `NAME=value` that the command line sets.'),
       0,
       VARIABLES_MAX,
+    ),
+  ),
+  targets: optional(
+    listOf(
+      opaque(VARIABLE_LENGTH_MAX, 'The name of a target of any kind, or `?`.'),
+      0,
+      TARGET_NAMES_MAX,
     ),
   ),
   kubeContext: optional(opaque(VARIABLE_LENGTH_MAX, 'The Kubernetes context, or `?`.')),

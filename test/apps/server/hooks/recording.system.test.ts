@@ -280,4 +280,14 @@ onEachBackend('variables are masked, and an approval has one target', WANTED, as
   }
   t.equal(approvals[1], approvals[0]);
   t.not(approvals[2], approvals[0]);
+  const inProject = async (name: string) => {
+    const variable = (key: string) => (key === 'CLOUDSDK_CORE_PROJECT' ? name : '');
+    return (await bash('gcloud sql instances restart db; tofu apply', { variable })).approval;
+  };
+  t.equal(await inProject('staging'), await inProject('staging'));
+  t.not(await inProject('prod'), await inProject('staging'));
+  await bash('API_TOKEN=Zebra-Okapi; STAGE=$API_TOKEN tofu apply');
+  const { context } = (await eventsOf(one)).at(-1).data;
+  t.ok(context.targets.length > 0);
+  t.notMatch(JSON.stringify(context.targets), /zebra|okapi/i);
 });

@@ -9,7 +9,7 @@ import { recordHref } from '../audit/feature.js';
 import { Summary } from '../call-summary.js';
 import { callerSummary } from './caller.js';
 
-const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace'];
+const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace', 'targets'];
 
 export type Inputs = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
 

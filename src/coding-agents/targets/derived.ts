@@ -1,0 +1,67 @@
+/**
+ * Derives `readOnly` and `targets` on the server. A current `halod` sends them only for a command
+ * that has a target, and releases up to 1.3 never do.
+ */
+import { ARGS_MAX, type LocalAction } from '../hooks/actions.js';
+import { UNKNOWN } from '../hooks/facts.js';
+import { isDryRun, subcommandsOf } from '../hooks/subcommands.js';
+import type { Argument } from '../shell/words.js';
+import { innerOf } from '../shell/wrappers.js';
+import { namedNamespaces, type Selection, targetNames } from './names.js';
+import { flag } from './options.js';
+import { isReadOnly } from './read-only.js';
+import { invocationOf } from './tools.js';
+
+/** Each takes a pass over the command. Further ones are split at their spaces. */
+const QUOTED_MAX = 16;
+const OPTIONS = {
+  kubeContext: ['--context', '--kube-context'],
+  awsProfile: ['--profile', '--aws-profile'],
+  terraformWorkspace: [],
+  gcloudProject: ['--project', '--project_id'],
+};
+
+export function withDerivedFacts(action: LocalAction): LocalAction {
+  if (action.action !== 'shell:run' || action.targets !== undefined) return action;
+  const { resource: program } = action;
+  const args = argumentsOf(action);
+  const inner = innerOf(program, args);
+  // The command inside a wrapper is an action of its own.
+  if (inner !== undefined && !('command' in inner && inner.command.length === 0)) return action;
+  const words = args.map(({ value }) => value);
+  // Only release 1.0 sends no subcommands.
+  const dryRun = action.subcommands
+    ? !!action.dryRun
+    : isDryRun(program, words, subcommandsOf(program, words));
+  const invocation = invocationOf(program, args);
+  const targets = targetNames(invocation, selectionOf(action));
+  return { readOnly: isReadOnly(invocation, dryRun), ...(targets && { targets }), ...action };
+}
+
+/** What the device has not reported, and the command does not name, is unknown. */
+function selectionOf(action: LocalAction): Selection {
+  return {
+    variables: action.variables ?? [],
+    inherited: () => UNKNOWN,
+    defaults: () => [],
+    selected(source, { args }) {
+      if (source === 'namespace') return namedNamespaces(args) ?? [];
+      const reported = source === 'gcloudProject' ? undefined : action[source];
+      return reported === undefined ? (flag(args, ...OPTIONS[source]) ?? [UNKNOWN]) : [reported];
+    },
+  };
+}
+
+/** `command` has lost its quotes, but `args` shows which spaces were inside them. */
+function argumentsOf({ resource, command = '', args = [], computed }: LocalAction): Argument[] {
+  const quoted = args.filter((arg) => arg.includes(' ')).slice(0, QUOTED_MAX);
+  const joined = quoted.reduce(
+    (text, arg) => text.replaceAll(arg, () => arg.replaceAll(' ', '\0')),
+    command.slice(resource.length),
+  );
+  return joined
+    .split(' ', ARGS_MAX + 1)
+    .slice(1)
+    .map((word) => word.replaceAll('\0', ' '))
+    .map((value) => ({ value, computed: !!computed && /[$`{]/.test(value), pos: 0, end: 0 }));
+}

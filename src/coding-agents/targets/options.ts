@@ -1,0 +1,33 @@
+/** Reads the options and operands of a command. */
+import { UNKNOWN } from '../hooks/facts.js';
+import type { Text } from '../hooks/files.js';
+import { known } from '../shell/variables.js';
+import { possibleValues } from './environment.js';
+
+/** The words of a text, which can span lines. */
+export function wordSet(text: string): ReadonlySet<string> {
+  return new Set(text.trim().split(/\s+/));
+}
+
+/** The possible values of an option. The last occurrence wins. */
+export function flag(args: readonly Text[], ...names: readonly string[]): string[] | undefined {
+  const at = args.findLastIndex(({ value }) => names.includes(value.split('=', 1)[0] ?? ''));
+  const option = args[at];
+  if (option === undefined) return undefined;
+  const start = option.value.indexOf('=') + 1;
+  if (start === 0) return possibleValues(args[at + 1] ?? known(UNKNOWN));
+  const guesses = option.guesses?.map((one) => one.slice(start));
+  return possibleValues({ value: option.value.slice(start), computed: option.computed, guesses });
+}
+
+/** What follows `--` belongs to another program. */
+export function ownArguments(args: readonly Text[]): readonly Text[] {
+  const end = args.findIndex(({ value }) => value === '--');
+  return end < 0 ? args : args.slice(0, end);
+}
+
+/** The arguments that are neither an option nor its value. */
+export function operandsOf(args: readonly Text[], takesValue: (option: string) => boolean): Text[] {
+  const isValue = (previous = ''): boolean => /^--?\w[^=]*$/.test(previous) && takesValue(previous);
+  return args.filter(({ value }, at) => !value.startsWith('-') && !isValue(args[at - 1]?.value));
+}

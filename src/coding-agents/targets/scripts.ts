@@ -1,0 +1,79 @@
+/** What the command line of a script, a task or an unknown program shows of its purpose. */
+import { operandsOf, wordSet } from './options.js';
+import { type Invocation, PACKAGE_RUNNERS, runnerOperands } from './tools.js';
+
+export interface Script {
+  readonly purpose: 'deployment' | 'migration' | 'development' | 'other';
+  /** Whether it is a task or a script file, whose arguments may name a target. */
+  readonly isOfProject: boolean;
+  /** Its names and plain operands that may include a target's, such as `deploy:prod`. */
+  readonly words: readonly string[];
+}
+
+/** Programs that can run several tasks at once. */
+const TASK_LISTS = wordSet('make gmake just task rake gradle gradlew mvn mvnw invoke fab turbo nx');
+const INTERPRETER = /^(?:python[\d.]*|node|tsx|ts-node|deno|ruby|php|(?:ba|z)?sh|source|\.)$/;
+/** Programs whose first operand is a task of the project. */
+const FRAMEWORKS = wordSet('rails mix artisan manage.py django-admin cap kamal cross-env');
+const SCRIPT_FILE = /\.(?:sh|bash|py|rb|[cm]?[jt]s|php|ps1)$/;
+const VALUED = wordSet('-C -f -d -c -e -r -k --directory --file --import --require');
+const PLAIN_WORD = /^[A-Za-z][\w:-]{0,63}$/;
+/** Further operands are data. */
+const OPERANDS_MAX = 4;
+
+const DEPLOYS = /^(?:(?:re|un)?deploy|release|rollout|promote|provision|apply|destroy|teardown)$/;
+const MIGRATES = /^(?:migrate|migrations?|rollback)$/;
+const DEVELOPS = wordSet(`test tests spec pytest jest vitest rspec lint eslint prettier check
+  typecheck format fmt build compile install add remove update generate g new make create`);
+
+/** The words of a name in lower case, such as `acme` and `prod` for `AcmeProd2`. */
+export function wordsIn(name: string): string[] {
+  const lower = name.replace(/(?<=\p{Ll})(?=\p{Lu})/gu, ' ').toLowerCase();
+  // Neither `non-prod` nor `pre-prod` is production.
+  return lower.replace(/(?<!\p{L})(non|pre)[-_ ]/gu, '$1').match(/\p{L}+/gu) ?? [];
+}
+
+export function scriptOf({ program, args }: Invocation): Script {
+  const isRunner = PACKAGE_RUNNERS.has(program);
+  const all = isRunner ? runnerOperands(args) : operandsOf(args, (one) => VALUED.has(one));
+  const operands = all.map(({ value }) => value).filter((one) => !/^\w+=/.test(one));
+  if (TASK_LISTS.has(program)) {
+    const purposes = operands.map((task) => purposeOf([task]));
+    const order = ['deployment', 'migration', 'other', 'development'] as const;
+    const purpose = order.find((one) => purposes.includes(one)) ?? 'other';
+    return { purpose, isOfProject: true, words: wordsFor(purpose, operands, false) };
+  }
+  const runsFile = INTERPRETER.test(program);
+  // As in `bash -n deploy.sh`, which only checks the syntax.
+  if (runsFile && program.endsWith('sh') && args[0]?.value === '-n') {
+    return { purpose: 'development', isOfProject: true, words: [] };
+  }
+  const [file = '', ...rest] = runsFile || isRunner ? operands : [program, ...operands];
+  const name = file.slice(file.lastIndexOf('/') + 1);
+  const isOfProject = isRunner || runsFile || FRAMEWORKS.has(name) || SCRIPT_FILE.test(name);
+  const plain = rest.slice(0, OPERANDS_MAX).filter((one) => PLAIN_WORD.test(one));
+  // For any other program, `migrations` is a folder.
+  const verbs = plain.slice(0, 2).filter((one) => isOfProject || !one.endsWith('s'));
+  const purpose = purposeOf([name, ...verbs]);
+  const words = wordsFor(purpose, [name.replace(SCRIPT_FILE, ''), ...plain], name.endsWith('.sh'));
+  return { purpose, isOfProject, words };
+}
+
+/** The first telling word decides, so `test:migrations` is a test, and `deploy:test` is not. */
+function purposeOf(names: readonly string[]): Script['purpose'] {
+  const words = names.flatMap((name) => wordsIn(name.slice(0, 256)));
+  const last = words.slice(words.lastIndexOf('and') + 1);
+  for (const word of last) {
+    if (DEPLOYS.test(word)) return 'deployment';
+    if (MIGRATES.test(word)) return 'migration';
+    if (DEVELOPS.has(word)) return 'development';
+  }
+  return 'other';
+}
+
+function wordsFor(purpose: Script['purpose'], names: string[], isShellScript: boolean): string[] {
+  const plain = names.filter((name) => PLAIN_WORD.test(name));
+  if (purpose === 'deployment' || purpose === 'migration') return plain;
+  // `npm run start:prod` is local, but `./restart.sh prod` is not.
+  return purpose === 'other' && isShellScript ? plain : [];
+}
