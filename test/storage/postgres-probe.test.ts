@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { systemClock } from '#runtime/time/clock.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DATABASE_FORMAT_NEWEST } from '#storage/envelope.js';
 import { PING_MAX_MS, PostgresProbe } from '#storage/postgres/connection/probe.js';
 import { toStoreError } from '#storage/postgres/database-error.js';
@@ -26,6 +26,9 @@ t.jobs = 4;
 /** Allows for a busy machine. */
 const LEEWAY_MS = 700;
 
+/** The probes whose timers are currently stretched. */
+const patient = new Set<PostgresProbe>();
+
 interface Opened {
   readonly cluster: TestCluster;
   readonly database: TestDatabase;
@@ -37,13 +40,24 @@ async function open(t: Test, options = {}): Promise<Opened> {
   t.teardown(() => cluster.stop());
   const database = await cluster.database();
   const probe = probeOf(database.url);
-  await probe.ping();
+  await succeeds(probe);
   return { cluster, database, probe };
 }
 
 /** A probe that reconnects for every ping. */
 function probeOf(url: string): PostgresProbe {
-  return new PostgresProbe({ url, replica: 'one', clock: systemClock, keptForMs: 0 });
+  const stretching = patientClock(EVERY_TIMER);
+  const schedule: Clock['schedule'] = (callback, ms) =>
+    (patient.has(probe) ? stretching : systemClock).schedule(callback, ms);
+  const clock = { ...systemClock, schedule };
+  const probe = new PostgresProbe({ url, replica: 'one', clock, keptForMs: 0 });
+  return probe;
+}
+
+/** A ping whose duration is not under test. Every other ping has the shipped timeout. */
+async function succeeds(probe: PostgresProbe): Promise<void> {
+  patient.add(probe);
+  await probe.ping().finally(() => patient.delete(probe));
 }
 
 async function fails(t: Test, probe: PostgresProbe, what: string): Promise<void> {
@@ -76,7 +90,7 @@ t.test('each ping renews the replica’s row, using the database clock', async (
   const expected = [{ replica: 'one', reads_format: DATABASE_FORMAT_NEWEST, alive: true }];
   t.strictSame(await database.sql(row), expected);
   await database.sql("UPDATE halo_replicas SET expires_at = 'epoch', reads_format = 1");
-  await probe.ping();
+  await succeeds(probe);
   t.strictSame(await database.sql(row), expected);
   await database.sql("INSERT INTO halo_replicas VALUES ('dead', 1, 'epoch')");
   const last = probe.ping();
@@ -165,7 +179,7 @@ t.test('the probe fails on a network that drops packets', async (t) => {
   t.teardown(() => proxy.stop());
   const url = proxy.urlOf(database.url);
   const probe = probeOf(url);
-  await probe.ping();
+  await succeeds(probe);
   proxy.goSilent();
   await fails(t, probe, 'silent');
   proxy.heal();
@@ -177,7 +191,7 @@ t.test('the probe fails on a network that drops packets', async (t) => {
 t.test('on a full server, only a probe that has a connection succeeds', async (t) => {
   const { cluster, database, probe } = await open(t, { maxConnections: 12 });
   const release = await takeAllConnections(cluster);
-  await probe.ping();
+  await succeeds(probe);
   t.match(probe.loginError, /53300/);
   await fails(t, probeOf(database.url), 'without a connection');
   await release();
@@ -187,7 +201,7 @@ t.test('on a full server, only a probe that has a connection succeeds', async (t
 t.test('after a password change, the probe keeps its connection through a stall', async (t) => {
   const { cluster, database, probe } = await open(t, { auth: 'scram' });
   await cluster.server.setPassword('halo_serving', 'changed');
-  await probe.ping();
+  await succeeds(probe);
   t.match(probe.loginError, /28P01/);
   const release = await holdLocks(t, database.ownerUrl, 'LOCK TABLE halo_replicas');
   await fails(t, probe, 'behind a lock');
