@@ -12,7 +12,7 @@
 #     --signing-key-file /run/secrets/signing-key.pem --admin-token-file /run/secrets/admin-tokens
 # Run a model gateway:
 #   docker run --read-only --volume /etc/halos:/run/secrets:ro --volume usage:/var/lib/halos \
-#     --publish 127.0.0.1:8100:8080 --stop-timeout 30 halos halo-gateway serve \
+#     --publish 127.0.0.1:8100:8080 --stop-timeout 310 halos halo-gateway serve \
 #     --config-file /run/secrets/gateway.yaml --gateway-token-file /run/secrets/gateway-token \
 #     --server-url https://halos.example.com --usage-dir /var/lib/halos
 # Run a halo-shadow worker: `halos halo-shadow serve …` with `--listen 0.0.0.0:8090`.

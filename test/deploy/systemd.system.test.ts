@@ -11,6 +11,7 @@ import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { SHADOW_OPTIONS } from '#apps/shadow/options.js';
 import { EXIT_USAGE } from '#cli/program/exit-codes.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { unitValues } from './fixtures/units.js';
 
 const SHIPPED = fileURLToPath(new URL('../../../deploy/systemd/', import.meta.url));
 const UNIT = 'halo-server.service';
@@ -32,15 +33,6 @@ function documentedDropIns(): Record<string, string> {
   );
   const blocks = [...page.matchAll(/```ini\n([\s\S]*?)```/g)];
   return Object.fromEntries(blocks.map(([, text = ''], at) => [`${at}.conf`, text]));
-}
-
-/** All values of a key in a unit file, in order. */
-function values(text: string, key: string): string[] {
-  return text
-    .replaceAll(/\\\n\s*/g, '')
-    .split('\n')
-    .filter((line) => line.startsWith(`${key}=`))
-    .map((line) => line.slice(key.length + 1));
 }
 
 /** Writes the unit file as installed in /etc/systemd/system, with this machine's Node. */
@@ -77,6 +69,8 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
     ...units,
     installUnit(t, {}, GATEWAY_UNIT),
     installUnit(t, documentedDropIns()),
+    installUnit(t, { 'setup.conf': shipped('setup-server.conf') }),
+    installUnit(t, { 'setup.conf': shipped('setup-gateway.conf') }, GATEWAY_UNIT),
   ]) {
     t.strictSame(analyze('verify', unit), { status: 0, said: '' });
     const report = analyze('security', '--offline=true', unit).said;
@@ -89,8 +83,8 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
 
 t.test('the device daemon runs as its user, and stays stopped once revoked', async (t) => {
   const unit = shipped(DAEMON_UNIT);
-  t.strictSame(values(unit, 'User'), ['%i']);
-  t.strictSame(values(unit, 'RestartPreventExitStatus'), [`${EXIT_USAGE} ${EXIT_REVOKED}`]);
+  t.strictSame(unitValues(unit, 'User'), ['%i']);
+  t.strictSame(unitValues(unit, 'RestartPreventExitStatus'), [`${EXIT_USAGE} ${EXIT_REVOKED}`]);
 });
 
 t.test('the service has time to shut down, and is not restarted on exit code 2 or 3', async (t) => {
@@ -101,14 +95,15 @@ t.test('the service has time to shut down, and is not restarted on exit code 2 o
     [shipped(GATEWAY_UNIT), shipped(GATEWAY_UNIT), GATEWAY_OPTIONS],
   ] as const;
   for (const [unit, text, options] of units) {
-    const command = values(text, 'ExecStart').at(-1) ?? '';
-    const graceSeconds = Number(/--shutdown-grace (\d+)s/.exec(command)?.[1]);
-    t.ok(Number.parseInt(values(unit, 'TimeoutStopSec')[0] ?? '', 10) > graceSeconds);
+    const command = unitValues(text, 'ExecStart').at(-1) ?? '';
+    const settings = [command, ...unitValues(unit, 'Environment')].join(' ');
+    const graceSeconds = Number(/(?:--shutdown-grace |_GRACE=)(\d+)s\b/.exec(settings)?.[1]);
+    t.ok(Number.parseInt(unitValues(unit, 'TimeoutStopSec')[0] ?? '', 10) > graceSeconds);
     const names: string[] = options.map(({ name }) => name);
     const given = [...command.matchAll(/--([a-z-]+)/g)].map(([, name = '']) => name);
     t.ok(given.length >= 2 && given.every((name) => names.includes(name)), given.join(', '));
-    t.strictSame(values(unit, 'Restart'), ['on-failure']);
-    t.strictSame(values(unit, 'RestartPreventExitStatus'), ['2 3']);
+    t.strictSame(unitValues(unit, 'Restart'), ['on-failure']);
+    t.strictSame(unitValues(unit, 'RestartPreventExitStatus'), ['2 3']);
   }
 });
 
@@ -119,8 +114,8 @@ t.test('the units load exactly the credentials that they use', async (t) => {
     [shipped(GATEWAY_UNIT), 2],
   ] as const;
   for (const [text, count] of files) {
-    const loaded = values(text, 'LoadCredential').map((line) => line.split(':')[0]);
-    const command = values(text, 'ExecStart').at(-1) ?? '';
+    const loaded = unitValues(text, 'LoadCredential').map((line) => line.split(':')[0]);
+    const command = unitValues(text, 'ExecStart').at(-1) ?? '';
     const used = [...command.matchAll(/\$\{CREDENTIALS_DIRECTORY\}\/(\S+)/g)].map(
       ([, name]) => name,
     );

@@ -36,6 +36,8 @@ const CUT_MS = 500;
 const FLUSH_MS = 2_000;
 /** How long `stop` can take beyond its grace period. */
 export const STOP_EXTRA_MS = CUT_MS + FLUSH_MS;
+/** Clients keep idle tunnels open, so waiting for them would delay every shutdown. */
+const TUNNEL_GRACE_MAX_MS = 25_000;
 
 export interface GatewayParts {
   readonly config: GatewayConfig;
@@ -231,7 +233,8 @@ export class Gateway {
     const reason = new Rejection('shutting_down', 'The gateway is shutting down.', retry);
     this.publisher.close();
     for (const { mcp } of this.generations) mcp.endListening(reason);
-    await Promise.all([this.listener.drain(graceMs), this.egress.drain(graceMs)]);
+    const tunnelGraceMs = Math.min(graceMs, TUNNEL_GRACE_MAX_MS);
+    await Promise.all([this.listener.drain(graceMs), this.egress.drain(tunnelGraceMs)]);
     this.admission.endAll(reason);
     await this.listener.drain(CUT_MS);
     this.listener.close();

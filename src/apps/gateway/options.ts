@@ -26,8 +26,8 @@ export interface GatewayOptions {
 const CONFIG_FILE_DEFAULT = 'gateway.yaml';
 const LISTEN_DEFAULT = '127.0.0.1:8100';
 const METRICS_LISTEN_DEFAULT = '127.0.0.1:9466';
-/** Leaves time to settle within the 30 seconds that Kubernetes allows by default. */
-const GRACE_DEFAULT = '25s';
+/** A response with long thinking takes minutes. */
+const GRACE_DEFAULT = '5m';
 const GRACE_BOUNDS = { minMs: 0, maxMs: 3_600_000 };
 const GATEWAY = 'Gateway:';
 const NETWORK = 'Network:';

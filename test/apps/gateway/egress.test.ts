@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import { isAllowed, parseNetwork } from '#http/outbound/networks.js';
+import { fastClock } from '../../fixtures/fast-clock.js';
 import { call } from '../../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { openTunnel } from '../../fixtures/gateway/tunnel.js';
@@ -158,3 +159,24 @@ t.test('a revocation or the idle timeout closes a tunnel', async (t) => {
   await site.server.admin('POST', `/api/v1/devices/${id}/revoke`, { reason: 'lost' });
   await revoked.closed;
 });
+
+t.test(
+  'an open tunnel delays a shutdown by 25 seconds, not by the whole grace period',
+  async (t) => {
+    const clock = fastClock(1);
+    const { inner } = await site.gateway(t, {
+      config: { egress: { privateNetworks } },
+      resolve,
+      clock,
+    });
+    const url = await inner.egress.listen({ host: '127.0.0.1', port: 0 });
+    const token = await site.agentToken('planner', { audience: 'halo:egress' });
+    const { outcome, socket } = await openTunnel(url, TARGET, `Bearer ${token}`);
+    t.equal(outcome, '200');
+    socket.on('error', () => undefined).resume();
+    const stopping = inner.stop(3_600_000);
+    clock.advance(25_000);
+    await eventually(() => socket.readableEnded || socket.destroyed, WITHIN_MS, 'the tunnel’s end');
+    await stopping;
+  },
+);

@@ -185,6 +185,34 @@ t.test('a shutdown settles the calls that finish and those that it cuts', async 
   t.strictSame(await site.spent(other.user), { used: 100 * 2 + 100 * 10, held: 0 });
 });
 
+t.test('a kill cuts a draining call, and the gateway then exits', async (t) => {
+  const gateway = await serve(t, await site.gatewayFiles());
+  const { user, credential } = await site.device();
+  const [reply] = await begin(gateway, credential);
+  const stopping = gateway.stop();
+  await eventually(() => gateway.output.includes('Shutting down.'), WITHIN_MS);
+  await server.admin('PUT', `/api/v1/kill-list/user/${user}`, { reason: 'A drill' });
+  t.strictSame([(await reply.ended).outcome, await stopping], ['200 killed', 0]);
+});
+
+t.test('no usage is lost if a unit kills a gateway that is still draining', async (t) => {
+  const directory = await site.gatewayFiles();
+  const gateway = await serve(t, directory);
+  const one = await site.device();
+  const other = await site.device();
+  const [finishing, upstream] = await begin(gateway, one.credential);
+  await begin(gateway, other.credential);
+  void gateway.stop();
+  await eventually(() => gateway.output.includes('Shutting down.'), WITHIN_MS);
+  upstream.finish(1);
+  await finishing.ended;
+  await gateway.stop('SIGKILL');
+  await serve(t, directory);
+  await isSpent(one.user, COST);
+  await eventually(async () => (await site.spent(other.user)).held === 0, WITHIN_MS);
+  t.ok((await site.spent(other.user)).used >= 100 * 2, 'the cut call is charged for its input');
+});
+
 t.test('usage from an outage counts once after a crash and a restart', async (t) => {
   const [proxy, url] = await site.proxy(t);
   const directory = await site.gatewayFiles({ onOutage: { credentials: '1m', budgets: 'allow' } });

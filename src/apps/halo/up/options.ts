@@ -22,6 +22,8 @@ const SPECS = [
   { name: 'gateway-listen', value: 'HOST:PORT', help: '' },
   { name: 'egress-listen', value: 'HOST:PORT', help: '' },
 ];
+/** No other gateway takes new calls meanwhile, so a longer wait is the setup's choice. */
+const LONE_GATEWAY_GRACE = '25s';
 const VARIABLES = new Set(SPECS.map(({ name }) => environmentName(name)));
 /** What replaces the variables with which other programs are given a proxy or a private CA. */
 const REPLACEMENTS = [
@@ -82,7 +84,7 @@ export async function readUpOptions(
     'usage-dir': join(directory, 'data/usage'),
     listen: text('gateway-listen') ?? (server.listen.port === 0 ? '127.0.0.1:0' : undefined),
     'egress-listen': text('egress-listen'),
-    'shutdown-grace': text('shutdown-grace'),
+    'shutdown-grace': text('shutdown-grace') ?? LONE_GATEWAY_GRACE,
     'log-level': server.logLevel,
   };
   const gateway = readGatewayOptions({
@@ -106,7 +108,8 @@ export async function readUpOptions(
   };
 }
 
-async function readEnvironmentFile(
+/** By variable, with absolute paths. */
+export async function readEnvironmentFile(
   path: string,
   directory: string,
   environment: Console['environment'],
