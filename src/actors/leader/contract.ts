@@ -20,8 +20,22 @@ export type ActorFigures = View<typeof actorFigures>;
 export type ReplicaStatus = View<typeof replicaStatus> & {
   /** Absent for release 1.1. */
   readonly actors?: readonly ActorFigures[];
+  /** Absent up to release 1.3. */
+  readonly provisions?: Provisions;
 };
 export type VanishedReplica = View<typeof vanishedReplica>;
+
+/** What a replica was started with, of the things that a policy can need. */
+export interface Provisions {
+  readonly publicUrl: string | null;
+  /** Without a public URL: clients come through a proxy, or the listen address names no host. */
+  readonly hasUnreachableLinks: boolean;
+  /** Digests of the keys. The first key of each list signs or encrypts. */
+  readonly tokenKeys: readonly string[];
+  readonly connectionKeys: readonly string[];
+  /** An audit sink posts notifications, which have links. */
+  readonly notifiesChat: boolean;
+}
 
 export interface Replicas {
   /** Sorted by ID. */

@@ -30,6 +30,7 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   // These are printed among the problems, with the next step.
   delete fields['databaseLoginError'];
   delete fields['databaseDnsError'];
+  delete fields['provisions'];
   if (isRecord(auditVerification)) fields['audit log'] = verificationText(auditVerification);
   const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
   const rows = (actors as unknown[]).filter(isRecord).map(withThreadRestarts);

@@ -70,6 +70,7 @@ export function replicaStatusOf(
     ...(status.databaseLoginError ? { databaseLoginError: status.databaseLoginError } : {}),
     ...(status.databaseDnsError ? { databaseDnsError: status.databaseDnsError } : {}),
     ...(status.rejectedFiles && { rejectedFiles: status.rejectedFiles.slice(0, ISSUES_MAX) }),
+    ...(status.provisions && { provisions: status.provisions }),
     // The conversion drops each actor's own facts.
     actors: status.actors.map(bodyOf(actorFigures)),
   };

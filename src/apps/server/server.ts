@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { auditChainer } from '#actors/audit-chain/contract.js';
 import { auditFacts, evidenceProblems, verificationStatus } from '#actors/audit-chain/metrics.js';
 import { policyFacts, policyProblems } from '#actors/decisions/metrics.js';
-import { leader } from '#actors/leader/contract.js';
+import { leader, type Provisions } from '#actors/leader/contract.js';
 import { leaderStatus } from '#actors/leader/metrics.js';
 import { announceDevServer } from '#cli/api/local-server.js';
 import { type OutboundSettings, readOutboundSettings } from '#cli/options/outbound-settings.js';
@@ -39,6 +39,7 @@ import { Leadership } from './leadership.js';
 import { type ActorSettings, MODULE_OPTIONS } from './module-options.js';
 import type { ServeOptions } from './options.js';
 import { type ProblemKind, ProblemMetric } from './overview/problem-metric.js';
+import { provisionsOf } from './provisions.js';
 import { actorFiguresOf, replicaStatusOf, StatusPublisher } from './replica-status.js';
 import { collectMetrics } from './server-metrics.js';
 import type { StatusDocument } from './services.js';
@@ -68,6 +69,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private tokenAuditor: AdminTokenAuditor | undefined;
   private actors: readonly PlacedActor[] = [];
   private outbound: OutboundSettings | undefined;
+  private provisions: Provisions | undefined;
   private hintsListening = false;
   /** For each thread, the digest of the policy directory whose settings it uses. */
   private settingsDigests: Readonly<Record<string, string>> = {};
@@ -166,6 +168,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       return { ...own, others: [...own.others, ...more] };
     });
     const found = await resolveFrontResources(options, evidence.keyring, forActors);
+    this.provisions = provisionsOf(options, forActors, found.modules);
     const supervisor = this.makeSupervisor(
       storage,
       leadership,
@@ -302,6 +305,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       databaseLoginError: this.storage?.loginError?.(),
       databaseDnsError: this.storage?.dnsError?.(),
       ...(rejectedFiles.length > 0 && { rejectedFiles }),
+      provisions: this.provisions,
       ...leaderStatus(this.leadership?.inspect() ?? [], clock.monotonicMs()),
       chain_lag_records: auditFacts(actors)?.lagRecords ?? null,
       ...verificationStatus(actors),

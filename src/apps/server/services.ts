@@ -1,6 +1,6 @@
 /** The services that the host process provides to the HTTP front end, and the status it reports. */
 
-import type { ActorFigures, RejectedFile } from '#actors/leader/contract.js';
+import type { ActorFigures, Provisions, RejectedFile } from '#actors/leader/contract.js';
 import type { LeaseStatus } from '#actors/leader/metrics.js';
 import type { ChosenFront } from '#http/front/choose-front.js';
 import type { OutboundClient } from '#http/outbound/client.js';
@@ -72,6 +72,8 @@ export interface StatusDocument {
   readonly databaseDnsError?: string | undefined;
   /** The files whose current content a reload rejects. */
   readonly rejectedFiles?: readonly RejectedFile[];
+  /** Absent until the keys are read. */
+  readonly provisions?: Provisions | undefined;
   /** The main lease; null before the elector exists. */
   readonly leader?: LeaseStatus | null;
   readonly leases?: readonly LeaseStatus[];

@@ -27,6 +27,7 @@ import { checkHooks } from './hooks-check.js';
 import { checkKeys } from './keys-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
+import { provisionProblems } from './provisions-check.js';
 import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
 import type { overview, overviewProblem } from './schemas.js';
@@ -66,7 +67,9 @@ async function checkReplicas(context: OverviewContext): Promise<Findings> {
     if (!distinct.has(key)) distinct.set(key, problem);
   }
   const ofLog = verificationProblems(all, context.clock.wallMs());
-  return { replicas: all, problems: [...ofLog, ...distinct.values(), ...vanishedProblems(known)] };
+  const lacking = await provisionProblems(all, context);
+  const problems = [...ofLog, ...distinct.values(), ...lacking, ...vanishedProblems(known)];
+  return { replicas: all, problems };
 }
 
 function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {

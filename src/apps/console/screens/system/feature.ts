@@ -14,6 +14,8 @@ export const system: Feature = {
   problems: {
     replica_unready: open,
     replica_vanished: open,
+    replica_setting_missing: open,
+    replicas_differ: open,
     database_login_rejected: open,
     database_dns_failing: open,
     policy_rejected: open,

@@ -1,0 +1,134 @@
+/** Overview problems about replicas that lack a key or an address that the policy needs. */
+import { workloadsFile } from '#actors/agents/settings.js';
+import { connectionsFile } from '#actors/connections/settings.js';
+import { decisions } from '#actors/decisions/contract.js';
+import type { Provisions, ReplicaStatus } from '#actors/leader/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { OverviewContext } from './context.js';
+import { replicaName } from './replicas.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+type Replica = ReplicaStatus & { readonly provisions: Provisions };
+
+/** The features that the policy uses. */
+export interface Needs {
+  readonly agents: boolean;
+  readonly connections: boolean;
+  readonly hooks: boolean;
+}
+
+const KEYS = [
+  {
+    need: 'agents',
+    field: 'tokenKeys',
+    name: 'token key',
+    without: 'workloads.yaml lists agents, but they get no token, so their model calls fail.',
+    mismatch: 'Agents’ calls fail whenever they reach it.',
+    setting: 'HALO_TOKEN_KEY_FILE (server.secrets.tokenKey in the chart)',
+  },
+  {
+    need: 'connections',
+    field: 'connectionKeys',
+    name: 'connection key',
+    without: 'connections.yaml lists MCP servers, but users cannot connect to them.',
+    mismatch: 'Users’ connections to MCP servers appear as ended there.',
+    setting: 'HALO_CONNECTION_KEY_FILE (server.secrets.connectionKey in the chart)',
+  },
+] as const;
+const URL_SETTING = 'HALO_PUBLIC_URL (server.publicUrl in the chart)';
+
+export async function provisionProblems(
+  replicas: readonly ReplicaStatus[],
+  { ask, settings }: OverviewContext,
+): Promise<Problem[]> {
+  const { workloads, personal } = settings.of(workloadsFile);
+  const mayLackLinks = replicas.some(({ provisions }) => provisions?.hasUnreachableLinks);
+  return problemsFor(replicas, {
+    agents: workloads.length + personal.size > 0,
+    connections: settings.of(connectionsFile).size > 0,
+    hooks: mayLackLinks && (await ask(decisions).hookSettings()) !== null,
+  });
+}
+
+/** One problem for each setting. Replicas of releases that report no provisions are left out. */
+export function problemsFor(all: readonly ReplicaStatus[], needs: Needs): Problem[] {
+  const replicas = all.filter((one): one is Replica => one.provisions !== undefined);
+  const keys = KEYS.filter(({ need }) => needs[need]);
+  return [
+    ...keys.flatMap((key) => [...missingKey(replicas, key), ...unknownKey(replicas, key)]),
+    ...missingUrl(replicas, needs),
+    ...(keys.length > 0 ? differingUrls(replicas) : []),
+  ];
+}
+
+function missingKey(replicas: readonly Replica[], key: (typeof KEYS)[number]): Problem[] {
+  const lacking = replicas.filter(({ provisions }) => provisions[key.field].length === 0);
+  return missing(lacking, key.name, {
+    severity: 'critical',
+    detail: key.without,
+    nextStep: `Set ${key.setting}, with the same file on every replica.`,
+  });
+}
+
+function missingUrl(replicas: readonly Replica[], needs: Needs): Problem[] {
+  const lacking = replicas.filter(
+    ({ provisions }) =>
+      provisions.hasUnreachableLinks &&
+      (needs.hooks || needs.connections || provisions.notifiesChat),
+  );
+  return missing(lacking, 'public URL', {
+    severity: 'warning',
+    detail: 'Links in agents’ messages, notifications and connections work on no other machine.',
+    nextStep: `Set ${URL_SETTING} to the URL at which users reach Halos.`,
+  });
+}
+
+function missing(
+  lacking: readonly Replica[],
+  setting: string,
+  text: Pick<Problem, 'severity' | 'detail' | 'nextStep'>,
+): Problem[] {
+  const [first] = lacking;
+  if (first === undefined) return [];
+  const who =
+    lacking.length === 1 ? `Replica ${replicaName(first)} has` : `${lacking.length} replicas have`;
+  const subject = { kind: 'replica', id: first.id };
+  return [{ code: 'replica_setting_missing', title: `${who} no ${setting}`, subject, ...text }];
+}
+
+/** A rotation adds a key everywhere before any replica uses it, so it never causes this. */
+function unknownKey(replicas: readonly Replica[], key: (typeof KEYS)[number]): Problem[] {
+  const withKeys = replicas.filter(({ provisions }) => provisions[key.field].length > 0);
+  for (const user of withKeys) {
+    const [used = ''] = user.provisions[key.field];
+    const other = withKeys.find(({ provisions }) => !provisions[key.field].includes(used));
+    if (other === undefined) continue;
+    return [
+      {
+        code: 'replicas_differ',
+        severity: 'critical',
+        title: `Replicas have different ${key.name}s`,
+        detail: `${replicaName(other)} lacks the key of ${replicaName(user)}. ${key.mismatch}`,
+        nextStep: `Give every replica one file with all of the keys as ${key.setting}.`,
+        subject: { kind: 'replica', id: other.id },
+      },
+    ];
+  }
+  return [];
+}
+
+/** The URL is the issuer of agent tokens, and part of each connection's redirect URI. */
+function differingUrls(replicas: readonly Replica[]): Problem[] {
+  const urls = new Set(replicas.flatMap(({ provisions }) => provisions.publicUrl ?? []));
+  if (urls.size < 2) return [];
+  return [
+    {
+      code: 'replicas_differ',
+      severity: 'critical',
+      title: 'Replicas have different public URLs',
+      detail: `They use ${[...urls].join(' and ')}, so they reject each other’s agent tokens.`,
+      nextStep: `Give every replica the same ${URL_SETTING}.`,
+    },
+  ];
+}
