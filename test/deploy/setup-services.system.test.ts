@@ -55,10 +55,15 @@ if (requirePrograms(t, 'docker-compose')) {
     const options = { cwd: directory, encoding: 'utf8' } as const;
     const { stdout, stderr } = spawnSync('docker-compose', ['config', '--format', 'json'], options);
     t.equal(stderr, '');
-    matches(t, JSON.parse(stdout).services, {
+    const { services } = JSON.parse(stdout);
+    matches(t, services, {
       caddy: { ports: [{ published: '80' }, { published: '8443' }] },
       halos: { command: ['halo', 'up'], ports: undefined, stop_grace_period: '5m30s' },
     });
+    const { caddy, halos } = services;
+    t.strictSame([caddy.network_mode, halos.network_mode], [undefined, undefined]);
+    t.equal(halos.environment.HALO_TRUSTED_PROXIES, `${caddy.networks.halos.ipv4_address}/32`);
+    t.equal(caddy.environment.HALOS_HOST, halos.networks.halos.ipv4_address);
   });
 }
 

@@ -110,6 +110,11 @@ const FLAGS = [
     group: SIGN_IN_GROUP,
     help: 'Share the session cookie with all hosts in this domain, such as example.com',
   },
+  {
+    name: 'sign-in-links',
+    group: SIGN_IN_GROUP,
+    help: 'Without SSO, let `halo up` and --dev offer sign-in links on any --listen address',
+  },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
 type Given = GivenOptions<(typeof FLAGS)[number]['name'] | 'public-url'>;
@@ -133,11 +138,12 @@ export const signInOptions = defineOptions({
 function readSignInOptions(given: Given, server: ServerBasics): SignInOptions {
   const publicUrl = server.publicUrl === null ? undefined : new URL(server.publicUrl);
   const provider = readProvider(given, publicUrl);
+  const wantsLinks = isLoopback(server.listen.host) || given.on('sign-in-links');
   return {
     cookieDomain: readCookieDomain(given, publicUrl),
     ...readSessionTimes(given),
     provider,
-    allowsLinks: server.dev && provider === null && isLoopback(server.listen.host),
+    allowsLinks: server.dev && provider === null && wantsLinks,
   };
 }
 

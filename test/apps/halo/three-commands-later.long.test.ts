@@ -114,8 +114,8 @@ t.test('the Caddyfile serves the gateway and the server under one name', async (
   const site = setup
     .read('halos/Caddyfile')
     .replace('\nhalo.example.com {', `\n${url} {\n\tbind 127.0.0.1`)
-    .replace('127.0.0.1:8100', new URL(setup.ready.gatewayUrl).host)
-    .replace('127.0.0.1:8080', new URL(setup.ready.url).host);
+    .replace(/\S+:8100/, new URL(setup.ready.gatewayUrl).host)
+    .replace(/\S+:8080/, new URL(setup.ready.url).host);
   writeFileSync(join(setup.home, 'Caddyfile'), `{\n\tadmin off\n}\n${site}`);
   await start(t, 'exec caddy run').prints(/serving initial configuration/);
   t.equal(await outcome(url), '200');

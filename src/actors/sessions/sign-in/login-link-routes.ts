@@ -42,7 +42,7 @@ const purposeOf = (secret: string): string => `login-link ${digestOf(secret)}`;
 
 const createLink = defineRoute({
   operationId: 'makeLoginLink',
-  summary: 'Create a single-use sign-in link (dev mode on loopback only)',
+  summary: 'Create a single-use sign-in link (dev mode without SSO only)',
   method: 'POST',
   path: '/api/v1/login-links',
   callers: ['admin'],

@@ -62,8 +62,8 @@ export const signInProblems = problems({
     status: 403,
     title: 'Login links are disabled',
     detail:
-      'Login links require a server that runs with --dev, listens on loopback and has no ' +
-      'identity provider.',
+      'Login links require a server that runs with --dev, has no identity provider, and ' +
+      'listens on loopback or has --sign-in-links.',
     meaning: 'Login links are only for trying Halos on one machine.',
     usualCause: 'The server is not a local dev server. Sign in at /auth/login.',
   },

@@ -8,6 +8,7 @@ import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
 import { mintSecret } from '#identity/secrets.js';
 import type { Random } from '#runtime/random.js';
 import { cloudLines, STALL_LINE } from './clouds.js';
+import { GATEWAY_PATHS } from './gateway-paths.js';
 import { policyFiles } from './policy-files.js';
 import { type Installation, SHUTDOWN_GRACE, serviceFiles } from './services.js';
 
@@ -214,17 +215,17 @@ function caddyfile(domain: string): string {
   return `# TLS for \`halo up\`. Point ${domain} at this machine, then run: caddy run
 ${domain} {
 	@gateway {
-		path /v1/messages* /v1/chat/* /v1/responses* /v1/embeddings /v1/models* /v1/alpha/*
-		path /mcp/* /.well-known/oauth-protected-resource/*
+${GATEWAY_PATHS.map((path) => `\t\tpath ${path}`).join('\n')}
 	}
-	reverse_proxy @gateway 127.0.0.1:8100 {
+	# HALOS_HOST is set only by compose.yaml.
+	reverse_proxy @gateway {$HALOS_HOST:127.0.0.1}:8100 {
 		transport http {
 			keepalive 60s
 		}
 	}
 
 	# The server closes an idle connection after about 12 s, and needs the request line in one piece.
-	reverse_proxy 127.0.0.1:8080 {
+	reverse_proxy {$HALOS_HOST:127.0.0.1}:8080 {
 		transport http {
 			keepalive 8s
 			write_buffer 32KiB

@@ -15,6 +15,8 @@ export interface Installation {
 export const SHUTDOWN_GRACE = '5m';
 /** The grace period, and time to deliver the last usage and close storage. */
 const STOP_TIMEOUT_SECONDS = 330;
+/** Outside the ranges from which Docker assigns networks. */
+const COMPOSE_NETWORK = { subnet: '172.16.83.0/29', caddy: '172.16.83.2', halos: '172.16.83.3' };
 
 /** systemd expands `%` everywhere, and `$` in commands. */
 function unitWord(text: string, isInCommand = true): string {
@@ -130,6 +132,7 @@ WantedBy=timers.target
 function composeFile({ owner }: Installation, domain: string): string {
   const port = /:(\d+)$/.exec(domain)?.[1] ?? '443';
   const ports = [...new Set(['80', port])].map((one) => `"${one}:${one}"`).join(', ');
+  const { subnet, caddy, halos } = COMPOSE_NETWORK;
   return `# Runs this setup with TLS: docker compose up --detach
 # First build the image, in a Halos checkout: docker build -f deploy/container/Dockerfile -t halos .
 services:
@@ -137,6 +140,9 @@ services:
     image: caddy:2
     restart: unless-stopped
     ports: [${ports}]
+    networks: {halos: {ipv4_address: ${caddy}}}
+    environment:
+      HALOS_HOST: ${halos} # where the Caddyfile finds Halos
     volumes:
       - ./Caddyfile:/etc/caddy/Caddyfile:ro
       - certificates:/data
@@ -147,10 +153,14 @@ services:
     pull_policy: never
     command: [halo, up]
     restart: unless-stopped
-    # Sharing Caddy's loopback keeps Halos private, and Caddy explains an outage while it restarts.
-    network_mode: service:caddy
+    # With its own address, Halos keeps its network when Caddy restarts. It publishes no port.
+    networks: {halos: {ipv4_address: ${halos}}}
+    # These override server.env.
     environment:
-      HALO_LISTEN: 127.0.0.1:8080
+      HALO_LISTEN: 0.0.0.0:8080
+      HALO_GATEWAY_LISTEN: 0.0.0.0:8100
+      HALO_TRUSTED_PROXIES: ${caddy}/32 # only Caddy can name a client's address
+      HALO_SIGN_IN_LINKS: "true" # until you set up single sign-on
     user: "${owner}" # the owner of this directory
     working_dir: /srv
     volumes:
@@ -160,6 +170,12 @@ services:
     security_opt: ["no-new-privileges:true"]
     # Running responses get HALO_SHUTDOWN_GRACE of server.env to finish. This must be longer.
     stop_grace_period: ${STOP_TIMEOUT_SECONDS}s
+
+# Fixed addresses let Halos trust exactly Caddy.
+# If this range is in use in your network, replace it throughout this file.
+networks:
+  halos:
+    ipam: {config: [{subnet: ${subnet}}]}
 
 volumes:
   certificates:

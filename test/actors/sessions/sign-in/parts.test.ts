@@ -217,6 +217,7 @@ t.test('invalid or conflicting options are rejected with a suggested fix', (t) =
   const whole = `${here} ${provider} --oidc-client-secret-file f`;
   t.equal(read(whole).allowsLinks, false, 'users sign in at the provider');
   t.equal(read('', '0.0.0.0').allowsLinks, false);
+  t.equal(read('--sign-in-links', '0.0.0.0').allowsLinks, true);
   t.equal(read('', '::1').allowsLinks, true);
   t.end();
 });

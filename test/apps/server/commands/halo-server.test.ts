@@ -72,6 +72,7 @@ const PUBLIC_OPTIONS = [
   'session-idle',
   'session-max',
   'cookie-domain',
+  'sign-in-links',
   'scim-token-file',
   'token-key-file',
   'workload-files-dir',
