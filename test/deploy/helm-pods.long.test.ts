@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { newTokenKeyPem } from '#actors/agents/options.js';
 import { GatewaySite } from '../fixtures/gateway/site.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { matches } from '../fixtures/match.js';
@@ -84,6 +85,7 @@ function testPods(charts: ChartRenderer): void {
       'halos-secrets': {
         'signing-key.pem': readFileSync(join(store, 'signing-key.pem'), 'utf8'),
         'admin-tokens': readFileSync(join(store, 'admin-token'), 'utf8'),
+        'token-key.pem': newTokenKeyPem(),
       },
       'halos-policy': {
         'halos.yaml': HALOS,

@@ -77,8 +77,30 @@ server:
       extraVolumeMounts: []
       extraInitContainers: [] # a proxy sidecar needs restartPolicy: Always, so that it ends with the Job
 
+  # The URL at which browsers and laptops reach Halos, such as https://halo.example.com. It is the
+  # issuer of agent tokens, and the start of every link.
+  publicUrl: ""
+
   secrets:
     # A Secret with the keys signing-key.pem and admin-tokens. The file backend generates both by default.
+    existingSecret: ""
+    # Each of these names another key of that Secret, and turns on its feature.
+    tokenKey: "" # signs agent tokens, which coding agents need; requires publicUrl
+    connectionKey: "" # encrypts users' tokens for MCP servers
+    oidcClientSecret: ""
+    auditSinks: "" # sinks.yaml; the files that it names are further keys
+
+  # Single sign-on, which requires publicUrl. With a database, it is the only way into the console.
+  oidc:
+    issuer: ""
+    clientId: ""
+
+  # A Secret with the files that connections.yaml names. It is separate, because whoever edits the
+  # policy can have any of its keys sent to a host of their choice.
+  connectionFiles:
+    existingSecret: ""
+  # The same for workloads.yaml.
+  workloadFiles:
     existingSecret: ""
 
   policy:
@@ -128,7 +150,7 @@ server:
   actorThreads: 2
   listenAddress: 0.0.0.0 # "::" in an IPv6-only cluster
   logLevel: info
-  # Additional `halo-server serve` options, such as [--public-url=https://halo.example.com].
+  # Additional `halo-server serve` options, such as [--session-idle=1h].
   extraArgs: []
 
   # The preStop sleep drains traffic; in-flight requests then get the grace period.
@@ -201,9 +223,10 @@ gateway:
   logLevel: info
   extraArgs: []
 
-  # Calls that are still running after the grace period are cut, and charged by estimate.
+  # Calls that are still running after the grace period are cut, and charged by estimate. A stopping
+  # pod takes no new calls, so shorten it if there is only one replica.
   preStopSeconds: 5
-  shutdownGraceSeconds: 25
+  shutdownGraceSeconds: 300
 
   # Request bodies can take 512 MiB, and more while they are parsed.
   resources:

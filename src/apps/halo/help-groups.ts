@@ -10,6 +10,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'backup',
     'restore',
     'move-to-postgres',
+    'chart',
     'gateway',
     'leader',
     'chaos',

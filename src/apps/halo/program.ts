@@ -37,6 +37,7 @@ import { unusedProxy } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { declareBackup } from './backup/command.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
+import { declareChart } from './chart/command.js';
 import { declareCompletion } from './completion.js';
 import { groupCommands } from './help-groups.js';
 import { declareInit } from './init/command.js';
@@ -123,6 +124,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   declareUp(program, console, setExitCode);
   declareBackup(program, console, setExitCode);
   declareMove(program, console, setExitCode);
+  declareChart(program, console);
   const commands = [
     STATUS,
     ...Object.values(MODULE_COMMANDS).flat(),

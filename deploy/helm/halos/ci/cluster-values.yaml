@@ -11,12 +11,13 @@ server:
     migrateJob:
       enabled: true
       existingSecret: halos-database-owner
+  publicUrl: https://halo.example.com
   secrets:
     existingSecret: halos-secrets
+    tokenKey: token-key.pem
   policy:
     existingConfigMap: halos-policy
   trustedProxies: [10.0.0.0/8, "fd00::/8"]
-  extraArgs: [--public-url=https://halo.example.com]
   ingress:
     enabled: true
     className: nginx

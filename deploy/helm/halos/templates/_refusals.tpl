@@ -39,6 +39,11 @@ Repeats the validation in values.schema.json, because some tools render without 
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- range $name, $key := omit .Values.server.secrets "existingSecret" -}}
+{{- if and $key (not $.Values.server.secrets.existingSecret) -}}
+{{- printf "server.secrets.%s: names a key of server.secrets.existingSecret, which is not set" $name | fail -}}
+{{- end -}}
+{{- end -}}
 {{- with .Values.server.auditRetention -}}
 {{- if and .deleteAfter (not .archiveAfter) -}}
 {{- fail "server.auditRetention.deleteAfter: requires archiveAfter" -}}

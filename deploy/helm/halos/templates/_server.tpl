@@ -10,6 +10,33 @@
 - --signing-key-file=/halos/secrets/signing-key.pem
 {{- end }}
 - --admin-token-file={{ include "halos.server.admin-tokens" . }}
+{{- with $values.publicUrl }}
+- {{ printf "--public-url=%s" . | toYaml }}
+{{- end }}
+{{- with $values.secrets.tokenKey }}
+- {{ printf "--token-key-file=/halos/secrets/%s" . | toYaml }}
+{{- end }}
+{{- with $values.secrets.connectionKey }}
+- {{ printf "--connection-key-file=/halos/secrets/%s" . | toYaml }}
+{{- end }}
+{{- if ($values.connectionFiles).existingSecret }}
+- --connection-files-dir=/halos/connection-files
+{{- end }}
+{{- if ($values.workloadFiles).existingSecret }}
+- --workload-files-dir=/halos/workload-files
+{{- end }}
+{{- with ($values.oidc).issuer }}
+- {{ printf "--oidc-issuer=%s" . | toYaml }}
+{{- end }}
+{{- with ($values.oidc).clientId }}
+- {{ printf "--oidc-client-id=%s" . | toYaml }}
+{{- end }}
+{{- with $values.secrets.oidcClientSecret }}
+- {{ printf "--oidc-client-secret-file=/halos/secrets/%s" . | toYaml }}
+{{- end }}
+{{- with $values.secrets.auditSinks }}
+- {{ printf "--audit-sinks-file=/halos/secrets/%s" . | toYaml }}
+{{- end }}
 {{- if $values.policy.existingConfigMap }}
 - --policy-dir=/halos/policy
 {{- else if $values.policy.directory }}
@@ -74,6 +101,16 @@
   mountPath: /halos/secrets
   readOnly: true
 {{- end }}
+{{- if (.values.connectionFiles).existingSecret }}
+- name: connection-files
+  mountPath: /halos/connection-files
+  readOnly: true
+{{- end }}
+{{- if (.values.workloadFiles).existingSecret }}
+- name: workload-files
+  mountPath: /halos/workload-files
+  readOnly: true
+{{- end }}
 {{- if (.values.outbound).proxySecret }}
 - name: outbound-proxy
   mountPath: /halos/outbound-proxy
@@ -100,6 +137,18 @@
 {{- end }}
 {{- with .values.secrets.existingSecret }}
 - name: secrets
+  secret:
+    secretName: {{ toYaml . }}
+    defaultMode: 288
+{{- end }}
+{{- with (.values.connectionFiles).existingSecret }}
+- name: connection-files
+  secret:
+    secretName: {{ toYaml . }}
+    defaultMode: 288
+{{- end }}
+{{- with (.values.workloadFiles).existingSecret }}
+- name: workload-files
   secret:
     secretName: {{ toYaml . }}
     defaultMode: 288

@@ -1,7 +1,7 @@
 /** Finds the files that a setup's settings name, by the naming convention of options and keys. */
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { isAlias, isScalar, parseDocument, visit } from 'yaml';
+import { type Document, isAlias, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
 import { retiredKeyFiles } from '#apps/server/audit/retired-keys.js';
 import { readText } from '#cli/files/private-file.js';
 import { catalogPath } from '#pricing/catalog-file.js';
@@ -41,8 +41,8 @@ const NOT_SECRET = [
   'caFile',
 ];
 
-const FILE_KEY = /File$/;
-const WEBHOOK_SECRET_KEY = /^(secret|previousSecret)File$/;
+export const FILE_KEY = /File$/;
+export const WEBHOOK_SECRET_KEY = /^(secret|previousSecret)File$/;
 
 /** A file is read only after it has been yielded, so a restore can put it in place first. */
 export async function* namedFiles(setup: Setup): AsyncGenerator<NamedFile> {
@@ -106,14 +106,27 @@ export async function sinkFiles(sinksFile: string | null): Promise<string[]> {
 }
 
 /** The keys with a text value, at any depth. A mistake elsewhere in the file does not hide them. */
-async function entriesOf(file: string): Promise<[key: string, value: string][]> {
+export async function entriesOf(file: string): Promise<[key: string, value: string][]> {
   const document = parseDocument(await readText(file).catch(() => ''));
-  const entries: [string, string][] = [];
+  return textEntries(document).map(({ key, node }) => [key, node.value]);
+}
+
+export interface TextEntry {
+  /** For each entry of a map such as `headerFiles`, it is `headerFile`. */
+  readonly key: string;
+  readonly node: Scalar<string>;
+}
+
+export function textEntries(document: Document): TextEntry[] {
+  const entries: TextEntry[] = [];
   visit(document, {
-    Pair: (_, { key, value }) => {
+    Pair: (_, { key, value }, ancestors) => {
       const node = isAlias(value) ? value.resolve(document) : value;
       if (!isScalar(key) || !isScalar(node) || typeof node.value !== 'string') return;
-      entries.push([String(key.value), node.value]);
+      const parent = ancestors.at(-2);
+      const mapName = isPair(parent) ? String(parent.key) : '';
+      const name = mapName.endsWith('Files') ? mapName.slice(0, -1) : String(key.value);
+      entries.push({ key: name, node: node as Scalar<string> });
     },
   });
   return entries;

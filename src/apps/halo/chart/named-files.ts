@@ -1,0 +1,33 @@
+/** Moves the files that a YAML file names into the one directory in which a pod has them all. */
+import { dirname, resolve } from 'node:path';
+import { parseDocument } from 'yaml';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { decodeText } from '#runtime/text/decode-text.js';
+import { FILE_KEY, type TextEntry, textEntries } from '../backup/named-files.js';
+import { readSetupFile } from './release.js';
+
+export interface Flattened {
+  /** The file, with each path replaced by its key. */
+  readonly text: string;
+  readonly entries: readonly TextEntry[];
+}
+
+/** `add` stores one named file, and returns its key. */
+export async function flatten(
+  file: string,
+  add: (path: string, field: string) => Promise<string>,
+): Promise<Flattened> {
+  const document = parseDocument(decodeText(await readSetupFile(file)));
+  const [error] = document.errors;
+  if (error !== undefined) {
+    throw new UsageError(`${file}, line ${error.linePos?.[0].line ?? 1}: it is not valid YAML`);
+  }
+  const entries = textEntries(document);
+  // An alias shares its node with the anchor.
+  const named = new Map(
+    entries.filter(({ key }) => FILE_KEY.test(key)).map((one) => [one.node, one.key]),
+  );
+  for (const [node, field] of named)
+    node.value = await add(resolve(dirname(file), node.value), field);
+  return { text: document.toString({ lineWidth: 0 }), entries };
+}
