@@ -63,6 +63,14 @@ const NOTICES = new Map<string, (data: Data, source: Source) => MaybeNotice>([
   ['budget.refused', (data) => budgetNotice('A budget is exhausted', data)],
   ['release.changed', rollbackNotice],
   [
+    'finding.opened',
+    ({ secretKind, user, agent, provider }) => ({
+      title: 'A secret has reached a model provider',
+      path: '/findings',
+      detail: `${secretKind} of ${user ?? agent}, sent to ${provider}`,
+    }),
+  ],
+  [
     'hook.missing',
     ({ device, user, agent }) => ({
       title: 'A coding agent runs without its hook',

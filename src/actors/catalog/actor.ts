@@ -3,7 +3,8 @@
  *
  * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
  * that no client is sent to a removed one. Also owns the last recorded configuration of the
- * gateways, the policy and the server (`config-changes.ts`). Keeps nothing else in memory.
+ * gateways, the policy and the server (`config-changes.ts`), and the secrets that gateways have
+ * seen in tool results (`findings/`). Keeps nothing else in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { fromJson } from '#runtime/json.js';
@@ -20,6 +21,7 @@ import {
   recordedPolicy,
 } from './config-changes.js';
 import { type Catalog, catalogs } from './contract.js';
+import { closeFinding, documentsOf, listFindings, noteFinding } from './findings/documents.js';
 import { KIND, merged, publish, type Stored } from './state.js';
 
 /** Bounds the cost of a list. Gateways with the same URL and revision count separately. */
@@ -36,6 +38,7 @@ export function catalogActor(
     apply: followGateways,
     reads: {
       recordedPolicy: (_state, digest) => recordedPolicy(environment.store, history, digest),
+      findings: (_state, page) => listFindings(environment.store, page),
       list: async (state) => {
         const documents = await environment.store.listDocuments(KIND, '', READ_MAX);
         const distinct = new Map<string, Catalog>();
@@ -64,6 +67,14 @@ export function catalogActor(
       noteSettings: {
         rows: ({ gateway = 'server' }) => [configKey(gateway)],
         decide: noteSettings,
+      },
+      noteFinding: {
+        rows: ({ ids: [id] }) => documentsOf(id),
+        decide: ({ unit }, input) => noteFinding(unit, input),
+      },
+      closeFinding: {
+        rows: ({ id }) => documentsOf(id),
+        decide: ({ unit }, input) => closeFinding(unit, input),
       },
     },
     inspect: () => ({}),

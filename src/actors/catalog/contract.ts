@@ -3,6 +3,7 @@ import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import { FINDING_CALLS } from './findings/contract.js';
 import type { catalog, publication } from './schemas.js';
 
 export type Catalog = View<typeof catalog>;
@@ -46,5 +47,6 @@ export const catalogs = actor(
     /** False if another policy has been recorded since `recordedPolicy`. */
     notePolicy: write<NotePolicy, boolean>(),
     noteSettings: write<NoteSettings, null>(),
+    ...FINDING_CALLS,
   },
 );

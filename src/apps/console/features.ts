@@ -7,6 +7,7 @@ import { approvals } from './screens/approvals/feature.js';
 import { audit } from './screens/audit/feature.js';
 import { budgets } from './screens/budgets/feature.js';
 import { devices } from './screens/devices/feature.js';
+import { findings } from './screens/findings/feature.js';
 import { fleet } from './screens/fleet/feature.js';
 import { gateways } from './screens/gateways/feature.js';
 import { killList } from './screens/kill-list/feature.js';
@@ -38,6 +39,7 @@ export const FEATURES: readonly Feature[] = [
   agents,
   models,
   gateways,
+  findings,
   system,
   fleet,
   mandates,

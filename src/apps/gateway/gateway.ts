@@ -17,6 +17,8 @@ import type { GatewayConfig } from './config/config.js';
 import { type Resolver, systemResolver } from './egress/destination.js';
 import { EgressProxy } from './egress/egress-proxy.js';
 import { Rejection } from './errors.js';
+import { FindingReports } from './findings/finding-reports.js';
+import { SecretWatch } from './findings/secret-watch.js';
 import { type Handler, Listener } from './http/listener.js';
 import { Buffers } from './http/request-body.js';
 import type { Limits } from './limits.js';
@@ -79,6 +81,8 @@ export class Gateway {
   private readonly recorder: CallRecorder;
   private readonly buffers: Buffers;
   private readonly modelState: ModelState;
+  private readonly findings: FindingReports;
+  private readonly secrets: SecretWatch;
   private readonly metrics: GatewayMetrics;
   private readonly routes = new Map<string, Handler>();
   private readonly generations = new Set<Generation>();
@@ -92,6 +96,8 @@ export class Gateway {
     const { serverUrls: urls, token, limits, clock, random, log } = parts;
     this.config = parts.config;
     this.modelState = new ModelState(clock);
+    this.findings = new FindingReports({ url: urls, token }, clock);
+    this.secrets = new SecretWatch(this.findings);
     this.budgets = openUsage(parts);
     const config = following(() => this.config);
     const client = this.budgets;
@@ -156,7 +162,9 @@ export class Gateway {
   private generationOf(config: GatewayConfig): Generation {
     const { serverUrls: urls, token, limits, clock, random, log } = this.parts;
     const { admission, buffers, metrics, budgets: client } = this;
-    const shadow = config.shadow ? new ShadowQueue(config.shadow, clock, random) : undefined;
+    const secrets = config.secretNotices ? this.secrets : undefined;
+    const sampling = config.shadow && { ...config.shadow, skipsSecrets: config.secretNotices };
+    const shadow = sampling ? new ShadowQueue(sampling, clock, random) : undefined;
     if (config.models.declared.some(({ release }) => release !== undefined)) {
       const onProblem = (problem: string): void => log.warn({ problem }, 'Releases are affected.');
       this.releases ??= openReleases({ url: urls, token, killList: admission.kills, onProblem });
@@ -177,7 +185,8 @@ export class Gateway {
     const { drainMs } = config;
     const state = this.modelState;
     const journal = client.running as RunningCalls;
-    const models = new ModelRoutes({ ...shared, budgets: client, journal, shadow, state, drainMs });
+    const own = { budgets: client, journal, shadow, secrets, state, drainMs };
+    const models = new ModelRoutes({ ...shared, ...own });
     const { clientClock = systemClock } = this.parts;
     const connections = new ConnectionClient({ url: urls, token }, clientClock, random);
     const mcp = new McpRoutes({
@@ -223,6 +232,8 @@ export class Gateway {
       killListAgeMs: admission.kills.ageMs(),
       usage: this.budgets.counts,
       callRecords: this.budgets.callCounts,
+      secretScans: this.secrets.counts,
+      findings: this.findings.counts,
       shadowJobs: this.current?.shadow?.counts ?? {},
     });
   }
@@ -241,7 +252,8 @@ export class Gateway {
     this.egress.close();
     const reported = Promise.race([this.releases?.close(), delay(systemClock, FLUSH_MS)]);
     const recorded = this.admission.outageReports.close(FLUSH_MS);
-    await Promise.all([this.budgets.close({ timeoutMs: FLUSH_MS }), reported, recorded]);
+    const found = this.findings.close(FLUSH_MS);
+    await Promise.all([this.budgets.close({ timeoutMs: FLUSH_MS }), reported, recorded, found]);
     this.admission.close();
     await Promise.all([...this.generations].map(closeGeneration));
   }

@@ -18,6 +18,8 @@ export interface Readings {
   readonly killListAgeMs: number | undefined;
   readonly usage: UsageCounts;
   readonly callRecords: CallCounts;
+  readonly secretScans: Readonly<Record<string, number>>;
+  readonly findings: Readonly<Record<string, number>>;
   readonly shadowJobs: Readonly<Record<string, number>>;
 }
 
@@ -201,8 +203,18 @@ export class GatewayMetrics {
       ),
       counter(
         'halo_gateway_shadow_jobs_total',
-        'Sampled calls that were sent to halo-shadow, dropped, or failed to send.',
+        'Sampled calls that were sent to halo-shadow, dropped, withheld, or failed to send.',
         by('outcome', Object.entries(readings.shadowJobs)),
+      ),
+      counter(
+        'halo_gateway_secret_scan_bytes_total',
+        'Bytes of new tool results that were scanned for secrets, or skipped.',
+        by('outcome', Object.entries(readings.secretScans)),
+      ),
+      counter(
+        'halo_gateway_secret_reports_total',
+        'Reports of secrets in tool results that were sent, are to be retried, or were dropped.',
+        by('outcome', Object.entries(readings.findings)),
       ),
       counter(
         'halo_gateway_call_records_total',

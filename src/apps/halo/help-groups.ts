@@ -15,7 +15,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'leader',
     'chaos',
   ],
-  'Incident and audit commands:': ['kill', 'lift', 'calls', 'audit', 'command'],
+  'Incident and audit commands:': ['kill', 'lift', 'calls', 'audit', 'command', 'finding'],
   'User and access commands:': [
     'user',
     'teams',

@@ -11,6 +11,7 @@ import {
 import { ACCEPT_MOVED_COMMAND, ARCHIVES_COMMAND } from '#actors/audit-retention/commands.js';
 import { BUDGET_COMMANDS } from '#actors/budgets/admin/commands.js';
 import { CALL_COMMANDS } from '#actors/calls/commands.js';
+import { FINDING_COMMANDS } from '#actors/catalog/findings/commands.js';
 import { CONNECTION_COMMANDS } from '#actors/connections/commands.js';
 import { decisionCommands, type WithDecisions } from '#actors/decisions/commands.js';
 import { mandateCommands } from '#actors/decisions/mandates/commands.js';
@@ -70,7 +71,7 @@ export const MODULE_COMMANDS: Readonly<
   // `halo audit sinks` and `halo audit archives` are in the audit group.
   'audit-export': [],
   retention: [],
-  catalog: [],
+  catalog: [FINDING_COMMANDS],
   limiter: [],
   reports: [],
 };

@@ -4,6 +4,7 @@ import { agentOptions } from '#actors/agents/options.js';
 import { auditSinkOptions } from '#actors/audit-export/options.js';
 import { retentionOptions } from '#actors/audit-retention/options.js';
 import { callOptions } from '#actors/calls/options.js';
+import { findingOptions } from '#actors/catalog/findings/options.js';
 import { connectionOptions } from '#actors/connections/options.js';
 import { controllerOptions, forgeOptions } from '#actors/releases/options.js';
 import { signInOptions } from '#actors/sessions/options.js';
@@ -19,6 +20,7 @@ export const MODULE_OPTIONS = new ModuleOptionsList([
   controllerOptions,
   callOptions,
   retentionOptions,
+  findingOptions,
 ]);
 
 type Declared = (typeof MODULE_OPTIONS.modules)[number];

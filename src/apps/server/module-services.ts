@@ -3,6 +3,7 @@
 import { createAgentServices } from '#actors/agents/services.js';
 import { createRetentionServices } from '#actors/audit-retention/services.js';
 import { createCallServices } from '#actors/calls/services.js';
+import { createFindingServices } from '#actors/catalog/findings/services.js';
 import { createConnectionServices } from '#actors/connections/services.js';
 import { createDeviceServices } from '#actors/devices/services.js';
 import { createFleetServices } from '#actors/fleet/services.js';
@@ -16,6 +17,7 @@ const FACTORIES = [
   createCallServices,
   createConnectionServices,
   createDeviceServices,
+  createFindingServices,
   createFleetServices,
   createRetentionServices,
   createSessionServices,

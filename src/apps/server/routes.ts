@@ -22,6 +22,7 @@ import { budgetCleanupRoutes } from '#actors/budgets/admin/cleanup-routes.js';
 import { budgetLimitRoutes } from '#actors/budgets/admin/limit-routes.js';
 import { budgetRoutes } from '#actors/budgets/routes.js';
 import { callRoutes } from '#actors/calls/routes.js';
+import { findingRoutes } from '#actors/catalog/findings/routes.js';
 import { catalogRoutes } from '#actors/catalog/routes.js';
 import { connectionRoutes } from '#actors/connections/routes.js';
 import { mandateRoutes } from '#actors/decisions/mandates/routes.js';
@@ -123,7 +124,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   reports: { routes: reportRoutes },
   fleet: { routes: fleetRoutes },
   calls: { routes: [...callRoutes, ...usageRoutes] },
-  catalog: { routes: catalogRoutes },
+  catalog: { routes: [...catalogRoutes, ...findingRoutes] },
   'api-keys': {
     routes: apiKeyRoutes(withUsage),
     credential: apiKeyCredential,

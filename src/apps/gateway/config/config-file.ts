@@ -57,6 +57,7 @@ export const configFile = object({
   requireAgent: defaulted(flag, false),
   requirePosture: defaulted(flag, false),
   showKillReasons: optional(flag),
+  secretNotices: optional(flag),
   drain: defaulted(duration('5s', '10m'), '5s'),
   onOutage: optional(
     object({

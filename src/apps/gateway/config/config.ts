@@ -68,6 +68,7 @@ export interface GatewayConfig {
   };
   /** For kills of callers. Undefined: only to the calls that a kill ends. */
   readonly showKillReasons: boolean | undefined;
+  readonly secretNotices: boolean;
   readonly shadow: { readonly url: string; readonly token: string; readonly sample: number } | null;
   /** Reloading these changes the keys of providers and MCP servers, and the shadow token. */
   readonly keyFiles: readonly KeyFile[];
@@ -140,6 +141,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
       isAuto: onOutage?.codingAgents === 'auto',
     },
     showKillReasons: file.showKillReasons,
+    secretNotices: file.secretNotices ?? false,
     shadow: shadow ? shadowOf(shadow, await reloadable(shadow.jobTokenFile, firstToken)) : null,
     keyFiles,
     sources,

@@ -4,6 +4,7 @@ import type { Log } from '#runtime/log/log.js';
 import type { Admission } from '../admission/admission.js';
 import type { CallRecorder } from '../calls/call-recorder.js';
 import type { GatewayConfig } from '../config/config.js';
+import type { SecretWatch } from '../findings/secret-watch.js';
 import type { GatewayMetrics } from '../metrics.js';
 import type { HookWatch } from './hook-watch.js';
 import type { ModelState } from './model-state.js';
@@ -18,6 +19,8 @@ export interface ModelRoutesOptions extends RelayHost {
   readonly state: ModelState;
   readonly shadow: ShadowQueue | undefined;
   readonly hooks: HookWatch;
+  /** Undefined without `secretNotices`. */
+  readonly secrets: SecretWatch | undefined;
   /** Undefined if no model has a `release`. */
   readonly releases: Releases | undefined;
   readonly metrics: GatewayMetrics;

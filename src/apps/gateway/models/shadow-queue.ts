@@ -1,6 +1,7 @@
 /** Sends sampled chat completions to `halo-shadow` after they end. It never delays a call. */
 
 import { Pool } from 'undici';
+import { findCredentials } from '#audit/masking/credentials.js';
 import { fromJson, isRecord } from '#runtime/json.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -14,6 +15,8 @@ const QUEUED_MAX = 1_000;
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
 const POOL_OPTIONS = { connections: 8, headersTimeout: 10_000, bodyTimeout: 10_000 };
 
+type Settings = NonNullable<GatewayConfig['shadow']> & { readonly skipsSecrets?: boolean };
+
 /** Collects one call's response. */
 export interface Sample {
   readonly add: (latin1: string) => void;
@@ -23,14 +26,14 @@ export interface Sample {
 
 /** Jobs that do not fit are dropped and counted. */
 export class ShadowQueue {
-  readonly counts = { sent: 0, dropped: 0, failed: 0 };
+  readonly counts = { sent: 0, dropped: 0, withheld: 0, failed: 0 };
   private readonly pool: Pool;
   private readonly path: string;
   private queued = 0;
   private queuedBytes = 0;
 
   constructor(
-    private readonly settings: NonNullable<GatewayConfig['shadow']>,
+    private readonly settings: Settings,
     private readonly clock: Clock,
     private readonly random: Random,
     private readonly queuedMax = QUEUED_MAX,
@@ -74,6 +77,12 @@ export class ShadowQueue {
       const usage = isRecord(response.usage) ? response.usage : undefined;
       const production = JSON.stringify({ response, usage, latencyMs: Math.round(latencyMs) });
       const id = uuidV7(this.random, this.clock.wallMs());
+      const job = `{"id":"${id}","request":${body.toString()},"production":${production}}`;
+      // A job is stored, so all of it is scanned: a summary or a reply can repeat a secret.
+      if (this.settings.skipsSecrets && findCredentials(job, 1).length > 0) {
+        this.counts.withheld += 1;
+        return;
+      }
       const { statusCode, body: receipt } = await this.pool.request({
         method: 'POST',
         path: this.path,
@@ -81,7 +90,7 @@ export class ShadowQueue {
           authorization: `Bearer ${this.settings.token}`,
           'content-type': 'application/json',
         },
-        body: `{"id":"${id}","request":${body.toString()},"production":${production}}`,
+        body: job,
       });
       await receipt.dump();
       this.counts[statusCode < 300 ? 'sent' : 'failed'] += 1;

@@ -173,6 +173,7 @@ requireAgent: true # programs use an agent token or an API key, not the device's
 holds: metered # users can spend their whole budget; with maximum, none is ever exceeded
 likelyHolds: 64 # with metered, this many unstreamed calls fit an unspent budget, and can exceed it
 showKillReasons: false # true also tells a killed user, device, agent or team the reason
+secretNotices: true # tells a user when a tool's output has sent a secret to a model
 # If the server is unavailable in observe mode, coding agents keep the models that they were using.
 onOutage: {codingAgents: auto}
 

@@ -19,6 +19,7 @@ import { verificationProblems } from './audit-check.js';
 import { checkCatalogs } from './catalog-check.js';
 import type { OverviewContext } from './context.js';
 import { checkLosses, checkVacuum } from './database-check.js';
+import { checkFindings } from './findings-check.js';
 import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHalodVersions } from './halod-check.js';
@@ -289,6 +290,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },
+  { name: 'secret findings', role: 'admin', run: checkFindings },
   { name: 'halod’s versions', role: 'viewer', run: checkHalodVersions },
   { name: 'audit sinks', role: 'auditor', run: checkSinks },
   { name: 'retention and disks', role: 'viewer', run: checkRetention },

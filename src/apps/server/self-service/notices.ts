@@ -6,6 +6,9 @@
 import { agents } from '#actors/agents/contract.js';
 import { roundedText } from '#actors/budgets/dollars.js';
 import { rollingMs } from '#actors/budgets/periods.js';
+import { catalogs } from '#actors/catalog/contract.js';
+import type { Finding } from '#actors/catalog/findings/contract.js';
+import { OPEN_MAX } from '#actors/catalog/findings/documents.js';
 import { type RequestView, requests } from '#actors/requests/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -26,23 +29,34 @@ const OWN_REQUESTS_MAX = 20;
 /** Covers a long weekend, and an overnight task that begins on the last day. */
 const SIGN_IN_WARNING_MS = 5 * DAY_MS;
 const LAST_HOURS_MS = 4 * HOUR_MS;
+/** After that, an open finding is only in the console. */
+const FINDING_NOTICE_MS = 90 * DAY_MS;
 const SIGN_IN = '/auth/login?return=/console/me';
 const BUDGETS_SCREEN = '/console/me/budgets';
 
 export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Promise<Notice[]> {
   const { user } = spender;
-  const [budgets, own, waiting, signInDueAtMs] = await Promise.all([
+  const [budgets, own, waiting, signInDueAtMs, findings] = await Promise.all([
     ownBudgets(ask, spender),
     ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
     waitingFor(ask, user),
     ask(agents).signInDue(user),
+    ask(catalogs).findings({ user, after: '', limit: OPEN_MAX }),
   ]);
   return [
+    ...findings.map(findingNotice),
     ...signInNotices(signInDueAtMs, nowMs),
     ...own.flatMap((request) => decisionNotice(request, nowMs) ?? []),
     ...budgets.flatMap((usage) => budgetNotice(usage, nowMs) ?? []),
     ...waiting,
   ];
+}
+
+function findingNotice({ id, kind, tool = 'a tool', provider, foundAtMs }: Finding): Notice {
+  const text =
+    `A secret in the output of ${tool} was sent to the model provider ${provider}. ` +
+    `Rotate that ${kind}, then close the finding:`;
+  return { id, text, path: '/console/me', expiresAtMs: foundAtMs + FINDING_NOTICE_MS };
 }
 
 /** Once a day, and once more in the last hours. */

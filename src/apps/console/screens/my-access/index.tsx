@@ -13,6 +13,7 @@ import { View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
+import { OwnFindings } from '../findings/index.js';
 import { OwnPosture } from '../fleet/posture.js';
 import { ApiKeys } from '../people/api-keys.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
@@ -91,6 +92,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
   return (
     <>
       {isNew && deviceCard}
+      <OwnFindings user={user} />
       <SignInDue me={me} />
       <OwnPosture />
       <LedTeams me={me} />

@@ -1,0 +1,43 @@
+/** Audit events for secrets in tool results. They hold no part of a secret. */
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+
+const SUBJECT = {
+  finding: 'finding ID, which includes a keyed hash of the secret',
+  secretKind: 'what it is, such as `GitHub token`',
+  user: 'the user whose call contained it, or null',
+} as const;
+
+export const findingAuditEvents = {
+  'finding.opened': {
+    when: 'A secret in a tool result reached a model provider. Recorded once per user and secret.',
+    by: ['gateway'],
+    data: {
+      ...SUBJECT,
+      agent: 'the agent, or null',
+      session: 'the client’s session ID, or null',
+      tool: 'the tool’s name, or null',
+      provider: 'the provider’s name',
+    },
+    sentence: 'A secret ({secretKind}) reached {provider}',
+    restore: {
+      reported: ({ text }) => [
+        {
+          target: text('finding'),
+          what: `the secret (${text('secretKind')}) of finding ${text('finding')}`,
+          advice: 'may still have to be rotated',
+        },
+      ],
+    },
+  },
+  'finding.closed': {
+    when: 'A finding of a secret was closed.',
+    by: ['admin', 'user'],
+    data: { ...SUBJECT, resolution: '`rotated` or `harmless`' },
+    sentence: '{by} closed the finding of a secret ({secretKind}) as {resolution}',
+    restore: { harmless: 'The finding is open again.' },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof findingAuditEvents> {}
+}

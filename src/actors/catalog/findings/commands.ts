@@ -1,0 +1,53 @@
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { parseChoice } from '#cli/options/option-values.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { factsText, printable } from '#cli/program/console.js';
+import { finding, RESOLUTIONS } from './schemas.js';
+
+const PATH = '/api/v1/secret-findings';
+const PAGE_MAX = 500;
+
+/** An ID takes most of a line, so a table would not fit. */
+function findingText(one: Received<typeof finding>): string {
+  return factsText([
+    ['finding', one.id],
+    ['secret', one.kind + (one.hasMore ? ', and later ones that were not recorded' : '')],
+    ['caller', [one.agent, one.user].filter(Boolean).join(' for ')],
+    ['sent', `from ${one.tool ?? 'a tool'} to ${one.provider} at ${one.foundAt}`],
+  ]);
+}
+
+const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List the open findings (default)',
+  isDefault: true,
+  options: [{ name: 'user', value: 'USER', help: 'Only this user’s findings' }, LIMIT],
+  prepare: ({ given }) => {
+    const query = { user: given.text('user'), limit: limitOf(given) };
+    return async (api) => {
+      const { items, more } = await fetchItems(api, PATH, finding, query, PAGE_MAX);
+      const text = items.map(findingText).join('\n') || 'No open findings.\n';
+      return { value: { items, more }, text: text + moreText(more, query.limit) };
+    };
+  },
+};
+
+const CLOSE: CommandSpec = {
+  usage: 'close <id> <resolution>',
+  description: 'Close a finding as rotated or harmless',
+  prepare: ({ words: [id = '', word = ''] }) => {
+    const resolution = parseChoice('the resolution', word, RESOLUTIONS);
+    return async (api) => {
+      const path = `${PATH}/${encodeURIComponent(id)}/close`;
+      const value = readAs(finding, await api.post(path, { resolution }));
+      return { value, text: `${printable(`Closed the ${value.kind} as ${resolution}.`)}\n` };
+    };
+  },
+};
+
+export const FINDING_COMMANDS: CommandGroup = {
+  name: 'finding',
+  description: 'List and close findings of secrets sent to a model',
+  commands: [LIST, CLOSE],
+};

@@ -1,0 +1,31 @@
+/** The catalog actor's calls for secrets that gateways have seen in tool results. */
+import type { Party } from '#audit/format/event.js';
+import type { FindingReport } from '#client/secret-findings.js';
+import type { KeyPage } from '#http/routes/paging.js';
+import type { View } from '#http/schema/view.js';
+import { read, write } from '#runtime/actors/contract.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { finding, RESOLUTIONS } from './schemas.js';
+
+export type Finding = View<typeof finding>;
+
+export interface NoteFinding extends Omit<FindingReport, 'digest'> {
+  /** The finding's ID under each of the server's keys, beginning with the current one. */
+  readonly ids: readonly [string, ...string[]];
+  readonly by: Party;
+}
+
+export interface CloseFinding extends ByAdmin {
+  readonly id: string;
+  readonly resolution: (typeof RESOLUTIONS)[number];
+  /** Set for a user who may close only their own findings. */
+  readonly ofUser?: string | undefined;
+}
+
+export const FINDING_CALLS = {
+  /** The open findings of all users, or of one. Sorted by ID, which keeps a user's together. */
+  findings: read<KeyPage & { readonly user?: string | undefined }, readonly Finding[]>(),
+  /** False if the user has had this finding before, or has too many open ones. */
+  noteFinding: write<NoteFinding, boolean>(),
+  closeFinding: write<CloseFinding, Finding>(),
+};

@@ -1,0 +1,23 @@
+/** A finding's ID names its owner's documents, and has a keyed hash of the secret. */
+import { createHmac, hash } from 'node:crypto';
+import type { FindingReport } from '#client/secret-findings.js';
+
+const PREFIX = 'sec_';
+const OWNER_LENGTH = 24;
+const HASH_LENGTH = 24;
+
+/** An agent that acts for no user owns its findings. */
+export function ownerIdOf({ user, agent }: Pick<FindingReport, 'user' | 'agent'>): string {
+  const owner = user === undefined ? `agent ${agent}` : `user ${user}`;
+  return hash('sha256', owner, 'hex').slice(0, OWNER_LENGTH);
+}
+
+export function ownerIdIn(findingId: string): string {
+  return findingId.slice(PREFIX.length, PREFIX.length + OWNER_LENGTH);
+}
+
+export function findingIdOf(report: FindingReport, key: Uint8Array): string {
+  const owner = ownerIdOf(report);
+  const keyed = createHmac('sha256', key).update(`${owner} ${report.digest}`).digest('hex');
+  return PREFIX + owner + keyed.slice(0, HASH_LENGTH);
+}

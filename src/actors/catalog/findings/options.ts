@@ -1,0 +1,14 @@
+import { defineOptions } from '#cli/options/module-options.js';
+
+const KEY_LABEL = 'halos/secret-findings/v1';
+
+/** It has no flags. It derives the keys of findings' hashes, which all replicas share. */
+export const findingOptions = defineOptions({
+  name: 'findings',
+  flags: [],
+  parse: () => null,
+  forHttp: (_options, { keyring: { current, keys } }) => ({
+    current: current.derive(KEY_LABEL),
+    others: keys.filter((key) => key !== current).map((key) => key.derive(KEY_LABEL)),
+  }),
+});

@@ -1,0 +1,34 @@
+import { boolean, optional } from 'superstruct';
+import { fields, name, textLike, time, userName, word } from '#http/schema/schema.js';
+
+export const RESOLUTIONS = ['rotated', 'harmless'] as const;
+
+const origin = {
+  kind: textLike(/^[\w ,.-]{1,64}$/, 'a short name', 'What it is, such as `GitHub token`.'),
+  user: optional(userName()),
+  agent: optional(name('The agent that made the call. Absent for a device or an API key.')),
+  session: optional(name('The client’s session ID.')),
+  tool: optional(name('The tool whose result contained the secret.')),
+  provider: name('The provider that received it.'),
+};
+
+export const findingId = textLike(
+  /^sec_[0-9a-f]{48}$/,
+  'the ID of a finding',
+  'It includes a keyed hash of the secret.',
+);
+
+export const findingReport = fields({
+  ...origin,
+  digest: textLike(/^[0-9a-f]{64}$/, '64 hex digits', 'The secret’s SHA-256. It is never stored.'),
+});
+
+export const finding = fields({
+  id: findingId,
+  ...origin,
+  foundAt: time('When a gateway first reported it.'),
+  /** Set on a user's newest finding. */
+  hasMore: optional(boolean()),
+});
+
+export const resolution = word(RESOLUTIONS, 'Whether the secret was replaced, or needs no action.');

@@ -1,0 +1,13 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens('findings');
+
+export const findings: Feature = {
+  label: 'Secret findings',
+  icon: 'lock',
+  section: 'Operations',
+  needs: 'admin',
+  screens: { '/console/findings': screen('Findings') },
+  problems: { secret_findings_open: () => ['Open findings', '/console/findings'] },
+};

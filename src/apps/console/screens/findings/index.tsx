@@ -1,0 +1,94 @@
+/** Secrets in tool results that have reached a model provider. */
+import type { VNode } from 'preact';
+import { path } from '../../api/client.js';
+import type { Finding } from '../../api/types.js';
+import { type Action, ActionButton } from '../../components/action.js';
+import { Card, Empty, Named, Page } from '../../components/layout.js';
+import { List, timeOf, useList } from '../../components/list.js';
+import type { Column } from '../../components/table.js';
+import { Time } from '../../components/time.js';
+import { UserLink } from '../links.js';
+
+const ADVICE =
+  'A tool printed each of these, and a model provider received it. Rotate it, then close it.';
+const MORE = 'Later findings were not recorded, because 20 were open';
+
+function close({ id, kind, tool, provider }: Finding): Action {
+  return {
+    title: 'Close this finding',
+    verb: 'Close finding',
+    target: [kind, `From ${tool ?? 'a tool'} to ${provider}`],
+    effect: 'Halos rotates nothing itself, and does not report this secret of this user again.',
+    fields: [
+      {
+        name: 'resolution',
+        label: 'Resolution',
+        hint: 'Saved in the audit log.',
+        mustChoose: true,
+        choices: [
+          ['', 'Choose one'],
+          ['rotated', 'Rotated: the secret no longer works'],
+          ['harmless', 'Harmless: it never gave access to anything'],
+        ],
+      },
+    ],
+    request: (body) => ({ method: 'POST', url: path`/secret-findings/${id}/close`, body }),
+    done: ({ resolution }) => `Closed the finding as ${resolution}`,
+  };
+}
+
+const SECRET: Column<Finding> = [
+  'Secret',
+  ({ kind, hasMore }) => <Named sub={hasMore && MORE}>{kind}</Named>,
+];
+const USER: Column<Finding> = ['User', ({ user }) => user && <UserLink user={user} />];
+const DETAILS: readonly Column<Finding>[] = [
+  ['Agent', ({ agent, session }) => <Named sub={session}>{agent ?? 'An application'}</Named>],
+  ['Tool', ({ tool }) => tool],
+  ['Provider', ({ provider }) => provider],
+  ['Found', ({ foundAt }) => <Time at={foundAt} />],
+  ['Actions', (finding) => <ActionButton action={close(finding)} />, 'actions'],
+];
+
+/** A section of My access. It is absent while the user has no open finding. */
+export function OwnFindings({ user }: { readonly user: string }): VNode | null {
+  const own = useList<Finding>('/secret-findings', { user }, 'findings-cursor');
+  if (!own.data?.items.length) return null;
+  return (
+    <Card title="Secrets to rotate" note={ADVICE}>
+      <List
+        of={own}
+        label="Secrets to rotate"
+        cursor="findings-cursor"
+        columns={[SECRET, ...DETAILS]}
+        keyOf={({ id }) => id}
+        empty={null}
+      />
+    </Card>
+  );
+}
+
+export function Findings(): VNode {
+  return (
+    <Page title="Secret findings" lead={ADVICE}>
+      <Card>
+        <List
+          of={useList<Finding>('/secret-findings', {})}
+          sorts={{ User: ({ user }) => user, Found: ({ foundAt }) => timeOf(foundAt) }}
+          search={{
+            placeholder: 'Secret, user or agent',
+            textsOf: ({ kind, user, agent }) => [kind, user, agent],
+          }}
+          label="Open findings"
+          columns={[SECRET, USER, ...DETAILS]}
+          keyOf={({ id }) => id}
+          empty={
+            <Empty icon="lock" title="No open findings">
+              A gateway looks for secrets only with <code>secretNotices: true</code>.
+            </Empty>
+          }
+        />
+      </Card>
+    </Page>
+  );
+}

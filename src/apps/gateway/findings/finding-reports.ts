@@ -1,0 +1,94 @@
+/**
+ * Sends findings to the server. A digest would let its reader confirm a guess of the secret, so
+ * reports wait only in memory and are never logged. After a restart, the resent history causes
+ * them again.
+ */
+import type { FindingReport } from '#client/secret-findings.js';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { mayBlameToken, ServerCalls } from '#client/transport/server-calls.js';
+import { RecentMap } from '#runtime/collections/recent-map.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
+
+const PATH = '/api/v1/secret-findings';
+const WAITING_MAX = 1_000;
+/** So that one user's findings cannot displace the others' during an outage. */
+const WAITING_PER_CALLER_MAX = 40;
+const KNOWN_KEPT = 10_000;
+const REPORT_MS_MAX = 10_000;
+const RETRY_MS = 5_000;
+
+export class FindingReports {
+  readonly counts = { sent: 0, retried: 0, dropped: 0 };
+  private readonly calls: ServerCalls;
+  private readonly waiting: FindingReport[] = [];
+  /** Those that are waiting or sent. The server ignores a repetition too. */
+  private readonly known = new RecentMap<string, true>(KNOWN_KEPT);
+  private readonly closing = new AbortController();
+  private sending: Promise<void> | undefined;
+  private retry: Timer | undefined;
+
+  constructor(
+    access: ServerAccess,
+    private readonly clock: Clock,
+  ) {
+    this.calls = new ServerCalls(access, clock);
+  }
+
+  add(report: FindingReport): void {
+    const { waiting } = this;
+    const owner = ownerOf(report);
+    const key = `${owner} ${report.digest}`;
+    if (this.known.get(key)) return;
+    const own = waiting.filter((one) => ownerOf(one) === owner);
+    if (waiting.length >= WAITING_MAX || own.length >= WAITING_PER_CALLER_MAX) {
+      this.counts.dropped += 1;
+      return;
+    }
+    this.known.set(key, true);
+    waiting.push(report);
+    if (this.retry === undefined) this.start();
+  }
+
+  /** Gives the waiting reports one more attempt. */
+  async close(withinMs: number): Promise<void> {
+    const deadline = this.clock.schedule(() => this.closing.abort(), withinMs);
+    this.start();
+    await this.sending;
+    deadline.cancel();
+    this.retry?.cancel();
+    this.closing.abort();
+  }
+
+  private start(): void {
+    this.retry?.cancel();
+    this.retry = undefined;
+    if (this.closing.signal.aborted || this.waiting.length === 0) return;
+    this.sending ??= this.sendAll();
+  }
+
+  private async sendAll(): Promise<void> {
+    const { waiting, counts } = this;
+    while (waiting.length > 0) {
+      const result = await this.calls.post(PATH, {
+        body: JSON.stringify(waiting[0]),
+        withinMs: REPORT_MS_MAX,
+        isValidBody: (body) => typeof body['isNew'] === 'boolean',
+        // During a rolling upgrade, only some replicas have the route.
+        needsRoute: true,
+        signal: this.closing.signal,
+      });
+      if (result.isAway || mayBlameToken(result.status)) {
+        counts.retried += 1;
+        this.retry = this.clock.schedule(() => this.start(), RETRY_MS);
+        break;
+      }
+      waiting.shift();
+      counts[result.status === 200 ? 'sent' : 'dropped'] += 1;
+    }
+    this.sending = undefined;
+  }
+}
+
+function ownerOf({ user, agent }: FindingReport): string {
+  return user === undefined ? `agent ${agent}` : `user ${user}`;
+}

@@ -1,0 +1,25 @@
+/** The overview problem about secrets that have reached a model provider. */
+import { catalogs } from '#actors/catalog/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { OverviewContext } from './context.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+
+const COUNTED_MAX = 50;
+
+export async function checkFindings({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
+  const { length } = await ask(catalogs).findings({ after: '', limit: COUNTED_MAX + 1 });
+  if (length === 0) return { problems: [] };
+  const count = length > COUNTED_MAX ? `More than ${COUNTED_MAX}` : length;
+  const problem: Problem = {
+    code: 'secret_findings_open',
+    severity: 'warning',
+    title: `${length === 1 ? 'A secret has' : `${count} secrets have`} reached a model provider`,
+    detail: 'Tools printed them, and no one has closed the findings yet.',
+    nextStep: 'Have each one rotated, then close its finding. `halo finding` lists them.',
+    // Its user gets a message, and it is no reason to wake an operator.
+    silent: true,
+  };
+  return { problems: [problem] };
+}

@@ -1,0 +1,73 @@
+import { hash } from 'node:crypto';
+import { catalogs } from '#actors/catalog/contract.js';
+import { findingIdOf } from '#actors/catalog/findings/ids.js';
+import type { FindingReport } from '#client/secret-findings.js';
+import { openPage, signIn } from '../../fixtures/identity/signed-in.js';
+import { matches } from '../../fixtures/match.js';
+import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
+
+const ACTORS = ['catalog', 'sessions'] as const;
+const WANTED = { actors: ACTORS };
+const OLD_KEY = Buffer.from('old');
+const NEW_KEY = Buffer.from('new');
+
+function note({ ask }: BackendReplica, user: string, secret: string, keys = [OLD_KEY]) {
+  const kept = { kind: 'npm token', user, provider: 'anthropic' };
+  const report: FindingReport = { ...kept, digest: hash('sha256', secret) };
+  const ids = keys.map((key) => findingIdOf(report, key)) as [string];
+  return ask(catalogs).noteFinding({ ...kept, ids, by: { type: 'gateway', id: 'gw_1' } });
+}
+
+function list({ ask }: BackendReplica, user?: string, after = '', limit = 100) {
+  return ask(catalogs).findings({ user, after, limit });
+}
+
+onEachBackend(
+  'a user has one finding per secret, across replicas and a key rotation',
+  WANTED,
+  async (one, two, t) => {
+    const first = await Promise.all([note(one, 'ann', 'a'), note(two, 'ann', 'a')]);
+    t.strictSame(first.sort(), [false, true]);
+    t.equal(await note(two, 'ann', 'a', [NEW_KEY, OLD_KEY]), false);
+    t.equal(await note(two, 'bob', 'a'), true);
+    t.equal((await list(one)).length, 2);
+  },
+);
+
+onEachBackend(
+  'a user has at most 20 open findings, and pages omit none',
+  WANTED,
+  async (one, two, t) => {
+    for (let index = 0; index < 22; index += 1) await note(one, 'ann', `${index}`);
+    for (const user of ['bob', 'cy', 'di']) await note(one, user, 'a');
+    const own = await list(two, 'ann');
+    t.strictSame([own.length, own.filter(({ hasMore }) => hasMore).length], [20, 1]);
+    const paged = [];
+    for (let page = await list(two, undefined, '', 2); page.length > 0; ) {
+      paged.push(...page);
+      page = await list(two, undefined, page.at(-1)!.id, 2);
+    }
+    t.equal(paged.length, 23);
+    t.strictSame(paged, await list(two));
+  },
+);
+
+onEachBackend(
+  'a user sees and closes only their own, and it stays closed',
+  WANTED,
+  async (one, two, t) => {
+    const send = await openPage(t, two, ACTORS);
+    const { secret } = await signIn(two, 'ann');
+    await Promise.all([note(one, 'ann', 'a'), note(one, 'bob', 'b')]);
+    const path = '/api/v1/secret-findings';
+    const { items } = (await send(secret, 'GET', path)).json;
+    matches(t, items, [{ user: 'ann', kind: 'npm token' }]);
+    t.equal((await send(secret, 'GET', `${path}?user=bob`)).status, 403);
+    const close = async (id: string) =>
+      (await send(secret, 'POST', `${path}/${id}/close`, { resolution: 'rotated' })).status;
+    const [ofBob] = await list(one, 'bob');
+    t.strictSame([await close(ofBob!.id), await close(items[0].id)], [404, 200]);
+    t.equal(await note(one, 'ann', 'a'), false);
+    t.strictSame(await list(one), [ofBob]);
+  },
+);
