@@ -128,6 +128,25 @@ if (requirePrograms(t, 'helm')) {
     t.ok(seconds * 1_000 > LIMITS.silenceMs);
   });
 
+  t.test('the server’s ingress allows the largest body that the server does', async (t) => {
+    const ingress = { enabled: true, hosts: [{ host: 'halo.example.com' }] };
+    const { manifests } = charts.render(example('gateway'), { server: { ingress } });
+    const { annotations } = find(manifests, 'Ingress', 'halos').metadata;
+    t.equal(annotations['nginx.ingress.kubernetes.io/proxy-body-size'], '16m');
+  });
+
+  t.test('a path with a dot has a type that ingress-nginx admits', async (t) => {
+    const paths = [{ path: '/mcp' }, { path: '/.well-known/oauth-protected-resource' }];
+    const typesFor = (className: string) => {
+      const ingress = { enabled: true, className, hosts: [{ host: 'halo.example.com', paths }] };
+      const { manifests } = charts.render(example('gateway'), { gateway: { ingress } });
+      const [rule] = find(manifests, 'Ingress', 'halos-gateway').spec.rules;
+      return rule.http.paths.map(({ pathType }: any) => pathType);
+    };
+    t.strictSame(typesFor('nginx'), ['Prefix', 'ImplementationSpecific']);
+    t.strictSame(typesFor('alb'), ['Prefix', 'Prefix'], 'others may match that type exactly');
+  });
+
   t.test('the egress proxy is reachable inside the cluster only', async (t) => {
     const { manifests } = charts.render(example('gateway'), {
       gateway: { egress: { enabled: true }, service: { type: 'LoadBalancer' } },

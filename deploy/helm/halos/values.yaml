@@ -174,7 +174,9 @@ server:
   ingress:
     enabled: false
     className: ""
-    annotations: {}
+    # By default, ingress-nginx rejects a body above 1 MB. Hooks send up to 2 MiB, and SCIM 16 MB.
+    annotations:
+      nginx.ingress.kubernetes.io/proxy-body-size: 16m
     hosts: [] # [{host: halo.example.com}]; by default all paths
     tls: [] # [{secretName: halo-tls, hosts: [halo.example.com]}]
 

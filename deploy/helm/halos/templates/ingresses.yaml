@@ -27,8 +27,12 @@ spec:
       http:
         paths:
           {{- range default (dict "path" "/" | list) .paths }}
+          {{- /* ingress-nginx 1.12 rejects a Prefix with a dot. Its own type is a prefix too. */}}
+          {{- $isNginx := contains "nginx" (toString $values.ingress.className) }}
+          {{- $isRejected := and $isNginx (hasPrefix "/.well-known/" .path) }}
+          {{- $type := ternary "ImplementationSpecific" "Prefix" $isRejected }}
           - path: {{ toYaml .path }}
-            pathType: {{ default "Prefix" .pathType }}
+            pathType: {{ default $type .pathType }}
             backend:
               service:
                 name: {{ include "halos.component-name" $program | quote }}
