@@ -64,8 +64,14 @@ if (requirePrograms(t, 'docker-compose')) {
     t.strictSame([caddy.network_mode, halos.network_mode], [undefined, undefined]);
     t.equal(halos.environment.HALO_TRUSTED_PROXIES, `${caddy.networks.halos.ipv4_address}/32`);
     t.equal(caddy.environment.HALOS_HOST, halos.networks.halos.ipv4_address);
+    t.ok(halos.depends_on?.caddy, 'Caddy stops after the running responses have ended');
+    t.notOk(halos.depends_on?.caddy.restart, 'a restart of Caddy leaves Halos running');
   });
 }
+
+t.test('at shutdown, the unit stops before its proxy and database', async (t) => {
+  t.strictSame(wordsOf('After').slice(1), ['caddy.service', 'postgresql.service']);
+});
 
 t.test('the unit’s command writes only where it may, and lets a stream finish', async (t) => {
   const changeTimes = () =>

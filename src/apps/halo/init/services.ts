@@ -67,7 +67,8 @@ function serverUnit(installation: Installation): string {
 
 [Unit]
 Description=Halos server and gateway
-After=network-online.target
+# At shutdown the order is reversed, so running responses keep their proxy and database.
+After=network-online.target caddy.service postgresql.service
 Wants=network-online.target
 StartLimitIntervalSec=0
 
@@ -153,6 +154,8 @@ services:
     pull_policy: never
     command: [halo, up]
     restart: unless-stopped
+    # Compose then stops Caddy last, after the running responses have ended.
+    depends_on: [caddy]
     # With its own address, Halos keeps its network when Caddy restarts. It publishes no port.
     networks: {halos: {ipv4_address: ${halos}}}
     # These override server.env.
