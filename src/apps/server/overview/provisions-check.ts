@@ -3,6 +3,7 @@ import { workloadsFile } from '#actors/agents/settings.js';
 import { connectionsFile } from '#actors/connections/settings.js';
 import { decisions } from '#actors/decisions/contract.js';
 import type { Provisions, ReplicaStatus } from '#actors/leader/contract.js';
+import { isLoopback } from '#cli/options/option-values.js';
 import type { View } from '#http/schema/view.js';
 import type { OverviewContext } from './context.js';
 import { replicaName } from './replicas.js';
@@ -43,7 +44,7 @@ export async function provisionProblems(
   { ask, settings }: OverviewContext,
 ): Promise<Problem[]> {
   const { workloads, personal } = settings.of(workloadsFile);
-  const mayLackLinks = replicas.some(({ provisions }) => provisions?.hasUnreachableLinks);
+  const mayLackLinks = withUnreachableLinks(replicas).length > 0;
   return problemsFor(replicas, {
     agents: workloads.length + personal.size > 0,
     connections: settings.of(connectionsFile).size > 0,
@@ -72,15 +73,22 @@ function missingKey(replicas: readonly Replica[], key: (typeof KEYS)[number]): P
 }
 
 function missingUrl(replicas: readonly Replica[], needs: Needs): Problem[] {
-  const lacking = replicas.filter(
-    ({ provisions }) =>
-      provisions.hasUnreachableLinks &&
-      (needs.hooks || needs.connections || provisions.notifiesChat),
+  const lacking = withUnreachableLinks(replicas).filter(
+    ({ provisions }) => needs.hooks || needs.connections || provisions.notifiesChat,
   );
   return missing(lacking, 'public URL', {
     severity: 'warning',
     detail: 'Links in agents’ messages, notifications and connections work on no other machine.',
     nextStep: `Set ${URL_SETTING} to the URL at which users reach Halos.`,
+  });
+}
+
+/** A setup without a domain has a loopback URL, which stops working once it spans machines. */
+function withUnreachableLinks<One extends ReplicaStatus>(replicas: readonly One[]): One[] {
+  const spansMachines = new Set(replicas.flatMap(({ host }) => host ?? [])).size > 1;
+  return replicas.filter(({ provisions }) => {
+    if (!provisions?.publicUrl) return provisions?.hasUnreachableLinks;
+    return spansMachines && isLoopback(new URL(provisions.publicUrl).hostname);
   });
 }
 
