@@ -1,5 +1,5 @@
 /** `halo chart`: every setting and file of a setup reaches the chart's pods. */
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { parse } from 'yaml';
@@ -7,7 +7,7 @@ import { environmentName } from '#cli/options/option-table.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
-import { type Manifest, manifestsIn, openChartRenderer, ROOT } from './fixtures/chart.js';
+import { type Manifest, manifestsIn, openChartRenderer, PAGE, ROOT } from './fixtures/chart.js';
 import { objectsIn } from './fixtures/pods.js';
 import { unitValues } from './fixtures/units.js';
 
@@ -83,6 +83,31 @@ t.test('a setup that the chart cannot run is rejected with the cause', async (t)
     write(file, content);
     matches(t, await setup.run('halo', 'chart', 'objects'), { code: 2, out: '', err }, file);
   }
+});
+
+t.test('the conversion warns of what stops working in a cluster', async (t) => {
+  const { setup, write } = await movedSetup(t);
+  const warnings = async () => (await setup.run('halo', 'chart', 'values')).err;
+  t.notMatch(await warnings(), /gitSync|egress/);
+  mkdirSync(join(setup.home, 'halos/data/policy'), { recursive: true });
+  symlinkSync('../../policy', join(setup.home, 'halos/data/policy/current'));
+  write('server.env', 'HALO_POLICY_DIR=data/policy/current\nHALO_EGRESS_LISTEN=0.0.0.0:8101\n');
+  const later = await warnings();
+  t.match(later, /server\.policy\.gitSync/);
+  t.match(later, /halos-gateway-egress/);
+});
+
+t.test('the manual’s command copies the archives, and keeps those of the pods', async (t) => {
+  const setup = await NewSetup.open(t);
+  const files = { 'data/archive/old': 'old', 'data/archive/both': 'old', 'pod/both': 'new' };
+  for (const [file, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(setup.home, file)), { recursive: true });
+    writeFileSync(join(setup.home, file), text);
+  }
+  const [command = ''] = /tar -c .*/.exec(PAGE) ?? [];
+  const local = command.replace(/kubectl exec .* -- /, '').replace('/halos/archive', 'pod');
+  matches(t, await setup.spawn('sh', ['-c', local]), { code: 0, err: '' });
+  t.strictSame([setup.read('pod/old'), setup.read('pod/both')], ['old', 'new']);
 });
 
 if (requirePrograms(t, 'helm')) {

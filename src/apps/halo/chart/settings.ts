@@ -1,7 +1,7 @@
 /** Gives each variable of `server.env` its place in the chart. */
 import { existsSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
-import { isAbsolute, join } from 'node:path';
+import { lstat, readdir, stat } from 'node:fs/promises';
+import { basename, isAbsolute, join } from 'node:path';
 import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { policyDirectoryOf } from '#cli/files/setup-policy.js';
 import { environmentName } from '#cli/options/option-table.js';
@@ -54,7 +54,6 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   'log-level': valueAt('server.logLevel'),
   'front-threads': valueAt('server.frontThreads', Number),
   'actor-threads': valueAt('server.actorThreads', Number),
-  'egress-listen': valueAt('gateway.egress.enabled', () => true),
   // In a setup, it exists for the gateway's long responses.
   'shutdown-grace': valueAt('gateway.shutdownGraceSeconds', secondsOf),
   'token-key-file': secretAt('server.secrets.tokenKey'),
@@ -65,6 +64,12 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   'policy-dir': addPolicy,
   'audit-sinks-file': addSinks,
   'audit-archive-dir': valueAt('server.auditRetention.existingClaim', () => ARCHIVE_CLAIM),
+  'egress-listen': (_, { release }) => {
+    release.set('gateway.egress.enabled', true);
+    release.warnings.push(
+      'The egress proxy moves to halos-gateway-egress:8101, which only pods can reach.',
+    );
+  },
   'trusted-proxies': (value, { release }) => {
     // Loopback was the setup's Caddy.
     const networks = listOf(value).filter((one) => !isLoopback(one.replace(/\/\d+$/, '')));
@@ -143,6 +148,13 @@ async function addPolicy(path: string, { release, secrets }: Target): Promise<vo
     for (const [key, value] of name.endsWith('.yaml') ? await entriesOf(join(folder, name)) : []) {
       if (WEBHOOK_SECRET_KEY.test(key) && isAbsolute(value)) webhookSecrets.add(value);
     }
+  }
+  // `halo policy sync` deploys a commit by replacing this link.
+  if (basename(folder) === 'current' && (await lstat(folder)).isSymbolicLink()) {
+    release.warnings.push(
+      'The pods get a copy of the policy, which does not follow Git. To deploy later commits, ' +
+        'set server.policy.gitSync, and server.policy.existingConfigMap to "".',
+    );
   }
   // These keep their paths, so that the policy stays the same as in Git.
   for (const mountPath of webhookSecrets) {
