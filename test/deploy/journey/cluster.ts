@@ -41,8 +41,11 @@ export class Cluster {
     }).manifests;
     const { status, stderr } = cluster.pods.run(cluster.all('Job')[0]!, cluster.objects);
     if (status !== 0) throw new Error(stderr);
-    const sets = cluster.all('StatefulSet');
-    await Promise.all(sets.flatMap((set) => podsOf(set).map((pod) => cluster.start(set, pod))));
+    // A gateway is not ready before a server is, so its deadline would include the servers' start.
+    for (const name of ['halos', 'halos-gateway']) {
+      const set = cluster.all('StatefulSet').find(({ metadata }) => metadata.name === name)!;
+      await Promise.all(podsOf(set).map((pod) => cluster.start(set, pod)));
+    }
     await cluster.startIngress(t, company);
     return cluster;
   }
