@@ -1,5 +1,4 @@
 /** A key's own limit, which is its override in a budget with `per: key`. */
-import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -34,7 +33,7 @@ export async function checkedLimit(ask: Ask, limit: number, isAdmin: boolean): P
   if (!isAdmin && limit > budget.limit) {
     const most = roundedText(budget.limit, budget.unit);
     const detail = `Only an administrator can give a key a limit above ${most}.`;
-    throw new HttpProblem(httpProblems.role_missing, { detail });
+    throw problemError(httpProblems.role_missing, detail);
   }
   return { budget: budget.name, limit, onlyLowers: !isAdmin };
 }

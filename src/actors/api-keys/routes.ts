@@ -157,7 +157,9 @@ const listKeys = (withUsage: AddUsage): Route =>
       const { limit, after = '' } = pages.parse(query);
       const own = caller.kind === 'person' && caller.roles.length === 0 ? caller.user : undefined;
       const user = query.user === undefined ? own : canonicalUser(query.user);
-      if (own !== undefined && user !== own) throw problemError(httpProblems.role_missing);
+      if (own !== undefined && user !== own) {
+        throw problemError(httpProblems.role_missing, 'Other users’ keys require the role viewer.');
+      }
       const found = await ask(apiKeys).list({ user, after, limit: limit + 1 });
       const page = pages.pageOf(found, limit, ({ id }) => id);
       const items = query.with === undefined ? page.items : await withUsage(ask, page.items);

@@ -306,8 +306,8 @@ export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
   if (!(error instanceof CodedError)) return { problem: httpProblems.internal_error, extras: {} };
   const problem = problemFor(error.code, catalog);
   const isDomainError = !Object.hasOwn(httpProblems, problem.code);
-  // These describe the request without quoting it. Other lower-layer messages are internal.
-  const isRequestError = ['evidence_too_large', 'evidence_invalid'].includes(error.code);
+  // These describe the request without quoting it. The messages of server errors are internal.
+  const isRequestError = problem.status < 500;
   const detailed = (isDomainError || isRequestError) && error.message !== error.code;
   return {
     problem,

@@ -43,6 +43,7 @@ for (const backend of ['file', 'postgres']) {
       }
       t.equal((await lea('GET', `/${report}?team=red`)).status, 403);
     }
+    t.match((await lea('GET', '/me/team/spend?team=blue')).json.detail, /^teams\.yaml does not/);
     t.equal((await lea('GET', '/api-keys?with=usage&user=blue-1')).status, 403);
   });
 }
