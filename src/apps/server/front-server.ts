@@ -6,6 +6,7 @@
 import { agents } from '#actors/agents/contract.js';
 import { AgentCredentials, agentAuthenticatingActor } from '#actors/agents/http/authentication.js';
 import { agentAuthenticator } from '#actors/agents/http/bearer.js';
+import { calls } from '#actors/calls/contract.js';
 import { DeviceCredentials } from '#actors/devices/authentication.js';
 import { devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
@@ -290,7 +291,7 @@ export class FrontServer {
           confirm: (caller, route) => this.holders.confirm(caller, route),
         },
         scim: scimAuthenticator(() => this.directoryTokens),
-        usage: usageAuthenticator,
+        usage: usageAuthenticator((token) => services.ask(calls).admitExport(token)),
         agent: agentAuthenticator(this.modules.agentTokens),
         device: deviceAuthenticator(deviceProblems.device_unknown),
         gateway: new GatewayCallers((digest, sink) =>

@@ -15,7 +15,10 @@ export interface Authenticated<Caller extends RouteCaller = RouteCaller> {
   readonly freshSinceMs: number;
 }
 
-/** The caller, or a lookup that the pipeline runs once the request has passed validation. */
+/**
+ * The caller, or a lookup that the pipeline runs once the request has passed validation. For a
+ * route that accepts gzip, it runs before the body is decompressed.
+ */
 export type Authentication = RouteCaller | (() => Promise<Authenticated>);
 
 export interface BearerAuthenticator {
@@ -80,11 +83,19 @@ export function deviceAuthenticator(malformed: Problem): BearerAuthenticator {
   };
 }
 
-/** Checks only the prefix of a usage token: the handler's actor call verifies it. */
-export const usageAuthenticator: BearerAuthenticator = {
-  authenticate: (token) => {
-    // Another collector's credential, which a client sends here, must not lock out administrators.
-    if (!token.startsWith('halo_usage_')) throw new TokenUnknown('agent');
-    return { kind: 'usage', token };
-  },
-};
+/** `admit` returns the device of a usage token, or null if the token is invalid. */
+export function usageAuthenticator(
+  admit: (token: string) => Promise<string | null>,
+): BearerAuthenticator {
+  return {
+    authenticate: (token) => {
+      // A client may send another collector's credential, which must not lock out administrators.
+      if (!token.startsWith('halo_usage_')) throw new TokenUnknown('agent');
+      return async () => {
+        const device = await admit(token);
+        if (device === null) throw new TokenUnknown('agent');
+        return { caller: { kind: 'usage', device }, freshSinceMs: 0 };
+      };
+    },
+  };
+}

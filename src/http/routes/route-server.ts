@@ -159,15 +159,15 @@ export class RouteServer {
     const { exchange, route } = call;
     const { host, bearers, sessions } = this.options;
     try {
-      if (session === undefined || sessions === undefined) call.readBody(bytes);
-      else {
-        const copy = Buffer.from(bytes);
-        call.caller = await sessions.of(session, route, call.isBackground);
-        call.readBody(copy);
-      }
+      const hasSession = session !== undefined && sessions !== undefined;
+      // A few compressed bytes can cost megabytes of work, which an unknown caller must not cause.
+      const deferred = hasSession || route.body?.acceptsGzip ? Buffer.from(bytes) : undefined;
+      if (deferred === undefined) call.readBody(bytes);
       let freshSinceMs = 0;
+      if (hasSession) call.caller = await sessions.of(session, route, call.isBackground);
       if (typeof bearer === 'function') ({ caller: call.caller, freshSinceMs } = await bearer());
       else if (bearer !== undefined) call.caller = bearer;
+      if (deferred !== undefined) call.readBody(deferred);
       const confirming = bearers.admin?.confirm?.(call.caller, route);
       if (confirming !== undefined) await confirming;
       const context = this.contextOf(call);

@@ -36,7 +36,7 @@ export type RouteCaller =
   | { readonly kind: 'admin'; readonly name: string; readonly role: Role; readonly holder?: string }
   | UserCaller
   | { readonly kind: 'agent'; readonly name: string; readonly user: string | undefined }
-  | { readonly kind: 'usage'; readonly token: string }
+  | { readonly kind: 'usage'; readonly device: string }
   | { readonly kind: 'scim'; readonly name: string }
   | { readonly kind: 'device'; readonly credentialDigest: string }
   | { readonly kind: 'gateway'; readonly id: string; readonly tokenDigest?: string };

@@ -108,9 +108,9 @@ t.test('a device reports its seat’s usage over OTLP, apart from spend', async 
   });
   t.equal((await post([])).status, 400);
   t.equal((await post({ padding: 'x'.repeat(4 * 1024 * 1024) })).status, 413);
-  const postEncoded = async (bytes: Buffer, encoding = 'gzip'): Promise<number> => {
+  const postEncoded = async (bytes: Buffer, encoding = 'gzip', bearer = usage): Promise<number> => {
     const headers = {
-      authorization: `Bearer ${usage}`,
+      authorization: `Bearer ${bearer}`,
       'content-type': 'application/json',
       'content-encoding': encoding,
     };
@@ -123,7 +123,9 @@ t.test('a device reports its seat’s usage over OTLP, apart from spend', async 
   t.equal(await postEncoded(zipped), 200);
   t.equal(await postEncoded(zipped.subarray(0, -9)), 400);
   t.equal(await postEncoded(zipped, 'br'), 415);
-  t.equal(await postEncoded(gzipSync(`{}${' '.repeat(4 * 1024 * 1024 - 1)}`)), 413);
+  const tooLarge = gzipSync(`{}${' '.repeat(4 * 1024 * 1024 - 1)}`);
+  t.equal(await postEncoded(tooLarge), 413);
+  t.equal(await postEncoded(tooLarge, 'gzip', `${usage}0`), 401, 'it is not decompressed');
   for (const bearer of [credential, `${usage}0`])
     t.equal((await post(first, {}, bearer)).status, 401);
   for (const path of ['/seat-usage/token', '/seat-usage', '/hooks', '/auth/device']) {

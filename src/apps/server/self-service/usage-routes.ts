@@ -85,8 +85,8 @@ const exportLogs = defineRoute({
   ],
   handle: async (request, { ask }) => {
     const { caller, body } = request;
-    const device = caller.kind === 'usage' ? await ask(calls).admitExport(caller.token) : null;
-    if (device === null) throw new TokenUnknown('agent');
+    if (caller.kind !== 'usage') throw new TokenUnknown('agent');
+    const { device } = caller;
     const { user, revokedAtMs, killed } = await ask(devices).get(device);
     if (revokedAtMs) throw problemError(deviceProblems.device_revoked);
     if (killed) throw problemError(deviceProblems.device_killed);
