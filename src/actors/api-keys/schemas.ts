@@ -31,7 +31,7 @@ export const keyBudget = fields({
 
 export const listedApiKey = fields({
   ...apiKey.schema,
-  lastUsedOn: optional(date('With `usage`: the day of its last billed model call, if any.')),
+  lastUsedOn: optional(date('With `usage`: the day of its last call, if any.')),
   microusd: optional(count(`With \`usage\`: its spend in the last ${USAGE_DAYS} days.`)),
   budget: optional(keyBudget),
 });

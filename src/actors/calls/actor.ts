@@ -39,6 +39,7 @@ import { CallTables } from './call-tables.js';
 import {
   type AddCalls,
   calls,
+  type KeyUsage,
   type KeyUsageQuery,
   type ListCalls,
   type RecordedCall,
@@ -61,6 +62,7 @@ import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
 import { type CountTrial, TrialDocuments } from './trial-counts.js';
+import { UnbilledKeyUse } from './unbilled-key-use.js';
 
 const DAYS_DEFAULT = 7;
 /** A hundred engineers make about 1,100,000 model and hook calls in seven days. */
@@ -98,6 +100,7 @@ class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;
+  private readonly keyUse: UnbilledKeyUse;
   private readonly origins: CallOrigins;
   private readonly tokens: UsageTokens;
   private readonly recordsMax: number;
@@ -117,6 +120,7 @@ class CallsActor implements ActorHandlers {
     this.store = openCallStore(store, clock, environment.log);
     this.sessions = new SessionRepositories(store);
     this.trials = new TrialDocuments(store);
+    this.keyUse = new UnbilledKeyUse(store);
     this.origins = new CallOrigins(this.store, this.sessions);
     this.tokens = new UsageTokens(environment.evidence, clock);
     this.recordsMax = callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT;
@@ -143,9 +147,7 @@ class CallsActor implements ActorHandlers {
         const report = await spendReport(this.store, payload as ReportRequest, today);
         return { ...report, zone: this.days.zone };
       }
-      if (kind === 'keyUsage') {
-        return keyUsage(this.store, payload as KeyUsageQuery, this.days.at(this.clock.wallMs()));
-      }
+      if (kind === 'keyUsage') return this.keyUsage(payload as KeyUsageQuery);
       if (kind === 'seatReport') return this.seatReport(payload as SeatQuery);
       if (kind === 'usageToken') return this.usageToken(payload as string);
       if (kind === 'reach') return this.reach();
@@ -200,6 +202,11 @@ class CallsActor implements ActorHandlers {
 
   inspect(): Readonly<Record<string, unknown>> {
     return {};
+  }
+
+  private async keyUsage(query: KeyUsageQuery): Promise<KeyUsage[]> {
+    const unbilled = await this.keyUse.of(query.ids);
+    return keyUsage(this.store, unbilled, query, this.days.at(this.clock.wallMs()));
   }
 
   private async usageToken(device: string): Promise<UsageToken> {
@@ -279,6 +286,8 @@ class CallsActor implements ActorHandlers {
         all.filter(({ kind }) => kind !== 'total'),
         this.countsKeptMs,
       );
+      // The batch's totals matter more, and the key's next call repeats this.
+      await this.keyUse.add(all, this.days).catch(() => undefined);
       return this.store.add({ batchId, records, totals: dailyTotals(all, this.days), ruleCounts });
     });
   }

@@ -1,19 +1,27 @@
-/** The last use and the recent spend of API keys, from the daily totals. */
+/** The last use and the recent spend of API keys. */
 import { type CallStore, TOTALS_DAYS } from './call-store.js';
 import type { KeyUsage, KeyUsageQuery } from './contract.js';
 import { addDays } from './days.js';
 import { firstKeptDay } from './state.js';
 
-/** Omits the keys without a billed call. */
+/** Omits the keys without a call. `unbilled` has the last days of calls that the totals lack. */
 export async function keyUsage(
   store: CallStore,
+  unbilled: ReadonlyMap<string, string>,
   { ids, days, findsEarlierUse }: KeyUsageQuery,
   today: string,
 ): Promise<KeyUsage[]> {
-  const recent = await usageBetween(store, ids, addDays(today, 1 - days), today);
-  const idle = findsEarlierUse ? ids.filter((id) => !recent.has(id)) : [];
+  const from = addDays(today, 1 - days);
+  const found = await usageBetween(store, ids, from, today);
+  const idle = findsEarlierUse ? ids.filter((id) => !found.has(id)) : [];
   const earlier = await usageBetween(store, idle, firstKeptDay(today), addDays(today, -days));
-  return [...recent.values(), ...[...earlier.values()].map((one) => ({ ...one, microusd: 0 }))];
+  for (const [id, one] of earlier) found.set(id, { ...one, microusd: 0 });
+  for (const [id, day] of unbilled) {
+    const { lastUsedOn = '', microusd = 0 } = found.get(id) ?? {};
+    const isWanted = findsEarlierUse || day >= from;
+    if (isWanted && day > lastUsedOn) found.set(id, { id, lastUsedOn: day, microusd });
+  }
+  return [...found.values()];
 }
 
 async function usageBetween(

@@ -16,6 +16,7 @@ export const callsModule = defineModule({
       'call-rule-count',
       'call-sessions',
       'call-trial',
+      'call-key-use',
       'seat-total',
       'seat-sessions',
       'seat-marks',

@@ -85,6 +85,8 @@ t.test('the CLI sets a limit in dollars, and lists it', async (t) => {
   await halo('key', 'create', 'cli', '--name', 'a', '--limit', '$50');
   matches(t, await listed('cli'), [{ microusd: 0, budget: { limit: 50_000_000 } }]);
   matches(t, await halo('key', 'list', '--user', 'cli'), /\$0\S* of \$50\S* \(month\)/);
+  const byName = await halo('budget', 'limit', 'keys', 'a', '$80', '--reason', 'More.');
+  matches(t, byName, /ID of an API key/, 'a limit for the key’s name would have no effect');
 });
 
 t.test('a key’s limit holds in an outage, although other budgets fail open', async (t) => {
@@ -120,7 +122,7 @@ t.test('only a key that is in use and was made to last warns of its expiry', asy
   const { user, credential } = await site.device();
   // The warnings of these begin one second after their creation.
   const ttlSeconds = 14 * DAY_SECONDS + 1;
-  await create(user, { name: 'unused', ttlSeconds });
+  await create(user, { name: 'unused', ttlSeconds, audiences: ['halo:gateway', 'halo:egress'] });
   for (const more of [{ name: 'brief', ttlSeconds: 7 * DAY_SECONDS }, { name: 'young' }]) {
     await outcomes((await create(user, more)).key, 1);
   }

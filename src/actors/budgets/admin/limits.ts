@@ -1,5 +1,6 @@
 /** Administrative changes for one subject: limit overrides and usage adjustments. */
 
+import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
@@ -7,13 +8,17 @@ import { type BudgetsDraft, resolveSubject } from '../draft.js';
 import { budgetProblems } from '../problems.js';
 import { defaultLimit } from '../settings.js';
 
-/** Idempotent. Throws `budget_unknown` or `limit_already_expired`. */
+/** Idempotent. Throws `budget_unknown`, `limit_already_expired` or `validation_failed`. */
 export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   const { unit, known } = draft;
   const { limit, untilMs = null, by } = request;
   const { budget, subject } = resolveSubject(known, request);
   if (untilMs !== null && untilMs <= unit.nowMs) {
     throw problemError(budgetProblems.limit_already_expired);
+  }
+  if (budget.per === 'key' && !subject.startsWith('key_')) {
+    const detail = 'This budget counts by the ID of an API key, which `halo key list` shows.';
+    throw problemError(httpProblems.validation_failed, detail);
   }
   const row = draft.row(budget.name, subject);
   const replaced = row.ownLimit(budget);

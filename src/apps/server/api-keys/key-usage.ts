@@ -1,8 +1,7 @@
-/** What the daily call totals and the budgets know about API keys. */
+/** What the call records and the budgets know about API keys. */
 
 import { type ApiKey, apiKeys } from '#actors/api-keys/contract.js';
 import { findKeyBudget, standingIn } from '#actors/api-keys/key-limit.js';
-import { MODEL_AUDIENCE } from '#actors/api-keys/own-audiences.js';
 import { type listedApiKey, USAGE_DAYS } from '#actors/api-keys/schemas.js';
 import { calls } from '#actors/calls/contract.js';
 import type { View } from '#http/schema/view.js';
@@ -35,10 +34,7 @@ export async function withUsage(
   return Promise.all(each);
 }
 
-/**
- * The keys that are in use and will soon expire, soonest first. Only model calls have totals, so a
- * key for an MCP server or for egress always counts as in use.
- */
+/** The keys that are in use and will soon expire, soonest first. */
 export async function expiringKeys(ask: Ask, monotonicMs: number, of?: string): Promise<ApiKey[]> {
   const keys = await ask(apiKeys).expiring({ of });
   const ids = keys
@@ -52,8 +48,5 @@ export async function expiringKeys(ask: Ask, monotonicMs: number, of?: string): 
       knownUse.set(id, { isUsed, untilMs: monotonicMs + CACHED_MS[isUsed ? 'used' : 'unused'] });
     }
   }
-  return keys.filter(
-    ({ id, audiences }) =>
-      knownUse.get(id)?.isUsed || audiences.some((one) => one !== MODEL_AUDIENCE),
-  );
+  return keys.filter(({ id }) => knownUse.get(id)?.isUsed);
 }

@@ -178,8 +178,7 @@ function columns(whose: 'all' | 'user' | 'own'): Column<ApiKey>[] {
     ['Expires', (key) => <Expiry {...key} />],
     [
       'Last used',
-      ({ lastUsedOn }) =>
-        lastUsedOn ? <span class="nowrap">{lastUsedOn}</span> : 'No model calls',
+      ({ lastUsedOn }) => (lastUsedOn ? <span class="nowrap">{lastUsedOn}</span> : 'No calls'),
     ],
     ['Last 30 days', (key) => <Spend {...key} />],
     ['Actions', (key) => <ActionButton needs={needs} action={revoke(key)} />, 'actions'],
