@@ -1,11 +1,16 @@
 /** A load run's report as text for a terminal. */
+import { LINE_WIDTH, wrappedLines } from '#cli/program/console.js';
 import type { FsyncTimes } from '../harness/disk.js';
 import type { Measured } from '../harness/rounds.js';
 import { isSmokeTest } from '../harness/warm-up.js';
 import type { FrontEnd } from '../servers/front-end.js';
 import { factLines } from './fact-lines.js';
-import { figure, fixed, NOT_MEASURED, table } from './figures.js';
-import type { KindMeasured, LoadReport, Machine, Verdict } from './report.js';
+import { type Column, figure, fixed, table } from './figures.js';
+import type { KindMeasured, LoadReport, Machine } from './report.js';
+import { verdictLines } from './verdict-text.js';
+
+/** As wide as a verdict's mark. */
+const CONTINUATION = ' '.repeat(8);
 
 const FRONT_ENDS: Readonly<Record<FrontEnd, string>> = {
   native: 'native (uWebSockets.js)',
@@ -24,12 +29,16 @@ export function reportText(report: LoadReport): string {
     ...kindTable(report.kinds ?? []),
     '',
     ...factLines(report),
-    ...report.verdicts.map(verdictLine),
-    ...report.measured
-      .filter(({ firstWrong }) => firstWrong !== '')
-      .map(({ name, firstWrong }) => `first incorrect response from ${name}: ${firstWrong}`),
-    report.ok ? 'ok' : 'FAILED',
-  ].join('\n');
+    ...verdictLines(report),
+  ]
+    .flatMap(fitted)
+    .join('\n');
+}
+
+function fitted(line: string): string[] {
+  if (line.length <= LINE_WIDTH) return [line];
+  const parts = wrappedLines(line, LINE_WIDTH - CONTINUATION.length);
+  return parts.map((part, index) => (index === 0 ? part : CONTINUATION + part));
 }
 
 function settingLines(report: LoadReport): string[] {
@@ -64,7 +73,7 @@ function machineLines(machine: Machine): string[] {
   ];
 }
 
-const SERVER_COLUMNS = [
+const LATENCY_COLUMNS: readonly Column<Measured>[] = [
   ['server', ({ name }) => name],
   ['req/s', ({ requestsPerSecond }) => fixed(requestsPerSecond, 0)],
   ['p50 ms', ({ p50Ms }) => fixed(p50Ms, 2)],
@@ -73,21 +82,27 @@ const SERVER_COLUMNS = [
   ['max ms', ({ maxMs }) => fixed(maxMs, 1)],
   ['err', ({ errors }) => String(errors)],
   ['wrong', ({ wrong }) => String(wrong)],
+];
+
+const COST_COLUMNS: readonly Column<Measured>[] = [
+  ['server', ({ name }) => name],
   ['CPU µs', ({ serverCpuUs }) => fixed(serverCpuUs, 2)],
   ['db µs', ({ databaseCpuUs }) => fixed(databaseCpuUs, 2)],
   ['cores', ({ serverCores }) => fixed(serverCores, 2)],
   ['gen.', ({ generatorCores }) => fixed(generatorCores, 2)],
   ['RSS MB', ({ rssBytes }) => fixed(rssBytes / 1e6, 0)],
-] as const satisfies readonly (readonly [title: string, cell: (row: Measured) => string])[];
+];
 
 function serverTable(rows: readonly Measured[]): string[] {
   if (rows.length === 0) return [];
   const others = Math.max(...rows.map(({ otherCores }) => otherCores));
   const background = Number.isNaN(others) ? 'was not measured' : `used ${fixed(others, 2)} cores`;
   return [
-    ...table(rows, SERVER_COLUMNS),
-    'CPU and db: server and PostgreSQL time per request; cores and gen.: cores used by the',
-    `server and the generator. Background load ${background}.`,
+    ...table(rows, LATENCY_COLUMNS),
+    '',
+    ...table(rows, COST_COLUMNS),
+    'CPU and db: server and PostgreSQL time per request; cores and gen.: cores used',
+    `by the server and the generator. Background load ${background}.`,
   ];
 }
 
@@ -102,12 +117,4 @@ function kindTable(rows: readonly KindMeasured[]): string[] {
         ['p99 ms', ({ p99Ms }) => fixed(p99Ms, 2)],
         ['max ms', ({ maxMs }) => fixed(maxMs, 1)],
       ]);
-}
-
-function verdictLine({ what, measured, bound, limit, unit, met, mandatory }: Verdict): string {
-  const isMeasured = !Number.isNaN(measured);
-  const unmet = isMeasured ? 'missed' : NOT_MEASURED.padEnd(6);
-  const mark = met ? 'met   ' : mandatory ? 'FAILED' : unmet;
-  const value = isMeasured ? `${figure(measured)}${unit}` : 'not measured';
-  return `${mark}  ${what}: ${value}, target ${bound} ${figure(limit)}${unit}`;
 }

@@ -151,7 +151,7 @@ t.test('the report fits the line width and does not identify the machine', async
     ok: isOk(verdicts, false),
   };
   const text = reportText(report);
-  for (const line of text.split('\n')) t.ok(line.length <= 100, `${line.length} columns: ${line}`);
+  for (const line of text.split('\n')) t.ok(line.length <= 80, `${line.length} columns: ${line}`);
   for (const wanted of [
     'req/s',
     'p95',
@@ -256,6 +256,8 @@ t.test('a figure that was not measured is shown as missing and meets no target',
   matches(t, text, containing('Background load was not measured.'));
   t.strictSame(JSON.parse(JSON.stringify(report)).facts.cpuOfBare, null);
   t.ok(report.ok, 'the run passes');
+  t.match(text, /\nRequirements\nmet +every server answered.*\nmet +halos p95.*\n\nTuning goals/);
+  t.match(text, /\nhalos: \d+ requests a second, p95 .*\nPASSED\. .* goals met: 1 of 2\.$/);
   t.notOk(isOk(report.verdicts, true), 'unless targets are enforced');
 });
 
