@@ -3,8 +3,7 @@ import type { VNode } from 'preact';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
-import { path } from '../../api/client.js';
-import { useResource } from '../../api/resource.js';
+import { get, path } from '../../api/client.js';
 import type { Catalog, Device } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { Code } from '../../components/layout.js';
@@ -42,8 +41,9 @@ const DEVICE_FIELDS: readonly Field[] = [
   },
 ];
 
-function clientsOf({ client = 'none' }: Values, catalogs: readonly Catalog[]): string[] {
+async function clientsOf({ client = 'none' }: Values): Promise<string[]> {
   if (client !== 'auto') return client === 'none' ? [] : [client];
+  const { items: catalogs } = await get<Listed<Catalog>>('/catalog');
   const dialects = new Set(catalogs.flatMap(({ models }) => models.map((one) => one.dialect)));
   return CODING_AGENTS.filter(
     (agent) =>
@@ -81,7 +81,7 @@ function Instructions({
   readonly issued: EnrollmentToken;
   readonly values: Values;
 }): VNode {
-  const clients = clientsOf(values, useResource<Listed<Catalog>>('/catalog').data?.items ?? []);
+  const clients = values.clients ? values.clients.split(' ') : [];
   const shell = values.platform === 'windows' ? 'PowerShell' : 'a terminal';
   return (
     <>
@@ -106,6 +106,8 @@ const ENROLL = {
   title: 'Enroll a device',
   verb: 'Create token',
   done: 'Created an enrollment token',
+  // First, because a command without the agents would use up the token and set none of them up.
+  resolve: async (values: Values) => ({ clients: (await clientsOf(values)).join(' ') }),
   result: (issued: EnrollmentToken, values: Values) => (
     <Instructions issued={issued} values={values} />
   ),
