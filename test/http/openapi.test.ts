@@ -108,6 +108,7 @@ const document = openApiDocument(
 
 t.test('the document has the structure of OpenAPI 3.1', (t) => {
   t.match(document.openapi, /^3\.1\.\d+$/);
+  matches(t, document.servers, [{ url: '/' }]);
   matches(t, document.info, { title: String, version: '1.2.3', license: { name: 'Apache-2.0' } });
   // Collected, because thousands of assertions would take seconds.
   const faults: string[] = [];
