@@ -5,6 +5,11 @@ import type { FindingReport } from '#client/secret-findings.js';
 const PREFIX = 'sec_';
 const OWNER_LENGTH = 24;
 const HASH_LENGTH = 24;
+const FINDING_ID = new RegExp(`^${PREFIX}[0-9a-f]{${OWNER_LENGTH + HASH_LENGTH}}$`);
+
+export function isFindingId(text: string): boolean {
+  return FINDING_ID.test(text);
+}
 
 /** An agent that acts for no user owns its findings. */
 export function ownerIdOf({ user, agent }: Pick<FindingReport, 'user' | 'agent'>): string {

@@ -8,6 +8,7 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { requesterOf } from '../../devices/requester.js';
 import { catalogs } from '../contract.js';
+import { isFindingId } from './ids.js';
 import { findingProblems } from './problems.js';
 import { finding, findingId, findingReport, resolution } from './schemas.js';
 
@@ -77,6 +78,7 @@ const closeFinding = defineRoute({
   answers: [{ status: 200, description: 'The closed finding.', body: finding }],
   problems: [findingProblems.finding_not_found],
   handle: async (call, { ask }) => {
+    if (!isFindingId(call.path.id)) throw problemError(findingProblems.finding_not_found);
     const closing = { ...call.path, ...call.body, ofUser: onlyUser(call.caller) };
     return {
       status: 200,

@@ -12,11 +12,7 @@ const origin = {
   provider: name('The provider that received it.'),
 };
 
-export const findingId = textLike(
-  /^sec_[0-9a-f]{48}$/,
-  'the ID of a finding',
-  'It includes a keyed hash of the secret.',
-);
+export const findingId = name('The finding’s ID, which includes a keyed hash of the secret.');
 
 export const findingReport = fields({
   ...origin,
