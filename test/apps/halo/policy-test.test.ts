@@ -21,7 +21,7 @@ function run(tests: string, ...more: string[]) {
 
 t.test('the examples of halo init pass, also as Windows saves them', async (t) => {
   const saved = `\ufeff${readStarterFile('tests.yaml').replaceAll('\n', '\r\n')}`;
-  t.strictSame(await run(saved), { exitCode: 0, out: '70 passed, 0 failed\n', err: '' });
+  t.strictSame(await run(saved), { exitCode: 0, out: '74 passed, 0 failed\n', err: '' });
 });
 
 t.test('an example can name its user, teams, directory and arguments', async (t) => {

@@ -43,6 +43,7 @@ t.test('--dev alone selects the file backend in ./.halos, on loopback', async (t
     modules: {
       auditSinks: { file: null },
       auditRetention: undefined,
+      findings: null,
       callRetention: { days: undefined, recordsMax: undefined },
       forge: { file: null },
       controller: { tickMs: 5_000, delayMs: 60_000 },
@@ -103,6 +104,7 @@ t.test('the options of serve are parsed into their settings', async (t) => {
     modules: {
       auditSinks: { file: 'sinks' },
       auditRetention: undefined,
+      findings: null,
       callRetention: { days: undefined, recordsMax: undefined },
       forge: { file: null },
       controller: { tickMs: 5_000, delayMs: 60_000 },
