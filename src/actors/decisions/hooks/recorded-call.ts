@@ -9,6 +9,7 @@ import {
 } from '#audit/masking/commands/masked-command.js';
 import { premasked } from '#audit/masking/walk.js';
 import { TARGETS, UNKNOWN } from '#coding-agents/hooks/facts.js';
+import { namesAndWords } from '#coding-agents/targets/names.js';
 import type { NormalizedDecide } from '../contract.js';
 import type { RecordedData } from '../exact-request.js';
 import { ArgumentMasking } from '../masked-arguments.js';
@@ -46,8 +47,14 @@ export class RecordedHookCall {
         if (typeof name !== 'string' || name === '') return [];
         return `${target}=${name === UNKNOWN ? name : this.word(name)}`;
       });
-      const names = this.targetNames(context).map(([, masked]) => masked);
-      return selected.length > 0 || names.length === 0 ? selected : `targets=${names.join(',')}`;
+      const exact = TARGETS.map((target) => context[target]).filter(
+        (one) => typeof one === 'string',
+      );
+      const shown = namesAndWords(exact, Infinity);
+      const others = this.targetNames(context).flatMap(([name, masked]) =>
+        shown.includes(name) ? [] : masked,
+      );
+      return others.length === 0 ? selected : [...selected, `targets=${others.join(',')}`];
     });
     return [...new Set(all)];
   }
@@ -56,8 +63,11 @@ export class RecordedHookCall {
   get hasOtherTargets(): boolean {
     const { request, hook } = this.input;
     if (hook === undefined || hook.requests.length < 2) return false;
-    return hook.requests.some(({ context }) =>
-      TARGETS.some((name) => context?.[name] && context[name] !== request.context?.[name]),
+    const recorded = new Set(namesIn(request.context));
+    return hook.requests.some(
+      ({ context }) =>
+        TARGETS.some((name) => context?.[name] && context[name] !== request.context?.[name]) ||
+        namesIn(context).some((name) => !recorded.has(name)),
     );
   }
 
@@ -164,6 +174,10 @@ export class RecordedHookCall {
   private path(path: string): MaskedText {
     return this.shell.path(path, String(this.input.request.context?.['directory']));
   }
+}
+
+function namesIn({ targets }: JsonObject = {}): string[] {
+  return Array.isArray(targets) ? (targets as string[]) : [];
 }
 
 function fieldOf({ original, masked }: MaskedText): string {

@@ -290,4 +290,14 @@ onEachBackend('variables are masked, and an approval has one target', WANTED, as
   const { context } = (await eventsOf(one)).at(-1).data;
   t.ok(context.targets.length > 0);
   t.notMatch(JSON.stringify(context.targets), /zebra|okapi/i);
+  for (const [command, expected] of [
+    ['make restart ENV=staging; make reload ENV=prod', ['targets=staging', 'targets=prod']],
+    [
+      'kubectl --context eu -n web get pods; kubectl --context eu -n prod get pods',
+      ['kubeContext=eu', 'targets=web', 'targets=prod'],
+    ],
+  ] as const) {
+    await bash(command);
+    t.strictSame((await eventsOf(one)).at(-1).data.targets, expected, command);
+  }
 });
