@@ -124,6 +124,7 @@ t.test('OpenCode 2 shows why a call was stopped, and calls only the gateway', as
 });
 
 t.test('OpenCode 2 decides a command with the variables of its own terminal', async (t) => {
+  let description = 'Execute a shell command and return its output. Quote file paths.';
   const { definition, directory, file } = await install(t);
   const hooks: Record<string, (event: object) => Promise<void>> = {};
   const hook = (name: string, callback: (typeof hooks)[string]) =>
@@ -131,9 +132,8 @@ t.test('OpenCode 2 decides a command with the variables of its own terminal', as
   await definition.setup({
     app: { version: '2.2.5' },
     location: { directory, project: { directory } },
-    ...Object.fromEntries(
-      ['session', 'tool', 'shell', 'permission'].map((name) => [name, { hook }]),
-    ),
+    ...Object.fromEntries(['session', 'shell', 'permission'].map((name) => [name, { hook }])),
+    tool: { hook, list: async () => [{ id: 'shell', description }] },
     provider: { transform: () => undefined },
     mcp: { list: () => ({ data: [] }) },
     event: { subscribe: () => [] },
@@ -166,6 +166,13 @@ t.test('OpenCode 2 decides a command with the variables of its own terminal', as
   t.equal(await profileIn(await create(terminal)), 'prod');
   await hooks['execute.before']!(call);
   t.equal(await profileIn(await create({})), '?', 'without the variables');
+  description = 'Runs a command in a sandbox.';
+  await rejectsWith(t, hooks['execute.before']!(call), { message: /aws s3 ls/ });
+  writeFileSync(file, JSON.stringify({ hooks: { preToolUse: [] } }));
+  await hooks['execute.before']!(call);
+  await create(terminal);
+  // The replacement has now created a shell, so its next call waits for one.
+  writeFileSync(file, JSON.stringify({ hooks: { preToolUse: [denial] } }));
   await hooks['execute.before']!(call);
   await hooks['execute.after']!({ ...call, status: 'completed' });
   await rejectsWith(t, hooks['execute.before']!(call), { message: /aws s3 ls/ });

@@ -1,6 +1,8 @@
 /** The plugin's source for OpenCode 2, whose background service has plugins register hooks. */
 
 export const VERSION_2 = `// OpenCode 2
+const BUILT_IN_SHELL = 'Execute a shell command and return its output.';
+
 async function setup(context) {
   const { app, location, session, mcp } = context;
   const halos = connect({
@@ -30,11 +32,22 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
   // its shell is created, so its call is decided then. These calls have not got there yet.
   const undecided = new Map();
   let createsShells = shell?.hook !== undefined;
+  // A plugin can replace the tool with one that creates no shell. So a tool with another
+  // description is also decided beforehand, until it has created one.
+  let provenDescription;
+  const isProven = (description) =>
+    description === provenDescription || description.includes(BUILT_IN_SHELL);
+  const describeShell = async () => {
+    const found = (await tool.list?.())?.find(({ id }) => id === 'shell');
+    return String(found?.description ?? '');
+  };
 
   await tool.hook('execute.before', async (call) => {
     const { tool: name, input, sessionID, id } = call;
-    if (name === 'shell' && createsShells) undecided.set(id, { call });
-    else await halos.check(name, input, sessionID, id);
+    const mayWait = name === 'shell' && createsShells;
+    const description = mayWait ? await describeShell() : undefined;
+    if (!mayWait || !isProven(description)) await halos.check(name, input, sessionID, id);
+    if (mayWait) undecided.set(id, { call, description });
     if (name === 'execute') scripts.add(id);
   });
 
@@ -46,7 +59,10 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
     if (entry === undefined) return;
     const { call } = entry;
     entry.hasShell = true;
-    if (own) undecided.delete(call.id);
+    if (own) {
+      undecided.delete(call.id);
+      provenDescription = own.description;
+    }
     // A command in a remote workspace gets that machine's variables.
     const variables = env?.HOME || env?.USERPROFILE ? env : undefined;
     const args = { ...call.input, command, workdir: cwd };
@@ -54,7 +70,7 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
   });
 
   await tool.hook('execute.after', ({ tool: name, sessionID, id, status: outcome, result }) => {
-    // A plugin has replaced the tool with one that creates no shell.
+    // The tool has created no shell, so later calls cannot wait for one.
     if (outcome === 'completed' && undecided.has(id) && !undecided.get(id).hasShell) {
       createsShells = false;
     }
