@@ -24,7 +24,7 @@ const LOCAL = wordSet(`: [ [[ test true false cd pushd popd pwd export unset set
   eval exit echo printf printenv env which type sleep wait kill date ls tree stat file du find cat
   bat head tail less wc cut tr sort uniq column diff grep egrep fgrep rg sed awk jq yq base64 tee cp
   mv rm rmdir ln mkdir mktemp touch chmod tar zip unzip open code git gh ssh curl shellcheck kubectx
-  kubens apply_patch`);
+  kubens apply_patch fd ag man nano vi vim`);
 /** Variables that select a target for any program, also if the agent has inherited them. */
 const SELECTORS = wordSet(`AWS_PROFILE AWS_DEFAULT_PROFILE AWS_VAULT TF_WORKSPACE KUBE_CONTEXT
   HELM_KUBECONTEXT CLOUDSDK_CORE_PROJECT GOOGLE_CLOUD_PROJECT RAILS_ENV RACK_ENV APP_ENV DEPLOY_ENV
@@ -71,9 +71,22 @@ function ofTool({ program, args: all }: Invocation, selection: Selection): strin
   );
   return [
     ...sources.flatMap((source) => selection.selected(source, { program, args })),
-    ...optionValues(args, options).map((value) => value.slice(value.lastIndexOf('/') + 1)),
+    ...options.flatMap((option) => namesInOption(args, option)),
     ...stages.map(([, value]) => value),
   ];
+}
+
+/** Variable files add up, and their folder often has the name, as in `envs/prod/main.tfvars`. */
+function namesInOption(args: readonly Text[], option: string): string[] {
+  if (!option.endsWith('var-file')) {
+    return optionValues(args, [option]).map((value) => value.slice(value.lastIndexOf('/') + 1));
+  }
+  return args
+    .flatMap(({ value }, at) =>
+      value.split('=', 1)[0] === option ? optionValues(args.slice(at, at + 2), [option]) : [],
+    )
+    .flatMap((path) => path.split('/').slice(-2))
+    .filter((step) => step !== '.' && step !== '..' && step !== '~');
 }
 
 function ofScript(invocation: Invocation, selection: Selection): string[] | undefined {

@@ -35,7 +35,8 @@ const AWS_READS = wordSet(`get list describe head lookup search scan query filte
 const AWS_SESSIONS = wordSet(`configure sso login logout eks:update-kubeconfig codeartifact:login
   logs:start-query logs:stop-query logs:start-live-tail`);
 /** For `gcloud` and `az`, whose verb follows any number of groups. */
-const NESTED_READS = wordSet('ls read tail cat du access check-health query exists wait download');
+const NESTED_READS = wordSet(`ls read tail cat du access check-health query exists wait download
+  what-if`);
 /** What follows one of these is a resource's name, even if it looks like a verb. */
 const NESTED_CHANGES = wordSet(`create delete update set add remove deploy start stop restart reset
   resize resume pause suspend run execute call invoke ssh scp connect import export restore promote

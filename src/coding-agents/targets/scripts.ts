@@ -1,4 +1,5 @@
 /** What the command line of a script, a task or an unknown program shows of its purpose. */
+import type { Text } from '../hooks/files.js';
 import { operandsOf, wordSet } from './options.js';
 import { type Invocation, PACKAGE_RUNNERS, runnerOperands } from './tools.js';
 
@@ -17,6 +18,9 @@ const INTERPRETER = /^(?:python[\d.]*|node|tsx|ts-node|deno|ruby|php|(?:ba|z)?sh
 const FRAMEWORKS = wordSet('rails mix artisan manage.py django-admin cap kamal cross-env');
 const SCRIPT_FILE = /\.(?:sh|bash|py|rb|[cm]?[jt]s|php|ps1)$/;
 const VALUED = wordSet('-C -f -d -c -e -r -k --directory --file --import --require');
+/** These have no value for a shell or for `make`, as in `bash -e deploy.sh`. */
+const SWITCHES = wordSet('-d -e -r -k');
+const HAS_SWITCHES = /^(?:g?make|(?:ba|z)?sh)$/;
 const PLAIN_WORD = /^[A-Za-z][\w:-]{0,63}$/;
 /** Further operands are data. */
 const OPERANDS_MAX = 4;
@@ -24,7 +28,12 @@ const OPERANDS_MAX = 4;
 const DEPLOYS = /^(?:(?:re|un)?deploy|release|rollout|promote|provision|apply|destroy|teardown)$/;
 const MIGRATES = /^(?:migrate|migrations?|rollback)$/;
 const DEVELOPS = wordSet(`test tests spec pytest jest vitest rspec lint eslint prettier check
-  typecheck format fmt build compile install add remove update generate g new make create`);
+  typecheck format fmt build compile generate g new make assemble spotless cmake xcodebuild tsc
+  mypy gofmt yamllint`);
+/** Alone, these manage packages or files. In a name such as `create-user`, they can do anything. */
+const MANAGES = wordSet('install add remove update create');
+/** As in `db:migrate:status` and `release-notes`. */
+const REPORTS = wordSet('status notes');
 
 /** The words of a name in lower case, such as `acme` and `prod` for `AcmeProd2`. */
 export function wordsIn(name: string): string[] {
@@ -35,7 +44,9 @@ export function wordsIn(name: string): string[] {
 
 export function scriptOf({ program, args }: Invocation): Script {
   const isRunner = PACKAGE_RUNNERS.has(program);
-  const all = isRunner ? runnerOperands(args) : operandsOf(args, (one) => VALUED.has(one));
+  const takesValue = (option: string): boolean =>
+    VALUED.has(option) && !(SWITCHES.has(option) && HAS_SWITCHES.test(program));
+  const all = isRunner ? runnerOperands(args) : operandsOf(args, takesValue);
   const operands = all.map(({ value }) => value).filter((one) => !/^\w+=/.test(one));
   if (TASK_LISTS.has(program)) {
     const purposes = operands.map((task) => purposeOf([task]));
@@ -55,17 +66,28 @@ export function scriptOf({ program, args }: Invocation): Script {
   // For any other program, `migrations` is a folder.
   const verbs = plain.slice(0, 2).filter((one) => isOfProject || !one.endsWith('s'));
   const purpose = purposeOf([name, ...verbs]);
-  const words = wordsFor(purpose, [name.replace(SCRIPT_FILE, ''), ...plain], name.endsWith('.sh'));
-  return { purpose, isOfProject, words };
+  const names = [name.replace(SCRIPT_FILE, ''), ...plain, ...optionWords(args)];
+  return { purpose, isOfProject, words: wordsFor(purpose, names, name.endsWith('.sh')) };
+}
+
+/** Scripts choose their own options, as in `-e prod`, `--target=prod` and `--prod`. */
+function optionWords(args: readonly Text[]): string[] {
+  const words = args.flatMap(({ value }, at) => {
+    if (/^-[de]$/.test(args[at - 1]?.value ?? '')) return value;
+    return /^--(?:[\w-]+=|(?=prod(?:uction)?$))(.+)/.exec(value)?.[1] ?? [];
+  });
+  return words.filter((one) => PLAIN_WORD.test(one)).slice(0, OPERANDS_MAX);
 }
 
 /** The first telling word decides, so `test:migrations` is a test, and `deploy:test` is not. */
 function purposeOf(names: readonly string[]): Script['purpose'] {
   const words = names.flatMap((name) => wordsIn(name.slice(0, 256)));
   const last = words.slice(words.lastIndexOf('and') + 1);
-  for (const word of last) {
-    if (DEPLOYS.test(word)) return 'deployment';
-    if (MIGRATES.test(word)) return 'migration';
+  for (const [at, word] of last.entries()) {
+    const isReport = REPORTS.has(last[at + 1] ?? '');
+    if (DEPLOYS.test(word)) return isReport ? 'other' : 'deployment';
+    if (MIGRATES.test(word)) return isReport ? 'other' : 'migration';
+    if (MANAGES.has(word)) return names.includes(word) ? 'development' : 'other';
     if (DEVELOPS.has(word)) return 'development';
   }
   return 'other';

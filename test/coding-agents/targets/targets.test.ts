@@ -99,6 +99,13 @@ t.test('the recipe stops each way to production, and none to development', async
       `bundle exec rake jobs RAILS_ENV=${name}`,
       `npm run restart -- --stage ${name}`,
       `./restart.sh ${name}`,
+      `bash -e restart.sh ${name}`,
+      `./restart.sh -e ${name}`,
+      `./restart.sh --target=${name}`,
+      `./restart.sh --${name}`,
+      `make create-user ENV=${name}`,
+      `python scripts/update_prices.py --env ${name}`,
+      `AWS_PROFILE=x terraform taint -var-file=../${name}/main.tfvars -var-file ./all.tfvars a.b`,
       `KUBECONFIG=${name}.yaml ./restart.sh`,
       `pnpm --filter infra cdk bootstrap --profile ${name}`,
       `npm run cdk -- bootstrap --profile ${name}`,
@@ -189,6 +196,8 @@ const CHANGES = lines(`
   ./deploy.sh
   bash scripts/deploy-api.sh
   make test deploy
+  make -k deploy
+  bash -e deploy.sh
   npm run build-and-deploy
   python manage.py migrate
   bin/rails db:migrate`);
@@ -206,6 +215,10 @@ const ORDINARY = lines(`
   rails generate migration AddName
   chmod +x deploy.sh && git add deploy.sh
   black migrations
+  mypy deploy
+  ./gradlew spotlessApply assembleRelease
+  npm run release-notes
+  npx prisma migrate status
   bash -n deploy.sh
   export AWS_PROFILE=prod && source .venv/bin/activate && git commit -m deploy
   kubectl --context non-prod -n product-api apply -f web.yaml`);
