@@ -22,11 +22,14 @@ const ISSUERS = CREDENTIAL_FORMS.map(
   ([issuer, pattern]) => [issuer, new RegExp(`^${pattern}`)] as const,
 );
 /** Within a word, a prefix is a coincidence. Escapes and color codes do not count as a word. */
-const IN_WORD = /(?<!\\[nrt]|%[0-9A-F]{2}|\[[\d;]*[mK])(?<=\w|\w-)$/;
+const IN_WORD = /(?<!\\[nrt]|\\u00[\da-fA-F]{2}|%[0-9A-F]{2}|\[[\d;]*[mK])(?<=\w|\w-)$/;
 const CONTEXT_LENGTH = 48;
 
 /** An AWS secret key has no prefix, so only its name identifies it. */
-const AWS_SECRET = /secret_?access_?key\\*["']?\s*[:= ]\s*\\*["']?([a-z0-9/+]{40})(?![\w/+])/i;
+const AWS_SECRET =
+  /secret_?access_?key[\s\\"':=>,]+(?:value[\s\\"':]+)?([a-z0-9/+]{40})(?![\w/+])/gi;
+/** Covers the name, and the padding of a table or the indentation of a manifest. */
+const AWS_CONTEXT_LENGTH = 96;
 const AWS_SECRET_LENGTH = 40;
 
 const KEY_MARKER = ' PRIVATE KEY';
@@ -70,8 +73,10 @@ function* tokensIn(text: string): Generator<Credential> {
       if (issuer !== undefined) yield { kind: `${issuer} token`, value };
     }
     if (end - start < AWS_SECRET_LENGTH) continue;
-    const [, value] = AWS_SECRET.exec(text.slice(Math.max(0, start - CONTEXT_LENGTH), end)) ?? [];
-    if (value !== undefined && looksRandom(value)) yield { kind: 'AWS secret key', value };
+    const named = text.slice(Math.max(0, start - AWS_CONTEXT_LENGTH), end);
+    for (const [, value = ''] of allMatches(named, AWS_SECRET)) {
+      if (looksRandom(value)) yield { kind: 'AWS secret key', value };
+    }
   }
 }
 

@@ -16,6 +16,7 @@ t.test('a token is the same finding however a tool prints it', async (t) => {
     `-${TOKEN}`,
     `It is ${TOKEN}.`,
     `\u001b[01;31m\u001b[K${TOKEN}\u001b[m`,
+    `/login?token\\u003d${TOKEN}`,
     `/login?next=x%3D${TOKEN}`,
     JSON.stringify(JSON.stringify({ output: `first line\n${TOKEN}\n${TOKEN}` })),
   ]) {
@@ -38,6 +39,10 @@ t.test('each finding names what to rotate', async (t) => {
     [`//registry.example.com/:_authToken=npm_${random(36)}`, 'npm token'],
     [`aws_secret_access_key = ${random(40)}`, 'AWS secret key'],
     [`AWS_SECRET_ACCESS_KEY=${random(19)}/${random(20)}\n`, 'AWS secret key'],
+    [`${'AWS_SECRET_ACCESS_KEY'.padEnd(60)}${random(40)}`, 'AWS secret key'],
+    [`{"AWS_SECRET_ACCESS_KEY"=>"${random(40)}"}`, 'AWS secret key'],
+    [`    - name: AWS_SECRET_ACCESS_KEY\n      value: ${random(40)}`, 'AWS secret key'],
+    [`{"name": "AWS_SECRET_ACCESS_KEY", "value": "${random(40)}"}`, 'AWS secret key'],
     [JSON.stringify(`"SecretAccessKey": "${random(40)}",`), 'AWS secret key'],
   ] as const) {
     t.strictSame(
