@@ -128,7 +128,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await eventually(counted, WITHIN_MS, 'the count');
     await tab.load('/policy/no-deploys');
     await page.getByRole('link', { name: '1 denied through the API' }).click();
-    await tab.sees('Rule: no-deploys');
+    t.equal(await page.getByLabel('Rule', { exact: true }).inputValue(), 'no-deploys');
     await tab.row('ci-bot').waitFor();
     t.equal(await page.locator('tbody tr').count(), 1);
   });

@@ -29,7 +29,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     for (let at = 0; at < FLAGGED; at += 1) {
       await tab.sees('Rule no-publishing: Publish through CI.', tab.row(`--tag v${at}.0`));
     }
-    t.notMatch(paths.join(), /evidence|audit/);
+    t.notMatch(paths.join(), /v1\/(evidence|audit)/);
     t.strictSame(await tab.accessibilityFindings(), []);
     await tab.load('/activity');
     await tab.page.getByLabel('Text', { exact: true }).fill('TAG V7.');
@@ -62,7 +62,11 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.sees('Target: kubeContext=prod', row);
     await tab.row('--tag v19.0').waitFor({ state: 'detached' });
     t.strictSame(await tab.accessibilityFindings(), []);
+    await tab.page.getByLabel('Rule', { exact: true }).fill('prod');
+    await tab.page.waitForURL(/rule=prod/);
     await row.getByRole('link', { name: 'Approved by boss' }).click();
     await tab.sees('boss approved an agent’s action');
+    await tab.page.getByLabel('Target', { exact: true }).fill('kubeContext=prod');
+    await tab.sees('not a command’s target');
   });
 }

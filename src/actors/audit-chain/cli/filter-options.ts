@@ -12,8 +12,8 @@ import type { Period } from '../reading/period-export.js';
 
 export type RecordFilter = EvidenceFilter & Pick<PartyFilter, (typeof CALL_FILTERS)[number]>;
 
-/** With one of these, `halo audit tail` also prints the summary of each call. */
-export const CALL_FILTERS = ['user', 'program', 'exception'] as const;
+/** With one of these, `halo audit tail` prints each call's summary instead of its data. */
+export const CALL_FILTERS = ['user', 'program', 'rule', 'exception'] as const;
 const DECISIONS = ['allow', 'deny', 'needs_approval'];
 
 export const PERIOD_OPTIONS = [
@@ -35,6 +35,7 @@ export const FILTER_OPTIONS = [
   },
   { name: 'user', value: 'NAME', help: 'Only what this user and their agents did' },
   { name: 'program', value: 'NAME', help: 'Only commands that run this program, in any position' },
+  { name: 'rule', value: 'ID', help: 'Only calls that this policy rule decided' },
   {
     name: 'exception',
     value: 'ID',

@@ -121,10 +121,20 @@ async function showAll(
   summaries: Page['summaries'] = [],
 ): Promise<void> {
   for (const record of records) {
-    await output.write(output.isJson ? `${JSON.stringify(record)}\n` : lineOf(record));
-    const summary = !output.isJson && summaries.find(({ ref }) => ref === record['ref']);
-    if (summary) await output.write(`${' '.repeat(10)}${printable(summaryText(summary))}\n`);
+    const summary = summaries.find(({ ref }) => ref === record['ref']);
+    if (output.isJson) await output.write(`${JSON.stringify(record)}\n`);
+    else await output.write(summary ? callLines(record, summaryText(summary)) : lineOf(record));
   }
+}
+
+/** A decision's data fills a dozen lines of a terminal, and hides who made the call. */
+function callLines({ seq, at, data }: Fields, summary: string): string {
+  const { decision, principal, caller } = isRecord(data) ? data : ({} as Fields);
+  const name = isRecord(principal) ? textOf(principal['id']) : undefined;
+  const user = isRecord(caller) ? textOf(caller['user']) : undefined;
+  const who = user === undefined || user === name ? name : `${name} for ${user}`;
+  const words = [String(seq).padStart(8), textOf(at), textOf(decision), who];
+  return `${printable(words.join('  '))}\n${' '.repeat(10)}${printable(summary)}\n`;
 }
 
 function lineOf({ seq, at, kind, by, data }: Fields): string {

@@ -111,6 +111,9 @@ for (const backend of ['files', 'postgres']) {
     matches(t, await halo('audit tail --user Bob --program kubectl --decision allow'), {
       out: /kubeContext=prod · prod: Production needs an approver. · approval by boss\n$/,
     });
+    matches(t, await halo('audit tail --program kubectl --rule prod --decision allow'), {
+      out: /^ +\d+ +\S+Z +allow +codex for bob\n +cd app && kubectl .*\n$/,
+    });
 
     await listOn(two, '/calls?text=NEEDLE', 1);
     await listOn(two, '/calls?text=pods', 1);

@@ -5,11 +5,12 @@ import { withQuery } from '../../api/client.js';
 import { mapped, POLL_MS, useResource } from '../../api/resource.js';
 import type { AuditRecord } from '../../api/types.js';
 import { openDialog } from '../../components/dialog.js';
-import { ChosenFilter, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
+import { changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Notice, Page } from '../../components/layout.js';
 import { useNames } from '../../components/names.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
+import { activityHref } from '../activity/feature.js';
 import { useNamedDevices } from '../devices/name-in-url.js';
 import { DeviceChoice, type NamedDevices } from '../devices/names.js';
 import { RECORD_COLUMNS, withSummaries } from './activity.js';
@@ -29,6 +30,8 @@ const DECISIONS = [
   ['needs_approval', 'Needs approval'],
   ['allow', 'Allowed'],
 ] as const;
+/** As a call's summary shows it, such as `kubeContext=prod`. */
+const COMMAND_TARGET = /^\w+=/;
 
 interface AuditPage extends SearchedPage {
   readonly verified: {
@@ -46,7 +49,7 @@ function verifiedText({ upTo, from = 0, status }: AuditPage['verified']): string
 }
 
 function Filters(): VNode {
-  const { actor, target, rule, user } = useLocation().query;
+  const { actor, target, user } = useLocation().query;
   const users = useNames('user', user);
   const initiators = useNames('user', actor);
   const targets = [
@@ -58,6 +61,7 @@ function Filters(): VNode {
     <div class="filters">
       <TextFilter name="user" label="User" placeholder="And agents" suggestions={users} />
       <TextFilter name="program" label="Program" placeholder="kubectl" />
+      <TextFilter name="rule" label="Rule" placeholder="Any" />
       <TextFilter name="exception" label="Exception" placeholder="Rule or ID" />
       <TextFilter
         name="actor"
@@ -70,7 +74,6 @@ function Filters(): VNode {
       <SelectFilter name="decision" label="Decision" choices={DECISIONS} />
       <TextFilter name="from" label="From" type="date" />
       <TextFilter name="to" label="To" type="date" />
-      {rule && <ChosenFilter text={`Rule: ${rule}`} changes={{ rule: undefined }} />}
     </div>
   );
 }
@@ -154,6 +157,12 @@ export function AuditLog(): VNode {
       <Card>
         <Filters />
         {target && <TargetDevices name={target} of={devices} />}
+        {target && COMMAND_TARGET.test(target) && (
+          <p class="completions" role="status">
+            This filter matches names and IDs, not a command’s target. Filter by the rule that
+            protects it, or search <a href={activityHref({ text: target }, false)}>Activity</a>.
+          </p>
+        )}
         {search && <SearchStatus of={search} />}
         <Table
           of={shown}
