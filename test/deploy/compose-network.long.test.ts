@@ -48,7 +48,10 @@ if (!isIsolated()) {
       ip link set eth0 address 02:00:00:00:00:0${address.at(-1)} up; exec "$@"`;
     const env = { ...setup.environment, ...services[name].environment };
     const child = spawn('unshare', ['--net', 'sh', '-ec', script, 'sh', ...command], { cwd, env });
-    t.teardown(() => void child.kill('SIGKILL'));
+    const kill = () => void child.kill('SIGKILL');
+    t.teardown(kill);
+    // A failure outside a test skips the teardown.
+    process.once('exit', kill);
     await once(child.stdout, 'data');
     ip(`link add v${child.pid} master bridge0 up type veth peer name eth0 netns ${child.pid}`);
     const logged = log.length;
