@@ -40,6 +40,7 @@ export async function seedMarkup(server: HaloServer): Promise<string[]> {
     body: report,
   });
   const gateway = await post('/gateways', { name: MARKUP });
+  await post('/api-keys', { user: MARKUP, name: MARKUP });
   const request = await post('/requests', {
     kind: 'role',
     item: 'auditor',
