@@ -82,9 +82,10 @@ function namesInOption(args: readonly Text[], option: string): string[] {
     return optionValues(args, [option]).map((value) => value.slice(value.lastIndexOf('/') + 1));
   }
   return args
-    .flatMap(({ value }, at) =>
-      value.split('=', 1)[0] === option ? optionValues(args.slice(at, at + 2), [option]) : [],
-    )
+    .flatMap(({ value }, at) => {
+      if (value.split('=', 1)[0] !== option) return [];
+      return optionValues(args.slice(at, at + (value === option ? 2 : 1)), [option]);
+    })
     .flatMap((path) => path.split('/').slice(-2))
     .filter((step) => step !== '.' && step !== '..' && step !== '~');
 }

@@ -64,7 +64,9 @@ export function scriptOf({ program, args }: Invocation): Script {
   const isOfProject = isRunner || runsFile || FRAMEWORKS.has(name) || SCRIPT_FILE.test(name);
   const plain = rest.slice(0, OPERANDS_MAX).filter((one) => PLAIN_WORD.test(one));
   // For any other program, `migrations` is a folder.
-  const verbs = plain.slice(0, 2).filter((one) => isOfProject || !one.endsWith('s'));
+  const verbs = plain
+    .slice(0, 2)
+    .filter((one) => isOfProject || REPORTS.has(one) || !one.endsWith('s'));
   const purpose = purposeOf([name, ...verbs]);
   const names = [name.replace(SCRIPT_FILE, ''), ...plain, ...optionWords(args)];
   return { purpose, isOfProject, words: wordsFor(purpose, names, name.endsWith('.sh')) };
