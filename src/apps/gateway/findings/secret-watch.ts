@@ -68,7 +68,7 @@ export class SecretWatch {
       });
       return results.length === 0 ? undefined : { caller, session, results, tools };
     } catch {
-      // The body spells a key in another case, which is for the provider to judge.
+      // A key has another letter case. The scan must never fail a call, so it skips this body.
       return undefined;
     }
   }
