@@ -155,6 +155,11 @@ export interface EvidenceStore {
   head(): Promise<StoredHead>;
   /** The number of events in the outbox, reported as `chain_lag_records`. */
   pending(): Promise<number>;
+  /**
+   * A text that changes with the epoch, either end of the log, or the end of its index. Undefined
+   * while events are pending. Only with PostgreSQL, where it saves an idle chainer ten statements.
+   */
+  idleMark?(): Promise<string | undefined>;
   readonly removal?: ChainRemoval;
 }
 

@@ -88,6 +88,8 @@ class AuditChainer implements ActorHandlers {
   private readonly known = new AuditState();
   /** The head hash at which this replica was last confirmed to have the current signing key. */
   private keyKnownAt: string | undefined;
+  /** The `idleMark` from before the last full tick, unless something has failed since. */
+  private idleMark: string | undefined;
   private isRecording = false;
   private closed = false;
   private reads = new SameRequests();
@@ -183,6 +185,10 @@ class AuditChainer implements ActorHandlers {
    */
   async background(): Promise<void> {
     try {
+      // The full tick reports whatever keeps the mark from being read.
+      const mark = await this.chain.idleMark?.().catch(() => undefined);
+      if (mark !== undefined && mark === this.idleMark) return await this.idleTick();
+      this.idleMark = mark;
       await this.tick().finally(() => this.refreshBacklog());
       await this.indexing.indexForTick(() => this.closed);
     } catch (error) {
@@ -206,6 +212,13 @@ class AuditChainer implements ActorHandlers {
     await this.verified.checkRewind();
     await this.drain();
     this.known.stopped = '';
+  }
+
+  /** The parts of a tick that depend on the time, or on what only this replica knows. */
+  private async idleTick(): Promise<void> {
+    await this.verified.checkRewind();
+    await this.requirePublished();
+    await this.statements.checkpointIfDue();
   }
 
   /**
@@ -315,6 +328,7 @@ class AuditChainer implements ActorHandlers {
   }
 
   private reportFailure(error: unknown): void {
+    this.idleMark = undefined;
     const { code, message } =
       error instanceof CodedError ? error : { code: 'internal_error', message: String(error) };
     if (!this.known.failed(code, message)) return;

@@ -137,6 +137,14 @@ const PENDING: Statement = {
   text: 'SELECT count(*) FROM halo_evidence_outbox',
 };
 
+const IDLE_MARK: Statement = {
+  name: 'halo_audit_idle_mark',
+  text: `
+    SELECT (epoch, tail, (SELECT b FROM halo_audit_blocks b ORDER BY block DESC LIMIT 1))::text
+    FROM halo_store, (${TAIL.text}) AS tail
+    WHERE (SELECT min(id) FROM halo_evidence_outbox) IS NULL`,
+};
+
 /** For a thread without a signing key. */
 const NO_LINKER: ChainLinker = { link: noSigningKey, state: noSigningKey };
 
@@ -156,6 +164,7 @@ export function evidenceStore(
     ...evidencePages(connections),
     ...evidenceIndex(connections),
     removal: chainRemoval(connections),
+    idleMark: async () => (await connections.read(IDLE_MARK, []))[0]?.[0] ?? undefined,
     pending: async () => integer((await connections.read(PENDING, []))[0] ?? [], 0),
   };
 }

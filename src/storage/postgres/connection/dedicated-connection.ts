@@ -9,7 +9,7 @@ import { isReadOnlyError } from '../database-error.js';
 import { directConfig } from './client-config.js';
 import { type CurrentServer, type ServerRun, serverMovedError } from './current-server.js';
 import { GuardedClient } from './guarded-client.js';
-import { handshake, rowQueryOf } from './handshake.js';
+import { handshake, identify, rowQueryOf, type ServerIdentity } from './handshake.js';
 import { beginPooled, END_READ_ONLY_SESSION, settleAll } from './transaction.js';
 
 export interface DedicatedConnectionOptions {
@@ -30,7 +30,7 @@ export class DedicatedConnection {
   address: string | undefined;
   private opening: Promise<pg.Client> | undefined;
   /** Undefined behind a pooler, where each transaction may reach a different server. */
-  private server: ServerRun | undefined;
+  private server: ServerIdentity | undefined;
   private isBroken = false;
 
   constructor(private readonly options: DedicatedConnectionOptions) {
@@ -68,6 +68,12 @@ export class DedicatedConnection {
       throw error;
     });
     return this.opening;
+  }
+
+  /** Opens the connection. Behind a pooler, identifies the server that it reaches now. */
+  async identify(): Promise<ServerIdentity> {
+    const client = await this.open();
+    return this.server ?? identify(rowQueryOf(client));
   }
 
   /** With a `name`, the statement is prepared once, except behind a pooler. */

@@ -54,7 +54,7 @@ export async function identify(query: QueryRow): Promise<ServerIdentity> {
   return { ...run, database: text(row, 1) };
 }
 
-export async function handshake(query: QueryRow): Promise<ServerRun> {
+export async function handshake(query: QueryRow): Promise<ServerIdentity> {
   const [run] = await Promise.all([identify(query), query(SETTINGS)]);
   return run;
 }

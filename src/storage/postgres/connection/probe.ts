@@ -26,7 +26,7 @@ import {
 import { clientConfig, type DatabaseAccess } from './client-config.js';
 import { CurrentServer, isNewer, isSame } from './current-server.js';
 import { DedicatedConnection, type DedicatedConnectionOptions } from './dedicated-connection.js';
-import { identify, rowQueryOf, type ServerIdentity } from './handshake.js';
+import type { ServerIdentity } from './handshake.js';
 import { HostResolver, type LookupAll } from './host-resolver.js';
 
 /** With at most a second between pings, readiness reports a fault within three seconds. */
@@ -319,7 +319,7 @@ export class PostgresProbe {
   }
 
   private async open(connection: DedicatedConnection): Promise<ServerIdentity> {
-    const identity = await identify(rowQueryOf(await connection.open()));
+    const identity = await connection.identify();
     const { serversByAddress } = this;
     const { address = '' } = connection;
     serversByAddress.delete(address);
