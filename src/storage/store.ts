@@ -97,6 +97,11 @@ export interface RowKey extends DocumentKey {
    * locks.
    */
   readonly isNew?: boolean;
+  /**
+   * The last write wins, as with a time of last use. An optimistic commit may then be decided on an
+   * outdated copy of the row, or on none, and replaces the row without comparing it.
+   */
+  readonly isOverwritten?: boolean;
 }
 
 /** Documents are looked up by key and never replayed. A put replaces the whole body. */
@@ -336,15 +341,20 @@ export function newRow({ kind, id }: DocumentKey): RowKey {
   return { kind, id, isNew: true };
 }
 
-/** Removes duplicates. A row stays `isNew` only if all of its entries are. */
+/** Removes duplicates. A row stays `isNew` or `isOverwritten` only if all of its entries are. */
 export function distinctRows(keys: readonly RowKey[]): RowKey[] {
   const byKind = new Map<string, Map<string, RowKey>>();
   for (const key of keys) {
     const byId = byKind.get(key.kind);
     if (byId === undefined) byKind.set(key.kind, new Map([[key.id, key]]));
-    else if (!(key.isNew && byId.has(key.id))) byId.set(key.id, key);
+    else byId.set(key.id, stricter(key, byId.get(key.id) ?? key));
   }
   const distinct: RowKey[] = [];
   for (const byId of byKind.values()) for (const key of byId.values()) distinct.push(key);
   return distinct;
+}
+
+function stricter(one: RowKey, other: RowKey): RowKey {
+  const isSame = one.isNew === other.isNew && one.isOverwritten === other.isOverwritten;
+  return isSame ? one : { kind: one.kind, id: one.id };
 }

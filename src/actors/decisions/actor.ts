@@ -20,7 +20,7 @@ import { linksView } from '#identity/bindings/shared-views.js';
 import { NO_POLICY_NAMES } from '#policy/names/references.js';
 import { type ActorDefinition, Escalate, type WriteAsk } from '#runtime/actors/actor.js';
 import { problemError } from '#runtime/problem.js';
-import type { DocumentKey, StoredRecord } from '#storage/store.js';
+import { type DocumentKey, documentName, type StoredRecord } from '#storage/store.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import {
   type Reads,
@@ -48,8 +48,9 @@ import { DecisionsDraft, decideRequests } from './decide.js';
 import { exactKey } from './exact-request.js';
 import { approversOf } from './hooks/approvers.js';
 import { PERMISSION_KIND, readConfirmation } from './hooks/confirmations.js';
+import type { ToolResults } from './hooks/contract.js';
 import { hookSettingsOf } from './hooks/evaluation.js';
-import { missingHooks, presenceKeys } from './hooks/presence.js';
+import { hasRunHook, missingHooks, presenceKeys, sessionKey } from './hooks/presence.js';
 import { verifyCommand } from './hooks/record.js';
 import { verifyMandate } from './mandates/jws.js';
 import { mandateProblems } from './mandates/problems.js';
@@ -176,6 +177,11 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     hookSettings: () => hookSettingsOf(this.holder.active),
     verifyCommand: (_, input) =>
       verifyCommand(this.environment.store, this.process.recorder, input),
+    checkHook: (_, input, { documents, storeTimeMs }) => {
+      const session = documents?.get(documentName(sessionKey(input)));
+      const hasRun = hasRunHook(session, input.withinMs, storeTimeMs);
+      return hasRun ? false : new Escalate('flagUnlessHooked', input);
+    },
     missingHooks: () => missingHooks(this.environment.store),
     mandateSigner: async (_, key) => {
       const user = this.signers.get(key);
@@ -212,6 +218,12 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     }
     if (record.stream === REQUESTS_STREAM) state.grants.apply(record);
     else followGateways(state, record);
+  }
+
+  prefetch(batch: readonly WriteAsk[]): DocumentKey[] | undefined {
+    const checks = batch.filter(({ kind }) => kind === 'checkHook');
+    if (checks.length === 0) return undefined;
+    return checks.map(({ payload }) => sessionKey(payload as ToolResults));
   }
 
   needs(batch: readonly WriteAsk[]): StorageTypes['needs'] {

@@ -19,7 +19,7 @@ import type {
 import { type Evaluated, Evaluation, normalizeCall } from './evaluation.js';
 import { ConfirmationsDraft, confirmationKeys } from './hooks/confirmations.js';
 import { evaluateHook, hookSettingsOf } from './hooks/evaluation.js';
-import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
+import { flagKeys, flagUnlessHooked, noteHook, presenceKeys } from './hooks/presence.js';
 import { MandatesDraft } from './mandates/draft.js';
 import { mandateKey } from './mandates/state.js';
 import { agentOf } from './owners.js';
@@ -172,9 +172,9 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   },
   notePolicy: (draft) => draft.notePolicy(),
   noteHook: { rows: presenceKeys, decide: (draft, input) => noteHook(draft.unit, input) },
-  checkHook: {
-    rows: presenceKeys,
-    decide: (draft, input) => draft.hookSettings !== null && checkHook(draft.unit, input),
+  flagUnlessHooked: {
+    rows: flagKeys,
+    decide: (draft, input) => draft.hookSettings !== null && flagUnlessHooked(draft.unit, input),
   },
   noteErasure: (draft, { by, decision, user, session, reason }) =>
     draft.unit.evidence.record({

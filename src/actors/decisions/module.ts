@@ -38,7 +38,7 @@ export const decisionsModule = defineModule({
     noteNames: 'The decisions that had these names are recorded.',
     noteHook: 'The gateway records the decision of such a call.',
     noteErasure: ['commands.erased'],
-    checkHook: ['hook.missing'],
+    flagUnlessHooked: ['hook.missing'],
     continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
     registerMandate: ['mandate.registered'],
     revokeMandate: ['mandate.revoked'],

@@ -46,8 +46,8 @@ const NO_VALUES: Locked['kv'] = new Map();
 /** One per store. Every commit passes through it, which keeps the known rows current. */
 export class OptimisticCommitter {
   private readonly known = new KnownRows();
-  /** Counted separately, so that contention for rows does not slow down plain decisions. */
-  private readonly toSkip = { withRows: 0, plain: 0 };
+  /** By the kind of the first row, so that a contended budget slows down no decision or hook. */
+  private readonly toSkip = new Map<string | undefined, number>();
 
   constructor(private readonly backend: OptimisticBackend) {}
 
@@ -73,9 +73,10 @@ export class OptimisticCommitter {
     rows: readonly RowKey[],
     decide: (locked: Locked) => Changes,
   ): Promise<Committed | undefined> {
-    const sort = rows.length > 0 ? 'withRows' : 'plain';
-    if (this.toSkip[sort] > 0) {
-      this.toSkip[sort] -= 1;
+    const kind = rows[0]?.kind;
+    const toSkip = this.toSkip.get(kind) ?? 0;
+    if (toSkip > 0) {
+      this.toSkip.set(kind, toSkip - 1);
       return undefined;
     }
     const estimate = this.backend.estimate(position);
@@ -85,9 +86,11 @@ export class OptimisticCommitter {
     const changes = decide(locked);
     if (!onlyPuts(changes)) return undefined;
     if (!(await this.backend.commitIf({ position, documents, rows, ...estimate }, changes))) {
-      this.toSkip[sort] = SKIPPED_AFTER_MISS;
+      this.toSkip.set(kind, SKIPPED_AFTER_MISS);
       return undefined;
     }
+    const overwritten = rows.filter(({ isOverwritten }) => isOverwritten);
+    this.known.learn(overwritten, locked);
     this.known.update(changes, locked);
     return { records: [], position, storeTimeMs: estimate.storeTimeMs };
   }

@@ -19,20 +19,20 @@ export class KnownRows {
   private readonly rows = new Map<string, StoredDocument | null>();
   private characters = 0;
 
-  /** The live documents among these rows, or undefined if one of the rows is unknown. */
+  /** The live documents among these rows, or undefined if a row to be compared is unknown. */
   read(rows: readonly RowKey[], nowMs: number): Locked['documents'] | undefined {
     const documents = new Map<string, StoredDocument>();
     for (const row of rows) {
       if (row.isNew) continue;
       const name = documentName(row);
       const known = this.rows.get(name);
-      if (known === undefined) return undefined;
-      if (known !== null && isLive(known, nowMs)) documents.set(name, known);
+      if (known === undefined && !row.isOverwritten) return undefined;
+      if (known && isLive(known, nowMs)) documents.set(name, known);
     }
     return documents;
   }
 
-  /** Remembers rows as they were read under their locks. */
+  /** Remembers rows as a commit was decided on them. */
   learn(rows: readonly RowKey[], { documents }: Locked): void {
     if (this.characters > CHARACTERS_MAX) {
       this.rows.clear();

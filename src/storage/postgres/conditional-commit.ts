@@ -8,7 +8,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import { DATABASE_FORMAT_NEWEST, FORMAT_NEWEST } from '../envelope.js';
 import { type Assumed, CLOCK_LAG_MAX_MS, type Estimate } from '../optimistic/committer.js';
 import { flag, integer, type Row } from '../sql.js';
-import { type Changes, documentName, type Locked } from '../store.js';
+import { type Changes, documentName, type Locked, type RowKey } from '../store.js';
 import {
   ENQUEUE_ROWS,
   isOutboxIdConflict,
@@ -91,6 +91,8 @@ const INSERT: Part = {
   letter: 'i',
   text: `${INSERT_DOCUMENTS} ${INCOMING} ${IF_VALID} AND ${SHORTEN_LOCK_WAIT}`,
 };
+/** Rows that are neither locked nor compared. A wait for one ends as soon as that of an insert. */
+const OVERWRITE: Part = { letter: 'o', text: `${INSERT.text} ORDER BY kind, id ${OR_REPLACE}` };
 const ENQUEUE: Part = { letter: 'e', text: `${ENQUEUE_ROWS} ${IF_VALID} ORDER BY n` };
 
 export class ConditionalCommit {
@@ -158,7 +160,7 @@ function conditionsOf({ position, writeFormat, storeTimeMs, rows, documents }: A
     cursors.map(({ batch }) => batch),
   ];
   const conditions: Filled[] = [[IS_CURRENT, [...store, ...streams]]];
-  const locked = rows.filter(({ isNew }) => !isNew);
+  const locked = rows.filter((row) => writeOf(row) === REPLACE);
   if (locked.length > 0) {
     const found = locked.map((row) => documents.get(documentName(row)));
     const versions = `{${found.map((document) => document?.version ?? 0).join()}}`;
@@ -172,14 +174,17 @@ function conditionsOf({ position, writeFormat, storeTimeMs, rows, documents }: A
 
 function documentWrites({ rows }: Assumed, { documents = [] }: Changes): Filled[] {
   if (documents.length === 0) return [];
-  const locked = new Set(rows.filter(({ isNew }) => !isNew).map(documentName));
+  const parts = new Map(rows.map((row) => [documentName(row), writeOf(row)]));
   const puts = foldDocuments(documents);
-  const replaced = puts.filter((put) => locked.has(documentName(put)));
-  const inserted = puts.filter((put) => !locked.has(documentName(put)));
-  const writes: Filled[] = [];
-  if (replaced.length > 0) writes.push([REPLACE, putColumns(replaced)]);
-  if (inserted.length > 0) writes.push([INSERT, putColumns(inserted)]);
-  return writes;
+  return [REPLACE, INSERT, OVERWRITE].flatMap((part): Filled[] => {
+    const own = puts.filter((put) => (parts.get(documentName(put)) ?? INSERT) === part);
+    return own.length === 0 ? [] : [[part, putColumns(own)]];
+  });
+}
+
+function writeOf({ isNew, isOverwritten }: RowKey): Part {
+  if (isNew) return INSERT;
+  return isOverwritten ? OVERWRITE : REPLACE;
 }
 
 /** By name. Each has only the parts that it needs, since an unused part costs time too. */

@@ -142,5 +142,7 @@ export const hookCalls = {
   /** Notes a hook call that needs no decision. */
   noteHook: write<HookSession, true>(),
   /** Flags the device and returns true if the session had no hook call within `withinMs`. */
-  checkHook: write<ToolResults, boolean>(),
+  checkHook: read<ToolResults, boolean>(),
+  /** Continues a `checkHook` that found no hook call. */
+  flagUnlessHooked: write<ToolResults, boolean>(),
 };

@@ -1,13 +1,15 @@
 /** Tracks when each session last ran its hook, and flags devices that ran tools without it. */
 
 import { fromJson } from '#runtime/json.js';
-import type { DocumentKey, Store } from '#storage/store.js';
+import { type DocumentKey, newRow, type RowKey, type Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { HookSession, MissingHook, ToolResults } from './contract.js';
 
 const SESSION_KIND = 'hook-session';
 const MISSING_KIND = 'missing-hook';
+/** Marks a session that was flagged. Unlike `wasFlagged`, no hook call can overwrite it. */
+const FLAGGED_KIND = 'flagged-hook-session';
 /** A session's time is rewritten at most this often. */
 const NOTED_EVERY_MS = 10_000;
 /** Covers `NOTED_EVERY_MS`, and the time that a gateway's report can take to arrive. */
@@ -22,38 +24,62 @@ const MISSING_LISTED_MAX = 100;
 interface SessionState {
   /** 0 if it has had no hook call. */
   readonly hookAtMs: number;
+  /** Version 1.3 knows only this mark. */
   readonly wasFlagged?: boolean;
 }
 
-/** The documents that `noteHook` and `checkHook` must have locked. */
-export function presenceKeys({ device, agent, session }: HookSession): [DocumentKey, DocumentKey] {
-  return [
-    { kind: SESSION_KIND, id: `${device} ${agent} ${session}` },
-    { kind: MISSING_KIND, id: `${device} ${agent}` },
-  ];
+export function sessionKey({ device, agent, session }: HookSession): DocumentKey {
+  return { kind: SESSION_KIND, id: `${device} ${agent} ${session}` };
+}
+
+function missingKey({ device, agent }: HookSession): RowKey {
+  return newRow({ kind: MISSING_KIND, id: `${device} ${agent}` });
+}
+
+function flaggedKey(of: HookSession): RowKey {
+  return newRow({ kind: FLAGGED_KIND, id: sessionKey(of).id });
+}
+
+/**
+ * The rows of `noteHook`. Every replica rewrites a session's time, so comparing it would make most
+ * commits lock first. An outdated copy only causes a write that was not due yet.
+ */
+export function presenceKeys(of: HookSession): RowKey[] {
+  return [{ isOverwritten: true, ...sessionKey(of) }, missingKey(of)];
 }
 
 export function noteHook(unit: OpenUnitOfWork, of: HookSession): true {
-  const [sessionKey, missingKey] = presenceKeys(of);
-  const state = stateOf(unit, sessionKey);
+  const state = stateOf(unit.document(sessionKey(of)));
   if (unit.nowMs - state.hookAtMs >= NOTED_EVERY_MS) {
-    put(unit, sessionKey, { ...state, hookAtMs: unit.nowMs });
+    put(unit, sessionKey(of), { ...state, hookAtMs: unit.nowMs });
   }
-  if (unit.document(missingKey) !== undefined) unit.deleteDocument(missingKey);
+  if (unit.document(missingKey(of)) !== undefined) unit.deleteDocument(missingKey(of));
   return true;
 }
 
-export function checkHook(unit: OpenUnitOfWork, { withinMs, ...of }: ToolResults): boolean {
-  const [sessionKey, missingKey] = presenceKeys(of);
-  const state = stateOf(unit, sessionKey);
+/** Whether the session's document shows a hook call in the period of the report. */
+export function hasRunHook(body: string | undefined, withinMs: number, nowMs: number): boolean {
+  return stateOf(body).hookAtMs >= nowMs - withinMs - MARGIN_MS;
+}
+
+/** The rows of `flagUnlessHooked`. */
+export function flagKeys(of: HookSession): RowKey[] {
+  return [sessionKey(of), missingKey(of), flaggedKey(of)];
+}
+
+export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: ToolResults): boolean {
+  const body = unit.document(sessionKey(of));
   const { nowMs } = unit;
-  if (state.hookAtMs >= nowMs - withinMs - MARGIN_MS) return false;
+  if (hasRunHook(body, withinMs, nowMs)) return false;
+  const state = stateOf(body);
   // Audit once per session: another session's hook may clear the flag between reports.
-  if (unit.document(missingKey) === undefined && !state.wasFlagged) {
+  const wasFlagged = state.wasFlagged || unit.document(flaggedKey(of)) !== undefined;
+  if (unit.document(missingKey(of)) === undefined && !wasFlagged) {
     unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
   }
-  put(unit, sessionKey, { ...state, wasFlagged: true });
-  unit.putDocument(missingKey, JSON.stringify({ ...of, atMs: nowMs }), nowMs + MISSING_KEPT_MS);
+  put(unit, sessionKey(of), { ...state, wasFlagged: true });
+  unit.putDocument(flaggedKey(of), '{}', nowMs + SESSION_KEPT_MS);
+  unit.putDocument(missingKey(of), JSON.stringify({ ...of, atMs: nowMs }), nowMs + MISSING_KEPT_MS);
   return true;
 }
 
@@ -62,8 +88,8 @@ export async function missingHooks(store: Store): Promise<MissingHook[]> {
   return documents.map(({ body }) => fromJson(body) as MissingHook);
 }
 
-function stateOf(unit: OpenUnitOfWork, key: DocumentKey): SessionState {
-  return fromJson(unit.document(key) ?? '{"hookAtMs":0}') as SessionState;
+function stateOf(body: string | undefined): SessionState {
+  return fromJson(body ?? '{"hookAtMs":0}') as SessionState;
 }
 
 function put(unit: OpenUnitOfWork, key: DocumentKey, state: SessionState): void {
