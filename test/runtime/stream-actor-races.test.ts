@@ -144,3 +144,13 @@ t.test('a write that gets its lock after its deadline does not undo a later one'
   matches(t, await writing, [{ failure: 'deadline_exceeded' }, 'set']);
   t.equal(slow.read('all', 0), 'a=killed b=lifted');
 });
+
+t.test('a view that is between two pages serves no request that has read ahead', async (t) => {
+  const seen: boolean[] = [];
+  let look = (): unknown => undefined;
+  const { actor, other } = await open({ before: () => void look() }, true);
+  await other.write(set(['a', '1'], ['b', '1']));
+  look = () => seen.push(actor.hasReadSince(0, { kind: 'all', payload: 0 }));
+  await actor.refresh();
+  t.strictSame(seen.slice(0, 2), [true, false]);
+});

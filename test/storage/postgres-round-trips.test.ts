@@ -1,12 +1,19 @@
 /** Optimistic commits and catch-ups with documents take one round trip, and lose no guarantee. */
+import pg from 'pg';
 import t, { type Test } from 'tap';
 import { systemClock } from '#runtime/time/clock.js';
-import { documentName, type Locked, type Position } from '#storage/store.js';
+import {
+  documentName,
+  type Locked,
+  type Position,
+  type RowKey,
+  type Store,
+} from '#storage/store.js';
 import { openEvidence } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
-import { codeOf, keyed } from '../fixtures/postgres/stores.js';
+import { codeOf, keyed, until } from '../fixtures/postgres/stores.js';
 
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
@@ -143,4 +150,80 @@ t.test('identical reads that queue for a connection share a query', async (t) =>
     );
     t.ok(site.trips < 40, `${site.trips} round trips, including those of new connections`);
   }
+});
+
+t.test('catch-up reads that start together share a statement, but not a result', async (t) => {
+  const { site, store, kill } = await setUp(t);
+  const replay = (...streams: string[]) => store.replay(streams, () => undefined);
+  const behind = await replay('other', 'kills');
+  await kill();
+  const current = await replay('kills');
+  const forked = { ...current, cursors: { kills: { ...current.cursors['kills']!, batch: 'ff' } } };
+  const positions = [
+    current,
+    behind,
+    forked,
+    await store.position(),
+    await replay('other'),
+    behind,
+  ];
+  const read = (position: Position) =>
+    store.catchUp(position).then(
+      ({ storeTimeMs: _, ...result }) => result,
+      ({ code }) => code,
+    );
+  const alone = [];
+  for (const position of positions) alone.push(await read(position));
+  matches(t, alone.slice(1, 3), [{ records: [{ key: 'agent' }] }, 'history_changed']);
+  let statements = 0;
+  site.proxy.watch((chunk) => {
+    statements += chunk.toString().split('halo_catch_up').length - 1;
+    return 'pass';
+  });
+  t.strictSame(await Promise.all(positions.map(read)), alone);
+  t.equal(statements, 1);
+});
+
+const SEEN = { kind: 'seen', id: 'one' };
+
+async function put(store: Store, position: Position, row: RowKey, body: string): Promise<void> {
+  await store.commit({ streams: [], position, rows: [row], isOptimistic: true }, () => ({
+    documents: [{ op: 'put', kind: row.kind, id: row.id, body, expiresAtMs: null }],
+  }));
+}
+
+t.test('an overwritten row takes one round trip, although another replica writes it', async (t) => {
+  const { site, store } = await setUp(t);
+  const position = await store.position();
+  const trips: number[] = [];
+  for (let turn = 0; turn < 50; turn += 1) {
+    await put(site.evidence.store, position, SEEN, 'theirs');
+    site.trips = 0;
+    await put(store, position, { ...SEEN, isOverwritten: true }, `ours ${turn}`);
+    trips.push(site.trips);
+  }
+  t.equal(Math.min(...trips), 1);
+  matches(t, await store.documents([SEEN]), [{ body: 'ours 49', version: 100 }]);
+});
+
+t.test('a commit that waits for an overwritten row sees the kills of that time', async (t) => {
+  const { site, store, kill } = await setUp(t);
+  const { url, sql } = site.evidence.database;
+  const position = await store.replay(['kills'], () => undefined);
+  await put(store, position, SEEN, 'first');
+  const holder = new pg.Client({ connectionString: url });
+  await holder.connect();
+  await holder.query('BEGIN; SELECT FROM halo_documents FOR UPDATE');
+  const rows = [{ ...SEEN, isOverwritten: true }];
+  const committed = store.commit({ streams: [], position, rows, isOptimistic: true }, (locked) => ({
+    documents: [{ op: 'put', ...SEEN, body: `${locked.records.length} kill`, expiresAtMs: null }],
+  }));
+  const waiting = `
+    SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'
+      AND query_start < clock_timestamp() - interval '100 ms'`;
+  await until('the commit waits', async () => (await sql(waiting)).length > 0);
+  await kill();
+  await holder.end();
+  await committed;
+  matches(t, await store.documents([SEEN]), [{ body: '1 kill' }]);
 });

@@ -1,6 +1,7 @@
 /** How a module adds a kind of credential that callers present to gateways. */
 import type { AdmissionRequest, Identified } from '#client/admissions/admission-types.js';
 import type { RouteContext } from '#http/routes/route.js';
+import type { ActorContract } from '#runtime/actors/contract.js';
 import type { Problem } from '#runtime/problem.js';
 import type { AgentCredential } from '../decisions/credential.js';
 
@@ -14,6 +15,8 @@ export interface CredentialKind {
   readonly prefix: string;
   /** Rejects with the credential's problem, or with that of a kill. */
   readonly identify: (request: AdmissionRequest, context: RouteContext) => Promise<Identification>;
+  /** The actors that `identify` reads. */
+  readonly reads: readonly ActorContract[];
   /** The errors of `identify` that no route lists. */
   readonly problems: readonly Problem[];
 }

@@ -43,5 +43,6 @@ async function identifyKey(
 export const apiKeyCredential: CredentialKind = {
   prefix: 'halo_key_',
   identify: identifyKey,
+  reads: [apiKeys, agents],
   problems: [apiKeyProblems.api_key_unknown, apiKeyProblems.api_key_expired],
 };

@@ -114,7 +114,8 @@ export type GatewaysBroadcast =
 
 export const gateways = actor(
   'gateways',
-  { threadIndex: 3, hints: 'gateways', broadcast: broadcast<GatewaysBroadcast>() },
+  // On the kill list's thread, so that their frequent polls are one statement.
+  { threadIndex: 2, hints: 'gateways', broadcast: broadcast<GatewaysBroadcast>() },
   {
     /**
      * Maps a token digest to a gateway ID, or fails with `token_unknown`. The caller must index its

@@ -9,13 +9,13 @@ import { BroadcastChannel } from 'node:worker_threads';
 import { killList } from '#actors/kill-list/contract.js';
 import type { ActorHost } from '#runtime/actors/actor-host.js';
 import { askForValue } from '#runtime/actors/ask.js';
+import { CATCH_UP } from '#runtime/streams/read-ahead.js';
 import {
   type Hints,
   openHints,
   type StoreEnvironment,
   type StoreSource,
 } from '#storage/open-store.js';
-import { CATCH_UP } from '#storage/writes/stream.js';
 import { notifiedStreamOf } from './contracts.js';
 
 /** Reaches every thread of this process, and no other process. */

@@ -260,6 +260,7 @@ export class FrontServer {
     const server = new RouteServer({
       routes: [...this.routes, ...scimRoutes],
       host: this.host,
+      refOf: services.refOf,
       context: {
         ...this.modules,
         ask: services.ask,

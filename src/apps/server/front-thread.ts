@@ -64,6 +64,7 @@ const server = new FrontServer(
   data.options,
   {
     ask: actors.ask,
+    ...(data.options.backend === 'postgres' && { refOf: (actor) => actors.placed(actor) }),
     settings,
     outbound: openOutbound(data.outbound),
     openCpuPool: (module, threadsMax) => {

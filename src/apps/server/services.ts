@@ -4,6 +4,7 @@ import type { ActorFigures, Provisions, RejectedFile } from '#actors/leader/cont
 import type { LeaseStatus } from '#actors/leader/metrics.js';
 import type { ChosenFront } from '#http/front/choose-front.js';
 import type { OutboundClient } from '#http/outbound/client.js';
+import type { ActorRef } from '#runtime/actors/ask.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
@@ -40,6 +41,8 @@ export interface FrontOptions extends KnownTokens {
 export interface FrontServices {
   /** Returns an actor's client, as in `ask(devices).revoke(…)`. */
   readonly ask: Ask;
+  /** Lets routes read ahead. Absent if a catch-up read takes no round trip. */
+  readonly refOf?: (actor: string) => ActorRef;
   readonly settings: AcceptedSettings;
   readonly outbound: OutboundClient;
   /** Runs the exports of `module` on worker threads. The pool closes with the HTTP thread. */

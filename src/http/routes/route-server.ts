@@ -3,8 +3,10 @@
  * call the handler, respond. Only forward authentication and WebSocket upgrades bypass it.
  */
 
+import type { ActorRef } from '#runtime/actors/ask.js';
 import { describe } from '#runtime/failure.js';
 import { isStale } from '#runtime/streams/freshness.js';
+import { type ReadAhead, readAhead } from '#runtime/streams/read-ahead.js';
 import {
   type Authenticated,
   type Authentication,
@@ -43,6 +45,8 @@ export interface RouteServerOptions {
   readonly routes: readonly Route[];
   readonly host: ExchangeHost;
   readonly context: RouteContext;
+  /** For `Route.readsAhead`. Absent if a catch-up read takes no round trip. */
+  readonly refOf?: ((actor: string) => ActorRef) | undefined;
   readonly hmacKey: Buffer;
   readonly bearers: BearerAuthenticators;
   /** Absent in a program that has no sessions: cookies are ignored. */
@@ -163,6 +167,7 @@ export class RouteServer {
       // A few compressed bytes can cost megabytes of work, which an unknown caller must not cause.
       const deferred = hasSession || route.body?.acceptsGzip ? Buffer.from(bytes) : undefined;
       if (deferred === undefined) call.readBody(bytes);
+      const ahead = this.readAhead(call);
       let freshSinceMs = 0;
       if (hasSession) call.caller = await sessions.of(session, route, call.isBackground);
       if (typeof bearer === 'function') ({ caller: call.caller, freshSinceMs } = await bearer());
@@ -170,7 +175,8 @@ export class RouteServer {
       if (deferred !== undefined) call.readBody(deferred);
       const confirming = bearers.admin?.confirm?.(call.caller, route);
       if (confirming !== undefined) await confirming;
-      const context = this.contextOf(call);
+      freshSinceMs = Math.min(freshSinceMs, ahead?.sinceMs ?? freshSinceMs);
+      const context = this.contextOf(call, ahead);
       let answer = await route.handle(call as unknown as RouteInput<never, never, never>, context);
       if (exchange.hasEnded) return;
       if (
@@ -195,8 +201,16 @@ export class RouteServer {
     return isStale(freshSinceMs, this.options.host.clock.monotonicMs());
   }
 
-  private contextOf(call: RouteCall): RouteContext {
+  private readAhead({ route, body }: RouteCall): ReadAhead | undefined {
+    const { context, refOf, host } = this.options;
+    if (refOf === undefined || route.readsAhead === undefined) return undefined;
+    const access = { ask: context.ask, refOf, clock: host.clock };
+    return readAhead(access, route.readsAhead(body as never, context));
+  }
+
+  private contextOf(call: RouteCall, ahead: ReadAhead | undefined): RouteContext {
     const { context } = this.options;
+    if (ahead !== undefined) return { ...context, ask: ahead.ask };
     if (call.route.returnsRef || !reportsAuditRef(call.route)) return context;
     const ask = askWithRefs(context.ask, (ref) => {
       call.auditRef ??= ref;

@@ -6,7 +6,7 @@
 import type { Struct } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
 import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
-import type { Ask } from '#runtime/actors/contract.js';
+import type { ActorContract, Ask } from '#runtime/actors/contract.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Problem, problemError } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
@@ -184,6 +184,11 @@ export interface Route {
    * as without this option, caches must not store the response.
    */
   readonly caching?: 'entity-tag' | 'private-entity-tag';
+  /**
+   * The stream actors that the handler will read one after another. On shared storage, their
+   * catch-up reads start together with the caller's lookup. Only for routes without sessions or gzip.
+   */
+  readsAhead?(body: never, context: RouteContext): readonly ActorContract[];
   handle(call: RouteInput<never, never, never>, context: RouteContext): Answer | Promise<Answer>;
 }
 
@@ -209,7 +214,10 @@ export interface AuthenticationRoute {
 export const BODY_BYTES_MAX = 64 * 1024;
 
 interface TypedRoute<Path, Query, Body>
-  extends Omit<Route, 'pathParameters' | 'query' | 'body' | 'answers' | 'problems' | 'handle'> {
+  extends Omit<
+    Route,
+    'pathParameters' | 'query' | 'body' | 'answers' | 'problems' | 'readsAhead' | 'handle'
+  > {
   readonly pathParameters?: Struct<Path, unknown> | Struct<Path, never>;
   readonly query?: Struct<Query, unknown> | Struct<Query, never>;
   readonly body?: {
@@ -225,6 +233,7 @@ interface TypedRoute<Path, Query, Body>
   readonly asks?: ActorCallKind;
   /** The route's own errors. Those of any actor call are added automatically. */
   readonly problems?: readonly Problem[];
+  readsAhead?(body: Body, context: RouteContext): readonly ActorContract[];
   handle(call: RouteInput<Path, Query, Body>, context: RouteContext): Answer | Promise<Answer>;
 }
 

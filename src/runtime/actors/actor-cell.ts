@@ -12,7 +12,8 @@ import { CodedError, describe, type Failure, failure, isFailure, toFailure } fro
 import { FaultSeries } from '../log/fault-series.js';
 import { RESTART_BOUNDS, RestartIntensity } from '../threads/restart-policy.js';
 import { backoffMs } from '../time/backoff.js';
-import { delay, repeat, type Timer } from '../time/clock.js';
+import type { Beat } from '../time/beat.js';
+import { delay, type Timer } from '../time/clock.js';
 import { Waiters } from '../waiters.js';
 import {
   ACTOR_BOUNDS,
@@ -83,14 +84,10 @@ export class ActorCell {
   }
 
   /** Resolves when the state has loaded for the first time. Retries without a deadline. */
-  async open(): Promise<void> {
+  async open(beat: Beat): Promise<void> {
     await this.openUntilComplete();
-    if (this.isStopped()) return;
-    const { clock } = this.environment;
-    if (this.handlers.background) {
-      const { backgroundPeriodMs } = this.bounds;
-      this.backgroundTimer = repeat(clock, backgroundPeriodMs, () => this.background());
-    }
+    if (this.isStopped() || !this.handlers.background) return;
+    this.backgroundTimer = beat.repeat(this.bounds.backgroundPeriodMs, () => this.background());
   }
 
   /** Fails queued calls that are past their deadline, such as those behind a slow commit. */
@@ -106,6 +103,11 @@ export class ActorCell {
       return;
     }
     const lane = this.definition.isWrite(message.kind) ? this.writeLane : this.readLane;
+    const { sinceMs } = message;
+    if (sinceMs !== undefined && this.handlers.hasReadSince?.(sinceMs, message)) {
+      this.respondToReads([message], message.arrivedMs, sinceMs);
+      return;
+    }
     if (lane.offer(message)) return;
     this.metrics.rejected += 1;
     this.answer(message, FULL, 0);
@@ -192,7 +194,7 @@ export class ActorCell {
     }
   }
 
-  private respondToReads(batch: readonly Message[], startedMs: number): void {
+  private respondToReads(batch: readonly Message[], startedMs: number, readMs = startedMs): void {
     const { handlers, metrics } = this;
     for (let position = 0; position < batch.length; position += 1) {
       const message = batch[position] as Message;
@@ -207,7 +209,7 @@ export class ActorCell {
         }
         answer = toFailure(error);
       }
-      this.settle(message, answer, startedMs);
+      this.settle(message, answer, readMs);
     }
     metrics.readHandleMs.observe(this.environment.clock.monotonicMs() - startedMs);
   }
@@ -217,7 +219,7 @@ export class ActorCell {
    */
   private settle(message: Message, answer: unknown, startedMs: number): void {
     if (answer instanceof Escalate) {
-      this.offer({ ...message, kind: answer.kind, payload: answer.payload });
+      this.offer({ ...message, kind: answer.kind, payload: answer.payload, sinceMs: undefined });
     } else if (answer instanceof Promise) {
       this.pendingPromises += 1;
       void answer

@@ -18,7 +18,7 @@ export interface AskPort {
 }
 
 interface Group {
-  readonly message: AskMessage & { readonly payloads: unknown[] };
+  readonly message: AskMessage & { readonly payloads: unknown[]; sinceMs?: number };
   /** A slot is cleared when its response arrives. */
   readonly sinks: (ResponseSink | undefined)[];
   readonly write: boolean;
@@ -155,6 +155,9 @@ export class ActorChannel {
     this.pending += 1;
     const group = this.groupFor(actor, kind, options);
     if (!group.shared || group.open === 0) group.message.payloads.push(payload);
+    const sinceMs = options?.sinceMs;
+    if (sinceMs !== undefined)
+      group.message.sinceMs = Math.max(group.message.sinceMs ?? 0, sinceMs);
     group.sinks.push(sink);
     group.open += 1;
     const isEnough = group.gathering?.add() ?? false;
@@ -168,7 +171,10 @@ export class ActorChannel {
     const shared = options?.shared ?? false;
     for (const group of this.unsent) {
       const { message } = group;
-      const hasSameOptions = group.shared === shared && message.operator === operator;
+      const hasSameOptions =
+        group.shared === shared &&
+        message.operator === operator &&
+        (message.sinceMs === undefined) === (options?.sinceMs === undefined);
       if (hasSameOptions && message.kind === kind && message.actor === actor) return group;
     }
     const write = this.isWrite(actor, kind);

@@ -4,6 +4,7 @@
  */
 
 import { failure } from '../failure.js';
+import { Beat } from '../time/beat.js';
 import { repeat, type Timer } from '../time/clock.js';
 import type { ActorDefinition } from './actor.js';
 import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from './actor.js';
@@ -63,7 +64,8 @@ export class ActorHost {
     this.expiryTimer = repeat(this.environment.clock, EXPIRY_PERIOD_MS, () => {
       for (const cell of this.cells.values()) cell.expire();
     });
-    await Promise.all([...this.cells.values()].map((cell) => cell.open()));
+    const beat = new Beat(this.environment.clock);
+    await Promise.all([...this.cells.values()].map((cell) => cell.open(beat)));
   }
 
   /** Queues every call of the message before running, so that they share a batch. */
@@ -75,11 +77,11 @@ export class ActorHost {
       for (const index of message.payloads.keys()) group.reply(index, unknown, 0);
       return;
     }
-    const { kind, operator, deadlineMs, payloads } = message;
+    const { kind, operator, deadlineMs, sinceMs, payloads } = message;
     const arrivedMs = this.environment.clock.monotonicMs();
     for (let index = 0; index < payloads.length; index += 1) {
       const payload = payloads[index];
-      cell.offer({ kind, payload, deadlineMs, arrivedMs, operator, to: group, index });
+      cell.offer({ kind, payload, deadlineMs, arrivedMs, sinceMs, operator, to: group, index });
     }
     cell.run();
   }
@@ -163,6 +165,7 @@ class LocalRef implements ActorRef {
       payload,
       arrivedMs,
       deadlineMs: arrivedMs + timeoutMs,
+      sinceMs: options.sinceMs,
       operator: options.operator ?? false,
       index: 0,
       to: {

@@ -48,6 +48,8 @@ export interface ActorHandlers {
    * batch, or with `MustReopen` to start over from `open`.
    */
   refresh(batch?: readonly WriteAsk[]): void | Promise<void>;
+  /** Whether a catch-up read that began at `sinceMs` or later has all that this read needs. */
+  hasReadSince?(sinceMs: number, ask: WriteAsk): boolean;
   /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
   read(kind: string, payload: unknown): unknown;
   /** Serves a read after a failed catch-up; undefined if the read needs a fresh view. */

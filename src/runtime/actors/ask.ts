@@ -29,6 +29,11 @@ export interface AskOptions {
   readonly shared?: boolean;
   /** For frequent writes: under load, calls wait for each other. See `gathered-writes.ts`. */
   readonly gathered?: boolean;
+  /**
+   * For a read that a catch-up read may serve if it began at this monotonic time or later. Without
+   * it, the catch-up read must begin after the call. See `read-ahead.ts`.
+   */
+  readonly sinceMs?: number;
 }
 
 /** A reference to an actor, from any thread. Never throws: errors arrive as a `Failure`. */

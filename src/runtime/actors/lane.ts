@@ -11,6 +11,8 @@ export interface Message {
   readonly deadlineMs: number;
   /** Monotonic time of its arrival in the actor's thread. */
   readonly arrivedMs: number;
+  /** See `AskOptions.sinceMs`. */
+  readonly sinceMs?: number | undefined;
   readonly operator: boolean;
   readonly to: Reply;
   /** Its position in its group, passed to `Reply`. */

@@ -13,6 +13,8 @@ export interface AskMessage {
   readonly operator: boolean;
   /** Monotonic time, which all threads share, after which the calls must not run. */
   readonly deadlineMs: number;
+  /** The latest `AskOptions.sinceMs` of the calls. Either all have one, or none. */
+  readonly sinceMs?: number;
   readonly payloads: readonly unknown[];
 }
 

@@ -68,6 +68,10 @@ export class FollowedStreams<State, T extends StoreTypes> {
     return this.reached;
   }
 
+  get isBroken(): boolean {
+    return this.views.some((view) => view.isBroken);
+  }
+
   get isPartial(): boolean {
     return this.views.some((view) => view.isPartial);
   }
@@ -78,8 +82,7 @@ export class FollowedStreams<State, T extends StoreTypes> {
    */
   apply(records: readonly T['record'][], reached: T['position'], more = false): void {
     const { views, behavior } = this;
-    if (views.some((view) => view.isBroken))
-      throw new MustReopen('A shared view has to be replayed.', undefined);
+    if (this.isBroken) throw new MustReopen('A shared view has to be replayed.', undefined);
     if (records.length === 0 && reached === this.reached && !this.isPartial) return;
     const { cursors } = this.reached;
     try {

@@ -54,6 +54,8 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   private storeTimeMs = 0;
   /** Monotonic time of the last successful catch-up. */
   private caughtUpMs = 0;
+  /** When the last catch-up read began, if it succeeded and left nothing unread. */
+  private completeSinceMs = Number.NEGATIVE_INFINITY;
   private replayedRecords = 0;
   /** The documents of the current read batch. Only one batch runs at a time. */
   private prefetched: T['documents'] | undefined;
@@ -95,6 +97,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   }
 
   refresh(batch?: readonly WriteAsk[]): void | Promise<void> {
+    const startedMs = this.context.clock.monotonicMs();
     let caughtUp: ReturnType<StreamStore<T>['catchUp']>;
     try {
       const wanted = batch && this.store.isShared ? this.behavior.prefetch?.(batch) : undefined;
@@ -103,12 +106,12 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
       return this.catchUpFailed(error);
     }
     if (caughtUp instanceof Promise) {
-      this.silentSinceMs ??= this.context.clock.monotonicMs();
+      this.silentSinceMs ??= startedMs;
       return caughtUp.then(
         (result) => {
           this.silentSinceMs = undefined;
           if (batch) this.prefetched = result.documents;
-          return this.apply(result);
+          return this.apply(result, startedMs);
         },
         (error: unknown) => {
           this.lastFault = toFailure(error).detail ?? 'a fault';
@@ -117,7 +120,13 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
       );
     }
     if (batch) this.prefetched = caughtUp.documents;
-    return this.apply(caughtUp);
+    return this.apply(caughtUp, startedMs);
+  }
+
+  hasReadSince(sinceMs: number, ask: WriteAsk): boolean {
+    const { followed } = this;
+    if (followed === undefined || followed.isPartial || followed.isBroken) return false;
+    return this.completeSinceMs >= sinceMs && this.behavior.prefetch?.([ask]) === undefined;
   }
 
   read(kind: string, payload: unknown): unknown {
@@ -293,12 +302,14 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     }
   }
 
-  private apply(result: StreamCatchUp<T>): void | Promise<void> {
+  private apply(result: StreamCatchUp<T>, startedMs: number): void | Promise<void> {
+    this.completeSinceMs = Number.NEGATIVE_INFINITY;
     this.streams().apply(result.records, result.position, result.more);
     this.noteTime(result.storeTimeMs);
     this.caughtUpMs = this.context.clock.monotonicMs();
     const more = result.more || this.streams().isPartial;
     if (more || this.paging) return this.allPages(more);
+    this.completeSinceMs = startedMs;
     this.publishChanges(false);
   }
 
@@ -365,6 +376,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   }
 
   private async catchUpFailed(error: unknown): Promise<void> {
+    this.completeSinceMs = Number.NEGATIVE_INFINITY;
     if (error instanceof CodedError && error.code === HISTORY_CHANGED) {
       await this.historyChanged(error);
     }

@@ -21,6 +21,7 @@ import {
 import { CodedError, type Failure } from '#runtime/failure.js';
 import type { Fence, UnderTerm } from '#runtime/leases/lease.js';
 import type { Log } from '#runtime/log/log.js';
+import { CATCH_UP } from '#runtime/streams/read-ahead.js';
 import { StreamActor } from '#runtime/streams/stream-actor.js';
 import type { Overlay, ReadView, StreamBehavior } from '#runtime/streams/stream-behavior.js';
 import type { RowKey, Store } from '../store.js';
@@ -42,9 +43,6 @@ export interface StreamEnvironment {
 export interface SettingsEnvironment extends StreamEnvironment {
   readonly settings: AcceptedSettings;
 }
-
-/** A no-op read that every stream actor serves. A notification uses it to force a catch-up read. */
-export const CATCH_UP = 'catchUp';
 
 /** Each handler returns a value, a `Failure`, a promise of either, or `Escalate` for a write. */
 export type Reads<C extends ActorContract, State> = {

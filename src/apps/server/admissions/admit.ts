@@ -10,13 +10,15 @@ import type { Infer } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { release } from '#actors/budgets/release.js';
-import type { Decide } from '#actors/decisions/contract.js';
+import { type Decide, decisions } from '#actors/decisions/contract.js';
 import { resourceIdOf } from '#actors/decisions/credential.js';
 import { decide, listDenied, prepare } from '#actors/decisions/decision-flow.js';
 import { messageWithLink } from '#actors/decisions/exceptions.js';
 import { killTargetsOf } from '#actors/decisions/kill-history.js';
 import { fleet } from '#actors/fleet/contract.js';
+import { profilesFile } from '#actors/fleet/profiles/settings.js';
 import { clientVersionsOf } from '#actors/fleet/profiles/staging.js';
+import { releases } from '#actors/releases/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type {
   Admission,
@@ -33,11 +35,12 @@ import type { RouteContext } from '#http/routes/route.js';
 import { timeText } from '#http/schema/schema.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { canonicalRequest } from '#policy/request/request.js';
+import type { ActorContract } from '#runtime/actors/contract.js';
 import { isRecord } from '#runtime/json.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
-import { type Found, identify } from './identify.js';
+import { type Found, identify, kindOf } from './identify.js';
 import type { admissionRequest } from './schemas.js';
 
 const HOLD_TTL_SECONDS = 900;
@@ -63,6 +66,20 @@ class Denial extends Error {
   ) {
     super(detail);
   }
+}
+
+/** The actors that `admit` will probably read. */
+export function actorsReadBy(
+  { credential, requirePosture, decision, hold }: Infer<typeof admissionRequest>,
+  settings: AcceptedSettings,
+  kinds: readonly CredentialKind[],
+): ActorContract[] {
+  const actors = [...kindOf(credential, kinds).reads];
+  if (requirePosture) actors.push(fleet);
+  if (decision && hold) actors.push(decisions);
+  const profiles = settings.of(profilesFile);
+  if (profiles?.enforceVersions && profiles.release !== undefined) actors.push(releases);
+  return actors;
 }
 
 /** Never rejects. */

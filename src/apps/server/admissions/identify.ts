@@ -27,6 +27,16 @@ export interface Found {
   readonly isPostureExempt?: boolean;
 }
 
+type Identifier = Pick<CredentialKind, 'identify' | 'reads'>;
+
+const AGENT_TOKEN: Identifier = { identify: identifyAgent, reads: [agents] };
+const DEVICE_CREDENTIAL: Identifier = { identify: identifyDevice, reads: [devices, agents] };
+
+export function kindOf(credential: string, kinds: readonly CredentialKind[]): Identifier {
+  const added = kinds.find(({ prefix }) => credential.startsWith(prefix));
+  return added ?? (credential.startsWith('eyJ') ? AGENT_TOKEN : DEVICE_CREDENTIAL);
+}
+
 /** Rejects with the credential's problem, or with that of a kill. */
 export async function identify(
   request: AdmissionRequest,
@@ -34,10 +44,8 @@ export async function identify(
   kinds: readonly CredentialKind[],
 ): Promise<Found> {
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
-  const kind = kinds.find(({ prefix }) => request.credential.startsWith(prefix));
-  const isToken = request.credential.startsWith('eyJ');
-  const identifyCaller = kind?.identify ?? (isToken ? identifyAgent : identifyDevice);
-  const { credential, isPostureExempt = false, ...found } = await identifyCaller(request, context);
+  const kind = kindOf(request.credential, kinds);
+  const { credential, isPostureExempt = false, ...found } = await kind.identify(request, context);
   const budgets = budgetsOf(found.caller, request, context.settings);
   return { identified: { budgets, ...found }, credential, isPostureExempt };
 }

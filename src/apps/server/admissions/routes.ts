@@ -6,7 +6,7 @@ import { ADMISSIONS_MAX } from '#client/admissions/admission-requests.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, listOf } from '#http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
-import { admit } from './admit.js';
+import { actorsReadBy, admit } from './admit.js';
 import { LateAdmissions } from './recheck.js';
 import { admission, admissionRequest } from './schemas.js';
 
@@ -47,6 +47,8 @@ export const admissionRoute = (kinds: readonly CredentialKind[]): Route =>
       },
     ],
     problems: kinds.flatMap(({ problems }) => problems),
+    readsAhead: ({ admissions }, { settings }) =>
+      admissions.flatMap((one) => actorsReadBy(one, settings, kinds)),
     handle: async ({ body, caller }, context) => {
       const gateway = caller.kind === 'gateway' ? caller.id : '';
       const { admissions: requests } = body;

@@ -2,6 +2,7 @@
  * The routes that `halod hook` calls, and the one with which gateways check that a hook is running.
  */
 import { array, optional } from 'superstruct';
+import { agents } from '#actors/agents/contract.js';
 import { withKillReason } from '#actors/catalog/kill-reasons.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
@@ -48,6 +49,7 @@ const decideCall = defineRoute({
   },
   answers: [{ status: 200, description: 'What the client must do.', body: hookResult }],
   problems: [...DEVICE_REJECTIONS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
+  readsAhead: ({ actions }) => (actions.length > 0 ? [agents] : []),
   handle: async (request, context) => {
     const { body, caller } = request;
     const { ask } = context;

@@ -1,13 +1,14 @@
 /**
  * The dedicated connection for catch-up reads, which writers waiting on a lock can never occupy. A
- * failure rejects pending reads immediately, and the next read reconnects.
+ * failure rejects pending reads immediately, and the next read reconnects. Reads that start in one
+ * synchronous step, as the background reads of a thread's actors do, share a statement.
  */
 
 import type pg from 'pg';
 import type { Random } from '#runtime/random.js';
 import { backoffMs } from '#runtime/time/backoff.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { Row } from '../../sql.js';
+import type { Row, Statement } from '../../sql.js';
 import { CATCH_UP_PAGE_MAX, type DocumentKey, type Position } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import { type CurrentServer, serverMovedError } from '../connection/current-server.js';
@@ -16,6 +17,7 @@ import { storeClosedError } from '../connection/pool.js';
 import type { QueryTimeout } from '../connection/query-timeout.js';
 import { losesStatements, provesRollback, toStoreError } from '../database-error.js';
 import { keyColumns } from '../tables/documents.js';
+import { CombinedRead } from './combined-read.js';
 import {
   CATCH_UP,
   CATCH_UP_WITH_DOCUMENTS,
@@ -23,7 +25,6 @@ import {
   catchUpParameters,
   catchUpQuery,
   interpretWithDocuments,
-  parseCatchUp,
 } from './journal.js';
 
 /** A later response would be too stale to use. */
@@ -47,6 +48,8 @@ export class CatchUpReader {
   private readonly options: ReaderOptions;
   private connection: DedicatedConnection | undefined;
   private opening: Promise<DedicatedConnection> | undefined;
+  /** Not sent yet, so a caller that joins it still gets a read that begins after its call. */
+  private next: { readonly read: CombinedRead; readonly rows: Promise<Row[]> } | undefined;
   private closed = false;
   private failures = 0;
   private retryAtMs = 0;
@@ -65,8 +68,11 @@ export class CatchUpReader {
     documents?: readonly DocumentKey[],
   ): Promise<CatchUpWithFormat> {
     try {
-      const connection = this.usable() ?? (await this.connect());
-      return await this.read(connection, position, documents);
+      if (documents === undefined) return await this.joinNext(position);
+      const query = catchUpQuery(position, CATCH_UP_PAGE_MAX);
+      const values = [...catchUpParameters(query), ...keyColumns(documents)];
+      const rows = await this.read(CATCH_UP_WITH_DOCUMENTS, values);
+      return interpretWithDocuments(query, documents, rows);
     } catch (error) {
       throw this.failed(error);
     }
@@ -93,15 +99,21 @@ export class CatchUpReader {
     return undefined;
   }
 
-  private async read(
-    connection: DedicatedConnection,
-    position: Position,
-    documents: readonly DocumentKey[] | undefined,
-  ): Promise<CatchUpWithFormat> {
+  private joinNext(position: Position): Promise<CatchUpWithFormat> {
+    if (this.next === undefined) {
+      const read = new CombinedRead(CATCH_UP_PAGE_MAX);
+      const rows = Promise.resolve().then(() => {
+        this.next = undefined;
+        return this.read(CATCH_UP, read.parameters);
+      });
+      this.next = { read, rows };
+    }
+    return this.next.rows.then(this.next.read.add(position));
+  }
+
+  private async read({ name, text }: Statement, values: readonly unknown[]): Promise<Row[]> {
     const { watch, current } = this.options;
-    const query = catchUpQuery(position, CATCH_UP_PAGE_MAX);
-    const { name, text } = documents === undefined ? CATCH_UP : CATCH_UP_WITH_DOCUMENTS;
-    const values = [...catchUpParameters(query), ...(documents ? keyColumns(documents) : [])];
+    const connection = this.usable() ?? (await this.connect());
     const entry = watch.begin(CATCH_UP_MAX_MS, () => connection.destroy());
     let rows: Row[];
     try {
@@ -114,8 +126,7 @@ export class CatchUpReader {
       watch.end(entry);
     }
     if (!connection.isGood) throw serverMovedError();
-    if (documents === undefined) return parseCatchUp(query, rows);
-    return interpretWithDocuments(query, documents, rows);
+    return rows;
   }
 
   private connect(): Promise<DedicatedConnection> {

@@ -85,7 +85,8 @@ const EPOCH = 1;
 const WRITE_FORMAT = 2;
 const RECOVERY = 3;
 const START = 4;
-const NUMBER = 5;
+/** The column with the number of a row's cursor, from 1. */
+export const NUMBER = 5;
 const ID = 6;
 const BATCH = 7;
 const KEY = 8;
@@ -101,9 +102,12 @@ export interface CatchUpQuery {
 /** Divides `recordsMax` evenly among the position's streams. */
 export function catchUpQuery(position: Position, recordsMax: number): CatchUpQuery {
   const streams = Object.keys(position.cursors);
-  const share = Math.floor(recordsMax / Math.max(1, streams.length));
+  return { position, streams, rowsMax: rowsPerCursor(recordsMax, streams.length) };
+}
+
+export function rowsPerCursor(recordsMax: number, cursors: number): number {
   // At least the row at the cursor and one more, or the cursor could never advance.
-  return { position, streams, rowsMax: Math.max(2, share) };
+  return Math.max(2, Math.floor(recordsMax / Math.max(1, cursors)));
 }
 
 export function catchUpParameters({

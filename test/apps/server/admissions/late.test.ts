@@ -188,3 +188,24 @@ t.test('a late receipt is sent, and a late read is not', async (t) => {
   const read = await call(front.url, 'GET', '/api/v1/kill-list', { bearer: GATEWAY_TOKEN });
   matches(t, read, { status: 503, json: { code: 'stale' } });
 });
+
+t.test('an admission is late if what it read ahead is, however fresh its gateway', async (t) => {
+  let nowMs = 1;
+  const actors = new FakeActor(({ kind }) => ({
+    answer: kind === 'authenticate' ? packAllowed(DEVICE_ID, 'ann') : { teams: [], watch: [] },
+  }));
+  const front = await startFront({
+    clock: { ...systemClock, monotonicMs: () => nowMs },
+    refOf: () => actors,
+    gateways: () => {
+      nowMs = 1 + LATE_MS;
+      return { answer: GATEWAY_ID, freshSinceMs: nowMs };
+    },
+  });
+  t.teardown(() => front.close());
+  const admission = { id: 'a', credential: ANN, audience: 'tools', clientAddress: '192.0.2.7' };
+  const sent = { bearer: GATEWAY_TOKEN, body: { admissions: [admission] } };
+  const { json } = await call(front.url, 'POST', '/api/v1/admissions', sent);
+  matches(t, json.admissions, [{ admitted: true }]);
+  t.equal(actors.calls.filter(({ kind }) => kind === 'authenticate').length, 2);
+});
