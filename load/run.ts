@@ -41,10 +41,12 @@ import { runShadowReserve } from './profiles/spending/shadow-reserve.js';
 import { runCompany } from './profiles/whole-server/company.js';
 import { runConsole } from './profiles/whole-server/console.js';
 import { runOverload } from './profiles/whole-server/overload.js';
+import { runRoundTrips } from './profiles/whole-server/round-trips.js';
 import { runSoak } from './profiles/whole-server/soak.js';
 import { RECORD_FILE, recordRun } from './report/record.js';
 import type { LoadReport } from './report/report.js';
 import { reportText } from './report/report-text.js';
+import { useDatabaseDelay } from './servers/database-network.js';
 import { useCheckout } from './servers/halo-servers.js';
 
 const EXIT_FAILED = 1;
@@ -86,6 +88,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
   import: runImport,
   halod: runHalodIdle,
   hook: runHook,
+  'round-trips': runRoundTrips,
   console: runConsole,
   soak: runSoak,
   company: runCompany,
@@ -97,6 +100,7 @@ async function main(argv: readonly string[]): Promise<number> {
   if (parsed.kind === 'usage') return EXIT_USAGE;
   const { options } = parsed;
   if (options.checkout !== undefined) useCheckout(options.checkout);
+  useDatabaseDelay(options.databaseDelayMs);
   const report = await withRunContext(options, (context) =>
     RUNS[options.profile](options, context),
   );

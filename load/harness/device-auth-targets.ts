@@ -9,7 +9,7 @@ import {
   ON_UWS,
 } from '../servers/bare-baselines.js';
 import type { LoadOptions } from './options.js';
-import { cpuRatio, type Measured } from './rounds.js';
+import { cpuRatio, type Measured, rateRatio } from './rounds.js';
 
 /** The number of connections that most targets are set for. */
 const CONNECTIONS = 64;
@@ -29,8 +29,8 @@ export type DeviceAuthRatios = BareRatio & {
   readonly hopAndCatchUpUs?: number;
   /** Like `cpuOfLookUp`, relative to `node:http`. */
   readonly cpuOfNodeHttpLookUp?: number;
-  /** Relative to the server of `--against`. */
-  readonly cpuOfOtherCheckout?: number;
+  /** Requests/s relative to the server of `--against`. */
+  readonly rateOfOtherCheckout?: number;
   /** Server CPU per request of Fastify and pg, relative to Halos. */
   readonly fastifyCpuOfHalos?: number;
   /** The same ratio, including PostgreSQL's CPU time. */
@@ -45,7 +45,7 @@ export function deviceAuthRatios(measured: readonly Measured[]): DeviceAuthRatio
   const other = measured.find(({ name }) => name === OTHER_CHECKOUT);
   const ratios = {
     ...bareRatios(halos, measured),
-    ...(other === undefined ? {} : { cpuOfOtherCheckout: cpuRatio(halos, other) }),
+    ...(other === undefined ? {} : { rateOfOtherCheckout: rateRatio(halos, other) }),
   };
   if (fastify === undefined) return ratios;
   return {
@@ -71,10 +71,14 @@ function bareRatios(halos: Measured, measured: readonly Measured[]): DeviceAuthR
 }
 
 /** The mandatory verdicts, and the performance targets that apply to these options. */
-export function deviceAuthVerdicts(measured: readonly Measured[], options: LoadOptions): Verdict[] {
+export function deviceAuthVerdicts(
+  measured: readonly Measured[],
+  options: LoadOptions,
+  cpuOfOtherCheckout?: number,
+): Verdict[] {
   const { backend, connections, rate, replicas } = options;
   const ratios = deviceAuthRatios(measured);
-  const { fastifyCpuOfHalos, cpuOfNodeHttp, cpuOfOtherCheckout } = ratios;
+  const { fastifyCpuOfHalos, cpuOfNodeHttp } = ratios;
   const verdicts = mandatoryVerdicts(measured);
   // The targets apply to one saturated server. Below saturation, batches are small and costly.
   if (rate !== undefined || replicas > 1) return verdicts;

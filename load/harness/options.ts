@@ -3,7 +3,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { GENERATOR_NAMES, type GeneratorName } from '../generators/generator.js';
 import { PROFILES, type Profile, profileList, profileNamed } from './profile-list.js';
 
-/** The profiles that can alternate with another checkout. */
+/** The profiles that can be compared with another checkout. */
 const COMPARING: readonly string[] = ['device-auth', 'decisions', 'hook', 'conversation'];
 
 export interface LoadOptions {
@@ -25,6 +25,8 @@ export interface LoadOptions {
   readonly subjects?: number;
   /** Archived audit records, for profiles that scale their number. */
   readonly records?: number;
+  /** Added to each round trip to PostgreSQL. */
+  readonly databaseDelayMs?: number;
   readonly generator: GeneratorName;
   /** Also writes the report to this file, as JSON. */
   readonly jsonFile?: string;
@@ -34,7 +36,7 @@ export interface LoadOptions {
   readonly enforce: boolean;
   /** Another built checkout, whose server is measured instead of this one's. */
   readonly checkout?: string;
-  /** Another built checkout, whose server is measured in alternating rounds with this one's. */
+  /** Another built checkout, whose server is compared with this one's. */
   readonly against?: string;
   /** Passed on to `halo-server serve`, for tuning. */
   readonly serverArgs: readonly string[];
@@ -69,6 +71,8 @@ export const FEW_DEVICES = 1_000;
 export const FEW_SUBJECTS = 10;
 /** Far above what the generators can send. */
 const RATE_MAX = 1_000_000;
+/** More than across an ocean. */
+const DATABASE_DELAY_MS_MAX = 200;
 
 interface RawOptions {
   readonly backend?: 'file' | 'postgres';
@@ -82,6 +86,7 @@ interface RawOptions {
   readonly subjects?: number;
   readonly generator: GeneratorName;
   readonly records?: number;
+  readonly databaseDelay?: number;
   readonly json?: string;
   readonly record?: boolean;
   readonly enforce?: boolean;
@@ -149,11 +154,16 @@ function command(action: (options: LoadOptions) => void): Command {
         .choices([...GENERATOR_NAMES])
         .default('autocannon'),
     )
+    .option(
+      '--database-delay <ms>',
+      'Delay each round trip to PostgreSQL, and count statements',
+      whole(1, DATABASE_DELAY_MS_MAX),
+    )
     .option('--json <file>', 'Also write the report as JSON')
     .option('--record', 'Also write the results to docs/reference/performance.md')
     .option('--enforce', 'Fail if a target is missed')
     .option('--checkout <dir>', 'Measure the halo-server of another built checkout')
-    .option('--against <dir>', 'Alternate with the programs of another built checkout')
+    .option('--against <dir>', 'Compare with the programs of another built checkout')
     .option('--server-args <text>', 'Space-separated arguments for halo-server serve')
     .addHelpText('after', `\nProfiles (each has its own defaults):\n${profileList()}`);
   return program.action((name: Profile, raw: RawOptions) => {
@@ -189,6 +199,9 @@ function findConflict(options: LoadOptions, raw: RawOptions): string | undefined
   }
   if (raw.against !== undefined && raw.record) return '--record is for this checkout only';
   if (replicas > 1 && backend !== 'postgres') return 'multiple replicas require --backend postgres';
+  if (raw.databaseDelay !== undefined && backend !== 'postgres') {
+    return '--database-delay requires --backend postgres';
+  }
   const comparesFleets = profile === 'device-scale' || profile === 'console';
   if (comparesFleets && replicas > 1) return `${profile} measures one replica`;
   if (comparesFleets && options.devices <= FEW_DEVICES) {
@@ -206,6 +219,7 @@ function complete(profile: Profile, raw: RawOptions): LoadOptions {
   const entry = profileNamed(profile);
   if (entry === undefined) throw new RangeError(`Unknown profile ${profile}.`);
   const rate = raw.rate ?? entry.rate;
+  const databaseDelayMs = raw.databaseDelay ?? entry.databaseDelayMs;
   const streams = raw.streams ?? entry.streams;
   const records = raw.records ?? entry.records;
   const subjects = raw.subjects ?? entry.subjects;
@@ -224,6 +238,7 @@ function complete(profile: Profile, raw: RawOptions): LoadOptions {
     generator: raw.generator,
     ...(raw.json === undefined ? {} : { jsonFile: raw.json }),
     ...(raw.checkout === undefined ? {} : { checkout: raw.checkout }),
+    ...(databaseDelayMs === undefined ? {} : { databaseDelayMs }),
     ...(raw.against === undefined ? {} : { against: raw.against }),
     record: raw.record ?? false,
     enforce: raw.enforce ?? false,

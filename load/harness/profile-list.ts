@@ -25,6 +25,8 @@ export interface ProfileEntry {
   readonly subjects?: number;
   /** Archived audit records, for profiles that scale their number. */
   readonly records?: number;
+  /** The round trip to PostgreSQL, for a profile that needs one. */
+  readonly databaseDelayMs?: number;
   /** Backend, replicas, connections and rounds cannot be overridden. */
   readonly fixed?: true;
 }
@@ -325,6 +327,19 @@ export const PROFILES = [
     // Only a time limit: the import runs to completion, which can be slow on a shared machine.
     durationSeconds: 300,
     devices: 1_000_000,
+  },
+  {
+    ...ONE_ROUND,
+    name: 'round-trips',
+    title: 'A database across a network',
+    summary: 'round trips and statements of each frequent request, and of an idle replica',
+    backend: 'postgres',
+    replicas: 3,
+    rate: 10,
+    connections: 10,
+    databaseDelayMs: 30,
+    durationSeconds: 15,
+    devices: 20,
   },
   {
     ...ONE_ROUND,

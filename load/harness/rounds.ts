@@ -7,6 +7,11 @@ import type {
   LoadResult,
 } from '../generators/generator.js';
 import { LatencyHistogram, median } from '../report/statistics.js';
+import {
+  type NetworkFigures,
+  networkFigures,
+  statementsSent,
+} from '../servers/database-network.js';
 import type { ServerProcess } from '../servers/server-process.js';
 import { machineCpuMs } from './process-usage.js';
 import { warmUp } from './warm-up.js';
@@ -58,6 +63,7 @@ interface Round {
   readonly result: LoadResult;
   readonly serverCpuMs: number;
   readonly databaseCpuMs: number;
+  readonly statements: number;
   /** CPU time of all processes outside the run. */
   readonly otherCpuMs: number;
   readonly rssBytes: number;
@@ -65,7 +71,7 @@ interface Round {
 }
 
 /** One target's results over all rounds. */
-export interface Measured {
+export interface Measured extends NetworkFigures {
   readonly name: string;
   readonly answered: number;
   readonly errors: number;
@@ -150,7 +156,7 @@ export function rateRatio(measured: Measured, baseline: Measured): number {
   );
 }
 
-function jobFor(target: Target, plan: RoundPlan): LoadJob {
+export function jobFor(target: Target, plan: RoundPlan): LoadJob {
   return {
     urls: target.servers.map(({ url }) => url),
     path: target.path ?? plan.path,
@@ -171,6 +177,7 @@ async function measureOnce(
     target.servers.reduce((total, server) => total + server.usage().cpuMs, 0);
   const machineBefore = machineCpuMs();
   const databaseBefore = plan.databaseCpuMs();
+  const statementsBefore = statementsSent();
   const serverBefore = cpuMs();
   const result = await runLoad();
   const usages = target.servers.map((server) => server.usage());
@@ -181,6 +188,7 @@ async function measureOnce(
     result,
     serverCpuMs,
     databaseCpuMs,
+    statements: statementsSent() - statementsBefore,
     otherCpuMs: Math.max(0, machineCpuMs() - machineBefore - ownCpuMs),
     rssBytes: usages.reduce((total, usage) => total + usage.rssBytes, 0),
     rssPeakBytes: usages.reduce((total, usage) => total + usage.rssPeakBytes, 0),
@@ -219,5 +227,9 @@ function summarize(name: string, rounds: readonly Round[]): Measured {
     rssPeakBytes: last?.rssPeakBytes ?? 0,
     roundsCpuUs,
     roundsPerSecond,
+    ...networkFigures(
+      middle(({ statements, result }) => statements / result.answered),
+      latency.percentile(50) / 1000,
+    ),
   };
 }

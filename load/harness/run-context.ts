@@ -49,8 +49,7 @@ export async function withRunContext<Result>(
   const directory = mkdtempSync(join(tmpdir(), 'halos-load-'));
   const removeDirectory = (): void => rmSync(directory, { recursive: true, force: true });
   process.once('exit', removeDirectory);
-  const generator =
-    options.generator === 'wrk' ? new WrkGenerator(directory) : new AutocannonGenerator();
+  const generator = newGenerator(options, directory);
   const ends: (() => Promise<void>)[] = [() => generator.stop()];
   const errors: unknown[] = [];
   const notes: string[] = [];
@@ -74,6 +73,12 @@ export async function withRunContext<Result>(
   process.off('exit', removeDirectory);
   if (errors.length > 0 || result === undefined) throw new AggregateError(errors, messages(errors));
   return result;
+}
+
+/** A generator runs one job at a time. */
+export function newGenerator({ generator }: LoadOptions, directory: string): Generator {
+  if (generator !== 'wrk') return new AutocannonGenerator();
+  return new WrkGenerator(mkdtempSync(join(directory, 'wrk-')));
 }
 
 function messages(errors: readonly unknown[]): string {

@@ -267,6 +267,11 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['Empty Node process (MB)', fact('emptyMb')],
     ['halod / empty Node', fact('ofEmpty')],
   ],
+  'round-trips': [
+    ['Hook call, round trips under load', fact('hookCallLoadedRoundTrips')],
+    ['Admission, round trips under load', fact('admissionLoadedRoundTrips')],
+    ['Statements/s of an idle replica', fact('idleStatementsPerSecond')],
+  ],
   hook: [
     ['Hook (ms)', fact('hookMs')],
     ['Empty Node process (ms)', fact('emptyMs')],

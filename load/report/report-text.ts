@@ -45,7 +45,8 @@ function settingLines(report: LoadReport): string[] {
   const { profile, options, startedAt } = report;
   const rate = options.rate === undefined ? 'maximum rate' : `${options.rate} requests/s`;
   const replicas = options.replicas === 1 ? '' : `, ${options.replicas} replicas`;
-  const begin = `${profile} on ${options.backend}${replicas}`;
+  const delay = options.databaseDelayMs ? `, database delay ${options.databaseDelayMs} ms` : '';
+  const begin = `${profile} on ${options.backend}${replicas}${delay}`;
   if (options.streams !== undefined) return [`${begin}, ${options.streams} connections`, startedAt];
   if (options.devices === 0) {
     const clients = `${options.connections} clients, ${options.rounds} rounds`;
@@ -93,6 +94,12 @@ const COST_COLUMNS: readonly Column<Measured>[] = [
   ['RSS MB', ({ rssBytes }) => fixed(rssBytes / 1e6, 0)],
 ];
 
+const NETWORK_COLUMNS: readonly Column<Measured>[] = [
+  ['server', ({ name }) => name],
+  ['statements / request', ({ statementsPerRequest = 0 }) => fixed(statementsPerRequest, 2)],
+  ['p50 in round trips', ({ roundTripsPerRequest = 0 }) => fixed(roundTripsPerRequest, 2)],
+];
+
 function serverTable(rows: readonly Measured[]): string[] {
   if (rows.length === 0) return [];
   const others = Math.max(...rows.map(({ otherCores }) => otherCores));
@@ -100,6 +107,7 @@ function serverTable(rows: readonly Measured[]): string[] {
   return [
     ...table(rows, LATENCY_COLUMNS),
     '',
+    ...(rows[0]?.statementsPerRequest === undefined ? [] : [...table(rows, NETWORK_COLUMNS), '']),
     ...table(rows, COST_COLUMNS),
     'CPU and db: server and PostgreSQL time per request; cores and gen.: cores used',
     `by the server and the generator. Background load ${background}.`,

@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import pg from 'pg';
 import { digestOf } from '#identity/secrets.js';
 import { findPostgres } from '#test/fixtures/postgres/binaries.js';
+import type { DistantDatabase } from '#test/fixtures/postgres/distant-database.js';
 import { type PostgresServer, startPostgres } from '#test/fixtures/postgres/server.js';
 import type { LoadDevice } from '../data/devices.js';
 import type { LoadOptions } from '../harness/options.js';
 import { treeCpuMs } from '../harness/process-usage.js';
 import type { RunContext } from '../harness/run-context.js';
+import { startNetwork } from './database-network.js';
 
 /** Two pools of 16 for each of 8 replicas, the baseline's 16, and the superuser's. */
 const CONNECTIONS_MAX = 300;
@@ -45,6 +47,7 @@ export class LoadDatabases {
   private constructor(
     private readonly server: PostgresServer,
     private readonly directory: string,
+    readonly network: DistantDatabase | undefined,
   ) {}
 
   /** Enables fsync, as in production. */
@@ -53,7 +56,7 @@ export class LoadDatabases {
       throw new Error('This run cannot start without PostgreSQL', { cause });
     });
     const server = await startPostgres({ fsync: true, maxConnections: CONNECTIONS_MAX, env });
-    return new LoadDatabases(server, directory);
+    return new LoadDatabases(server, directory, await startNetwork(server));
   }
 
   /** The server version for the report, such as "18.0". */
@@ -95,7 +98,8 @@ export class LoadDatabases {
     await this.server.sql(`CREATE ROLE ${name} LOGIN PASSWORD '${name}'`);
     await this.server.sql(`CREATE DATABASE ${name} OWNER ${name}`);
     const file = join(this.directory, `${name}.url`);
-    writeFileSync(file, `${this.server.url(name, name, name)}\n`, { mode: 0o600 });
+    const url = this.server.url(name, name, name);
+    writeFileSync(file, `${this.network?.proxy.urlOf(url) ?? url}\n`, { mode: 0o600 });
     return file;
   }
 
@@ -142,6 +146,7 @@ export class LoadDatabases {
   }
 
   async stop(): Promise<void> {
+    await this.network?.proxy.stop();
     await this.server.stop('fast');
   }
 }

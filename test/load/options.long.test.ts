@@ -86,6 +86,8 @@ t.test('invalid load options are one-line usage errors', async (t) => {
     'device-auth --checkout ../other --record',
     'device-auth --against ../other --record',
     'holds --against ../other',
+    'device-auth --backend file --database-delay 10',
+    'round-trips --database-delay 0',
     'device-auth --streams 5',
     'idle-streams --streams 0',
     'holds --subjects 50',

@@ -112,3 +112,15 @@ t.test('checks are measured with few subjects and with many', async (t) => {
   );
   t.ok(facts[BARE_RATIO]! > 0 && facts['manyOfFew']! > 0);
 });
+
+t.test('with a database delay, round trips and statements are reported', async (t) => {
+  const directory = folder(t);
+  const json = join(directory, 'report.json');
+  const short = ['--database-delay', '4', '--duration', '0.5', '--json', json];
+  const { facts } = checkedReport(t, await run(directory, 'round-trips', ...short), json);
+  t.ok(facts['hookCallRoundTrips']! >= 2 && facts['hookCallStatements']! >= 3);
+  t.ok(facts['idleStatementsPerSecond']! > 0);
+  const alone = ['--backend', 'postgres', '--rounds', '1', '--connections', '1'];
+  const { measured } = checkedReport(t, await run(directory, 'usage', ...alone, ...short), json);
+  t.ok(measured[0]!.roundTripsPerRequest! >= 2 && measured[0]!.statementsPerRequest! > 2);
+});

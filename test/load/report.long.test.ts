@@ -225,8 +225,9 @@ t.test('targets and columns for absent baselines are neither applied nor recorde
 t.test('the portable front end and another checkout each have a ratio and a target', async (t) => {
   const bare = [measured('bare-uws', 2), measured('bare-look-up', 4), measured('node-http', 8)];
   const all = [measured('halos', 10), ...bare, measured('other', 8)];
-  const { facts, verdicts } = await reportWith(t.testdir({}), all);
-  matches(t, facts, { cpuOfBare: 5, cpuOfNodeHttp: 1.25, cpuOfOtherCheckout: 1.25 });
+  const { facts } = await reportWith(t.testdir({}), all);
+  const verdicts = deviceAuthVerdicts(all, options, 1.25);
+  matches(t, facts, { cpuOfBare: 5, cpuOfNodeHttp: 1.25, rateOfOtherCheckout: 1 });
   t.strictSame(
     verdicts.filter(({ mandatory }) => !mandatory).map(({ what, met }) => [what, met]),
     [

@@ -50,6 +50,7 @@ export const ALONE = [
   'apps/server/database-load',
   'apps/server/evidence-stop',
   'apps/server/half-open',
+  'apps/server/round-trips',
   'apps/server/shutdown-deadline',
   'apps/server/stopped-moments',
   'apps/server/unready',

@@ -1,4 +1,5 @@
 /** Compares installations in alternating rounds, so that noise affects them equally. */
+import { cpuRatioOnOneCore } from '../../harness/one-core.js';
 import { preparationMs } from '../../harness/rounds.js';
 import { isSmokeTest } from '../../harness/warm-up.js';
 import { median } from '../../report/statistics.js';
@@ -8,11 +9,14 @@ import { highestRate, holdsLimit, p95Of } from './decisions-targets.js';
 /** The duration of a round, and of a step of the search. */
 const SHORT_MS = 4_000;
 const ROUNDS = 3;
+/** Twice the replicas share half of the cores. */
+const RATE_SHARE_ON_ONE_CORE = 1 / 4;
 
 /** Medians at the run's rate. The ratios are Halos's figure divided by the other's. */
 export interface Comparison {
   readonly cpuRatio: number;
   readonly databaseCpuRatio: number;
+  readonly p95Ratio: number;
   readonly otherP95Ms: number;
 }
 
@@ -35,8 +39,23 @@ export async function compare(
     databaseCpuRatio: median(
       rounds.map(({ ours, theirs }) => ours.facts.databaseCpuUs / theirs.facts.databaseCpuUs),
     ),
+    p95Ratio: median(rounds.map(({ ours, theirs }) => p95Of(ours.result) / p95Of(theirs.result))),
     otherP95Ms: median(rounds.map(({ theirs }) => p95Of(theirs.result))),
   };
+}
+
+export function compareOnOneCore(
+  halos: DecidingServers,
+  other: DecidingServers,
+  { options: { durationSeconds, rate = 0 }, context }: Site,
+): Promise<number> {
+  const ratePerSecond = rate * RATE_SHARE_ON_ONE_CORE;
+  const job = { ratePerSecond, durationMs: preparationMs(SHORT_MS, durationSeconds) };
+  const loaded = (build: DecidingServers) => ({
+    servers: build.servers,
+    send: async () => (await build.measure(job)).result,
+  });
+  return cpuRatioOnOneCore([loaded(halos), loaded(other)], ROUNDS, context);
 }
 
 /**

@@ -3,6 +3,11 @@
 import type { DecisionsJob, DecisionsResult } from '../../generators/decision-traffic.js';
 import { runJob } from '../../generators/job-process.js';
 import { ALL_KINDS, KindTally } from '../../report/kind-tally.js';
+import {
+  type NetworkFigures,
+  networkFigures,
+  statementsSent,
+} from '../../servers/database-network.js';
 import type { LoadDatabases } from '../../servers/databases.js';
 import type { ServerProcess } from '../../servers/server-process.js';
 
@@ -29,6 +34,7 @@ export type SaturatedFacts = Readonly<
 export interface SaturationResult {
   readonly result: DecisionsResult;
   readonly facts: SaturatedFacts;
+  readonly network: NetworkFigures;
 }
 
 /** Runs the job and measures throughput. CPU time per decision includes the warm-up. */
@@ -40,13 +46,16 @@ export async function measureSaturation(
 ): Promise<SaturationResult> {
   const cpuMs = (): number => servers.reduce((sum, server) => sum + server.usage().cpuMs, 0);
   const databaseCpuMs = (): number => databases?.cpuMs() ?? 0;
+  const statementsBefore = statementsSent();
   const serverBefore = cpuMs();
   const databaseBefore = databaseCpuMs();
   const result = await requestDecisions(job, SCRIPTS[generator]);
   const row = rowsOf(result).find(({ kind }) => kind === ALL_KINDS);
   const usOfEach = (ms: number): number => (ms * 1000) / result.answered;
+  const statements = statementsSent() - statementsBefore;
   return {
     result,
+    network: networkFigures(statements / result.answered, row?.p50Ms ?? Number.NaN),
     facts: {
       saturatedPerSecond: ((row?.answered ?? 0) * 1000) / result.elapsedMs,
       saturatedP50Ms: row?.p50Ms ?? Number.NaN,

@@ -19,11 +19,12 @@ import { LoadDatabases } from '../../servers/databases.js';
 import { serverOf } from '../../servers/halo-servers.js';
 import { DecidingServers, type Site } from './deciding-servers.js';
 import { compareWithCerbos } from './decisions-cerbos.js';
-import { type Comparison, compare, searchRate } from './decisions-compared.js';
+import { type Comparison, compare, compareOnOneCore, searchRate } from './decisions-compared.js';
 import { rowsOf } from './decisions-saturated.js';
 import { decisionVerdicts, holdsLimit, p95Of } from './decisions-targets.js';
 
 const SATURATED_MS = 8_000;
+const P95_OF_FLOOR_MAX = 1.2;
 
 export async function runDecisions(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const policy = join(context.directory, 'policy');
@@ -85,6 +86,8 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
       steadyServerCpuUs: paced.facts.serverCpuUs,
       steadyDatabaseCpuUs: paced.facts.databaseCpuUs,
       cpuOfFloor: floor.cpuRatio,
+      p95OfFloor: floor.p95Ratio,
+      ...paced.network,
       floorP95Ms: floor.otherP95Ms,
       ...compared,
       ...fast.facts,
@@ -93,6 +96,7 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
     },
     verdicts: [
       ...decisionVerdicts({ ...runs, others, missingFromLog }),
+      verdict('p95 / the floor’s', floor.p95Ratio, ['at most', P95_OF_FLOOR_MAX, ' ×']),
       ...(ofCerbos === undefined
         ? []
         : [verdict('decisions/s of one replica / Cerbos', ofCerbos, ['at least', 1, ' ×'])]),
@@ -127,12 +131,14 @@ async function compareCheckouts(
   await warmUp(count(halos) - count(other), durationSeconds, send);
   const rate = await searchRate(halos, ceiling, site);
   const otherRate = await searchRate(other, ceiling, site);
-  const { cpuRatio, databaseCpuRatio, otherP95Ms } = await compare(halos, other, site);
+  const { databaseCpuRatio, p95Ratio, otherP95Ms } = await compare(halos, other, site);
+  const cpuRatio = await compareOnOneCore(halos, other, site);
   for (const server of other.servers) await server.stop();
   return {
     cpuOfOtherCheckout: cpuRatio,
     databaseCpuOfOtherCheckout: databaseCpuRatio,
     highestRateOfOtherCheckout: rate / otherRate,
+    p95OfOtherCheckout: p95Ratio,
     otherCheckoutP95Ms: otherP95Ms,
   };
 }

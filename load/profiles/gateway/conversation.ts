@@ -5,7 +5,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { type ConversationShape, conversations, requestTails } from '../../data/conversation.js';
 import { type Calls, sendCalls } from '../../generators/model-calls.js';
-import { OTHER_CHECKOUT } from '../../harness/device-auth-targets.js';
+import { cpuRatioOnOneCore } from '../../harness/one-core.js';
 import type { LoadOptions } from '../../harness/options.js';
 import {
   cpuRatio,
@@ -67,9 +67,6 @@ function factsOf(measured: readonly Measured[]) {
     imagesOfBare: cpu('halo-up', 'bare-proxy', 'images'),
     firstByteMs,
     bareFirstByteMs: of('bare-proxy alone').p50Ms,
-    ...(measured.some(({ name }) => name.startsWith(OTHER_CHECKOUT)) && {
-      cpuOfOtherCheckout: cpu('halo-up', OTHER_CHECKOUT, 'text'),
-    }),
     ...(hasLitellm && {
       litellmCpu: cpu('litellm', 'halo-up', 'text'),
       litellmImagesCpu: cpu('litellm', 'halo-up', 'images'),
@@ -113,12 +110,19 @@ export async function runConversation(
   for (const target of targetsOf('short', [bare])) {
     await warmUp(WARM_UP_CALLS, options.durationSeconds, () => send(target, stepMs));
   }
+  const roundMs = (options.durationSeconds * 1000) / options.rounds;
   const measured = await measureTurns(targets, send, {
-    roundMs: (options.durationSeconds * 1000) / options.rounds,
+    roundMs,
     rounds: options.rounds,
     databaseCpuMs: () => 0,
     progress: context.progress,
   });
+  const [ours, theirs] = targetsOf('text', []).map((target) => ({
+    servers: target.servers,
+    send: () => send(target, roundMs),
+  }));
+  const cpuOfOtherCheckout =
+    ours && theirs && (await cpuRatioOnOneCore([ours, theirs], options.rounds, context));
   const untilMs = performance.now() + RECORDED_WITHIN_MS;
   while ((await setup.recordedCalls()) !== answered && performance.now() < untilMs) await wait(100);
   const miscounted = Math.abs((await setup.recordedCalls()) - answered);
@@ -126,7 +130,7 @@ export async function runConversation(
   const { litellmCpu, litellmFirstByte } = facts;
   return reportOf(options, context, undefined, {
     measured,
-    facts,
+    facts: { ...facts, ...(cpuOfOtherCheckout !== undefined && { cpuOfOtherCheckout }) },
     verdicts: [
       ...mandatoryVerdicts(measured),
       verdict('miscounted calls', miscounted, ['at most', 0, ''], true),

@@ -23,9 +23,10 @@ import {
   deviceAuthVerdicts,
   OTHER_CHECKOUT,
 } from '../../harness/device-auth-targets.js';
+import { cpuRatioOnOneCore, type LoadedBuild } from '../../harness/one-core.js';
 import type { LoadOptions } from '../../harness/options.js';
-import { measureInTurn, type Target } from '../../harness/rounds.js';
-import type { RunContext } from '../../harness/run-context.js';
+import { jobFor, measureInTurn, type Target } from '../../harness/rounds.js';
+import { newGenerator, type RunContext } from '../../harness/run-context.js';
 import { meanBatch, type ReadBatches, readBatches } from '../../harness/server-metrics.js';
 import { untilVerified } from '../../harness/warm-up.js';
 import { HALOS, type LoadReport, reportOf } from '../../report/report.js';
@@ -58,7 +59,7 @@ export async function runDeviceAuth(
   }
 
   const batchesBefore = await batchesOf(halo);
-  const measured = await measureInTurn(targets, context.generator, {
+  const plan = {
     path: DEVICE_AUTH_PATH,
     connections: options.connections,
     ...(options.rate === undefined ? {} : { ratePerSecond: options.rate }),
@@ -66,15 +67,27 @@ export async function runDeviceAuth(
     rounds: options.rounds,
     databaseCpuMs: () => databases?.cpuMs() ?? 0,
     progress: context.progress,
-  });
+  };
+  const measured = await measureInTurn(targets, context.generator, plan);
   const batchesAfter = await batchesOf(halo);
+  const loaded = (wanted: string): LoadedBuild => {
+    const target = targets.find(({ name }) => name === wanted) as Target;
+    const generator = newGenerator(options, context.directory);
+    context.onEnd(() => generator.stop());
+    return { servers: target.servers, send: () => generator.run(jobFor(target, plan)) };
+  };
+  const cpuOfOtherCheckout =
+    options.against === undefined
+      ? undefined
+      : await cpuRatioOnOneCore([loaded(HALOS), loaded(OTHER_CHECKOUT)], options.rounds, context);
   context.progress('checking each credential again');
   await checkHalo(halo, devices, lastOf(halo.servers));
-  const verdicts = deviceAuthVerdicts(measured, options);
+  const verdicts = deviceAuthVerdicts(measured, options, cpuOfOtherCheckout);
   return reportOf(options, context, databases, {
     measured,
     facts: {
       ...deviceAuthRatios(measured),
+      ...(cpuOfOtherCheckout !== undefined && { cpuOfOtherCheckout }),
       requestsPerCatchUp: meanBatch(batchesBefore, batchesAfter),
     },
     verdicts,

@@ -6,7 +6,7 @@
  * cores the generator would limit the load. The throughput in this run is therefore that of one
  * core.
  */
-import { spawnSync } from 'node:child_process';
+
 import { randomInt } from 'node:crypto';
 import { cpus } from 'node:os';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -14,6 +14,7 @@ import { enrollDevices, firstDevice, type LoadDevice, revokeDevice } from '../..
 import { runJob } from '../../generators/job-process.js';
 import { nowMs } from '../../generators/open-loop.js';
 import type { OverloadJob, OverloadResult } from '../../generators/overload-process.js';
+import { pin } from '../../harness/one-core.js';
 import type { LoadOptions } from '../../harness/options.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
@@ -225,10 +226,9 @@ interface Shares {
 }
 
 /** Pins all server threads to the first core, and leaves the rest to the generators. */
-function shareCores({ ready }: ServerProcess): Shares {
+function shareCores(server: ServerProcess): Shares {
   const all = cpus().length;
-  const args = ['--all-tasks', '--pid', '--cpu-list', '0', String(ready.pid)];
-  if (all < 2 || spawnSync('taskset', args).status !== 0) {
+  if (all < 2 || !pin(server, '0')) {
     return { server: all, generators: undefined };
   }
   return { server: 1, generators: `1-${all - 1}` };
