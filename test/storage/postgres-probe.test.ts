@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { type Clock, delay, systemClock } from '#runtime/time/clock.js';
 import { DATABASE_FORMAT_NEWEST } from '#storage/envelope.js';
 import { PING_MAX_MS, PostgresProbe } from '#storage/postgres/connection/probe.js';
 import { toStoreError } from '#storage/postgres/database-error.js';
@@ -17,8 +17,7 @@ import {
   type TestDatabase,
 } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
-import { codeOf, openStore, timed, until } from '../fixtures/postgres/stores.js';
-import { quickEnough } from '../fixtures/quick-enough.js';
+import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 
 // Each test has its own server, and most of the time it waits.
 t.jobs = 4;
@@ -60,12 +59,13 @@ async function succeeds(probe: PostgresProbe): Promise<void> {
   await probe.ping().finally(() => patient.delete(probe));
 }
 
+/** The leeway begins when the timeout can fire, which a stall of this process also delays. */
 async function fails(t: Test, probe: PostgresProbe, what: string): Promise<void> {
-  await quickEnough(t, PING_MAX_MS + LEEWAY_MS, `${what}: within its bound`, async () => {
-    const { ms, code } = await timed(() => probe.ping());
-    t.equal(code, 'store_unavailable', what);
-    return ms;
-  });
+  const failed = codeOf(() => probe.ping());
+  const overdue = delay(systemClock, PING_MAX_MS).then(() => delay(systemClock, LEEWAY_MS));
+  const isInTime = await Promise.race([failed.then(() => true), overdue]);
+  t.equal(await failed, 'store_unavailable', what);
+  t.ok(isInTime, `${what}: within its bound`);
 }
 
 /** Connects as the superuser until the server is full. The result closes those connections. */
