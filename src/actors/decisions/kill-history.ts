@@ -59,6 +59,7 @@ export function killedParty(
   parties: readonly Party[],
   storeTimeMs: number,
 ): KillTarget | undefined {
+  if (kills.entries.size === 0) return undefined;
   return parties
     .flatMap(targetsOf)
     .flatMap((target) => killsOf(kills, target))
