@@ -213,7 +213,7 @@ t.test('the backlog becomes unknown only after its query fails', async (t) => {
   const one = await replica(t, url, newSigningKeyPem());
   const evidence = one.store.evidence as { pending(): Promise<number> };
   let fail: (error: Error) => void = () => undefined;
-  await new Promise<void>((call) => {
+  const isCalled = new Promise<void>((call) => {
     evidence.pending = () => {
       call();
       return new Promise((_, reject) => {
@@ -221,9 +221,39 @@ t.test('the backlog becomes unknown only after its query fails', async (t) => {
       });
     };
   });
+  await recordMany([one], 1);
+  await isCalled;
   t.type(one.facts()['lagRecords'], 'number', 'during the next query');
   fail(new Error('the store is away'));
   await until('it is unknown', async () => one.facts()['lagRecords'] === null);
+});
+
+t.test('an idle chainer notices another’s event, and the loss of the newest record', async (t) => {
+  const { url, sql } = await cluster.database();
+  const pem = newSigningKeyPem();
+  const schedule: Clock['schedule'] = (callback, ms) => systemClock.schedule(callback, ms / 20);
+  const one = await replica(t, url, pem, { clock: { ...systemClock, schedule } });
+  const { evidence } = one.store;
+  const { drain, idleMark } = evidence;
+  let ticksWithoutDrain = 0;
+  evidence.idleMark = () => {
+    ticksWithoutDrain += 1;
+    return idleMark!();
+  };
+  evidence.drain = (limit) => {
+    ticksWithoutDrain = 0;
+    return drain(limit);
+  };
+  await until('it is idle', () => ticksWithoutDrain > 2);
+  const parts = evidenceParts(pem, systemClock, seededRandom(0));
+  const by = { type: 'test', id: 'other' };
+  const event = parts.recorder.event({ kind: 'test.other', by, atMs: Date.now(), data: {} });
+  await recordIn(openPatientStore(t, url, { evidence: parts.store }), [event]);
+  await until('it is chained', async () => (await evidence.pending()) === 0);
+  await until('it is idle again', () => ticksWithoutDrain > 2);
+  await sql(`DELETE FROM halo_audit WHERE ref = '${event.ref}'`);
+  await until('it has stopped', () => Boolean(one.facts()['stopped']));
+  t.match(one.facts()['stopped'], /^damaged/);
 });
 
 t.test('checkpoints are written every thousand records, and on demand', async (t) => {
