@@ -59,7 +59,10 @@ async function untilQuiet(network: DistantDatabase): Promise<void> {
 }
 
 /** The statements a second of all replicas together, and of each name. */
-export async function idleRates(network: DistantDatabase, durationMs: number) {
+export async function idleRates(
+  network: DistantDatabase,
+  durationMs: number,
+): Promise<{ total: number; byName: Record<string, number> }> {
   const startMs = performance.now();
   const statements = await network.during(() => wait(durationMs));
   const share = 1000 / (performance.now() - startMs);

@@ -186,7 +186,7 @@ export interface Route {
   readonly caching?: 'entity-tag' | 'private-entity-tag';
   /**
    * The stream actors that the handler will read one after another. On shared storage, their
-   * catch-up reads start together with the caller's lookup. Only for routes without sessions or gzip.
+   * catch-up reads start together with the caller's lookup. Not for routes with sessions or gzip.
    */
   readsAhead?(body: never, context: RouteContext): readonly ActorContract[];
   handle(call: RouteInput<never, never, never>, context: RouteContext): Answer | Promise<Answer>;

@@ -102,12 +102,12 @@ export class ActorCell {
       this.answer(message, this.reason, 0);
       return;
     }
-    const lane = this.definition.isWrite(message.kind) ? this.writeLane : this.readLane;
     const { sinceMs } = message;
     if (sinceMs !== undefined && this.handlers.hasReadSince?.(sinceMs, message)) {
       this.respondToReads([message], message.arrivedMs, sinceMs);
       return;
     }
+    const lane = this.definition.isWrite(message.kind) ? this.writeLane : this.readLane;
     if (lane.offer(message)) return;
     this.metrics.rejected += 1;
     this.answer(message, FULL, 0);
