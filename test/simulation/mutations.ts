@@ -91,8 +91,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'catch-up: it also serves reads that arrive while it runs',
     file: ACTOR_CELL,
-    find: /respondToReads\(batch, startedMs\) \{/,
-    put: `respondToReads(early, startedMs) {
+    find: /respondToReads\(batch, startedMs, readMs = startedMs\) \{/,
+    put: `respondToReads(early, startedMs, readMs = startedMs) {
       const batch = [...early, ...this.readLane.take(this.bounds.readBatchMax)];`,
   },
   {
