@@ -14,7 +14,7 @@ import { GatewaySite } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { isIsolated, runIsolated } from './fixtures/workstation.js';
 
-const GUIDE = readFileSync('docs/guides/agents.md', 'utf8');
+const GUIDE = readFileSync('docs/guides/api-keys.md', 'utf8');
 const CODEX_CONFIG = /```toml\n([^`]*)```/.exec(GUIDE)?.[1] ?? '';
 const CODEX_OFFLINE = [
   'check_for_update_on_startup',

@@ -123,7 +123,7 @@ for (const [client, own] of [
 
 t.test('the manual’s dev container survives a rebuild as the same device', async (t) => {
   if (!requirePrograms(t, 'curl')) return;
-  const guide = readFileSync('docs/guides/agents.md', 'utf8');
+  const guide = readFileSync('docs/operations/laptops.md', 'utf8');
   const page = guide.split('### Set up a dev container\n')[1]!;
   const block = (language: string): string => page.split(`\`\`\`${language}`)[1]!.split('```')[0]!;
   t.match(JSON.parse(block('json')).mounts[0], /^type=volume,.*target=USER_HOME\/\.halod$/);
