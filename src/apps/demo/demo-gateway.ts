@@ -11,12 +11,15 @@ import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, DemoGateway } from './demo.js';
 
 export const DEMO_MODEL = 'demo-chat';
-const PRICES = { [DEMO_MODEL]: { input: 15, output: 75 } };
+const PRICE = { input: 15, output: 75 };
+const MODEL = { provider: 'mock', maxInputTokens: 128e3, maxOutputTokens: 4096 };
 
 interface Settings {
   readonly name: string;
   readonly providerUrl: string;
   readonly budget: Budget;
+  /** Default: only `DEMO_MODEL`. All have the same price. */
+  readonly models?: readonly string[];
   /** Additional fields for the configuration file. */
   readonly more?: object;
 }
@@ -24,20 +27,21 @@ interface Settings {
 /** Registers a gateway and resolves when it is ready. It stops with the demo. */
 export async function startDemoGateway(
   demo: Demo,
-  { name, providerUrl, budget, more }: Settings,
+  { name, providerUrl, budget, models = [DEMO_MODEL], more }: Settings,
 ): Promise<DemoGateway> {
   const { token } = await demo.call<{ token: string }>('POST', '/api/v1/gateways', { name });
   const directory = join(demo.directory, name);
   const config = {
     providers: [{ name: 'mock', dialect: 'openai', url: providerUrl }],
-    models: [{ name: DEMO_MODEL, provider: 'mock', maxInputTokens: 128e3, maxOutputTokens: 4096 }],
+    models: models.map((model) => ({ name: model, ...MODEL })),
     pricesFile: 'prices.yaml',
     budgets: [budget],
     ...more,
   };
+  const prices = Object.fromEntries(models.map((model) => [model, PRICE]));
   mkdirSync(directory);
   writeFileSync(join(directory, 'gateway.yaml'), JSON.stringify(config));
-  writeFileSync(join(directory, 'prices.yaml'), JSON.stringify({ prices: PRICES }));
+  writeFileSync(join(directory, 'prices.yaml'), JSON.stringify({ prices }));
   const gateway = new Gateway({
     config: await readGatewayConfig(join(directory, 'gateway.yaml')),
     serverUrls: [demo.url],
@@ -67,4 +71,10 @@ export function callModel(
     headers: { authorization: `Bearer ${credential}`, 'content-type': 'application/json' },
     body: JSON.stringify({ model: DEMO_MODEL, messages, ...fields }),
   });
+}
+
+/** Calls the gateway that charges users. Throws unless the call succeeds. */
+export async function completeCall(demo: Demo, credential: string, fields: object): Promise<void> {
+  const gateway = demo.gateways[0] as DemoGateway;
+  await demo.send('a model call', () => callModel(gateway, credential, fields));
 }

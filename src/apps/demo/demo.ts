@@ -32,6 +32,8 @@ export class Demo {
   readonly gateways: DemoGateway[] = [];
   /** Credentials of the devices that stay in use. */
   readonly deviceCredentials: string[] = [];
+  /** Credentials of the other unrevoked devices. */
+  readonly idleCredentials: string[] = [];
   /** Variables for the user's shell. */
   readonly environment: Record<string, string> = {};
   private readonly cleanups: (() => unknown)[] = [];
@@ -61,12 +63,17 @@ export class Demo {
       'idempotency-key': uuidV7(systemRandom, systemClock.wallMs()),
     };
     const sent = { method, headers, ...(body && { body: JSON.stringify(body) }) };
+    return this.send(`${method} ${path}`, () => fetch(this.url + path, sent));
+  }
+
+  /** Returns the body of the successful response, with the retries of `call`. */
+  async send<Body>(name: string, request: () => Promise<Response>): Promise<Body> {
     for (let attempt = 1; ; attempt += 1) {
-      const response = await fetch(this.url + path, sent);
+      const response = await request();
       const text = await response.text();
       if (response.ok) return fromJson(text || '{}') as Body;
       if (response.status !== 503 || attempt === ATTEMPTS_MAX || this.isStopped)
-        throw new Error(`${method} ${path} returned ${response.status}: ${text}`);
+        throw new Error(`${name} returned ${response.status}: ${text}`);
       await delay(systemClock, RETRY_PAUSE_MS);
     }
   }

@@ -5,18 +5,19 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { signPointer } from '#actors/fleet/pointer/jws.js';
 import { publicKeyOf } from '#cli/files/signing-key.js';
+import { packageVersion } from '#cli/program/version.js';
 import { systemClock } from '#runtime/time/clock.js';
-import type { Sample } from './demo.js';
+import type { Demo, Sample } from './demo.js';
 
 const DIGESTS = { current: 'sha256:9f2c41d7', previous: 'sha256:5be80a13', old: 'sha256:17c4e6f0' };
 const DAY_SECONDS = 86_400;
 const REPORT_EVERY_MS = 5 * 60_000;
 
-/** Device 12, the demo employee's laptop, fails the encryption rule. */
+/** Device 12, the demo employee's laptop, fails the encryption rule. Device 7 is outdated. */
 function factsOf(index: number): object {
   const age = index % 23 === 7 ? 2 : index % 4 === 1 ? 1 : 0;
   return {
-    halodVersion: ['1.4.0', '1.3.2', '1.1.0'][age],
+    halodVersion: index === 7 ? '1.2.0' : packageVersion(),
     releaseDigest: Object.values(DIGESTS)[age],
     diskEncrypted: index % 41 !== 12,
     screenLockMinutes: index % 52 === 30 ? 60 : 5,
@@ -30,7 +31,18 @@ async function startRegistry(jws: string): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/stable.jws`;
 }
 
-/** Most devices in use are compliant. Unused devices never report. */
+/** Sends a fleet report as the device with this credential. */
+export function report<Body>(
+  demo: Demo,
+  credential: string,
+  kind: string,
+  data: object,
+): Promise<Body> {
+  const at = new Date(systemClock.wallMs()).toISOString();
+  return demo.call('POST', '/api/v1/fleet/reports', { kind, at, data }, credential);
+}
+
+/** Most devices in use are compliant. Idle devices report no posture. */
 export const fleetSample: Sample = {
   async preparePolicy() {
     const { privateKey } = generateKeyPairSync('ed25519');
@@ -56,11 +68,9 @@ release:
   },
   async seed(demo) {
     const reportAll = (): Promise<unknown>[] =>
-      demo.deviceCredentials.map((credential, index) => {
-        const at = new Date(systemClock.wallMs()).toISOString();
-        const report = { kind: 'device', at, data: factsOf(index) };
-        return demo.call('POST', '/api/v1/fleet/reports', report, credential);
-      });
+      demo.deviceCredentials.map((credential, index) =>
+        report(demo, credential, 'device', factsOf(index)),
+      );
     await Promise.all(reportAll());
     demo.every(REPORT_EVERY_MS, () => Promise.allSettled(reportAll()));
   },

@@ -7,13 +7,15 @@ import { openMockProvider } from '#apps/gateway/mock-provider.js';
 import { fromJson } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
-import { startDemoGateway } from './demo-gateway.js';
+import { DEMO_MODEL, startDemoGateway } from './demo-gateway.js';
 import { AGENT_BUDGET, USER_BUDGET } from './spending.js';
 
 /** Long enough to watch a kill wait for the slow gateway. */
 const LAG_MS = 6_000;
 /** Slow enough to kill a streamed response while it is in progress. */
 const WORD_MS = 200;
+const RETIRED_MODEL = 'legacy-chat-v1';
+const SHARED = { models: [DEMO_MODEL, RETIRED_MODEL], more: { secretNotices: true } };
 const GATEWAYS = [
   { name: 'edge-us-east', budget: { name: USER_BUDGET, unit: 'microusd', per: 'user' } },
   { name: 'edge-eu-west', budget: { name: AGENT_BUDGET, unit: 'microusd', per: 'agent' } },
@@ -50,10 +52,11 @@ export const gatewaySample: Sample = {
     const provider = await openMockProvider(WORD_MS);
     demo.onStop(provider.close);
     for (const gateway of GATEWAYS) {
-      demo.gateways.push(await startDemoGateway(demo, { ...gateway, providerUrl: provider.url }));
+      const settings = { ...SHARED, ...gateway, providerUrl: provider.url };
+      demo.gateways.push(await startDemoGateway(demo, settings));
     }
     await connectSlowGateway(demo, await createGateway(demo, 'ci-runners'));
-    await demo.call('PUT', '/api/v1/kill-list/model/legacy-chat-v1', {
+    await demo.call('PUT', `/api/v1/kill-list/model/${RETIRED_MODEL}`, {
       reason: 'Retired by the provider.',
     });
   },

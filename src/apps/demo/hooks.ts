@@ -6,6 +6,7 @@ import { bodyOf } from '#apps/halod/hook/event.js';
 import { shellWord } from '#cli/program/shell-word.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
+import { EMPLOYEE, laptopOf } from './people.js';
 
 const EGRESS = `entity Host;
 action "egress" appliesTo { principal: [Agent], resource: [Host], context: { local?: Bool } };
@@ -20,9 +21,26 @@ const HOME = '/Users/demo';
 const STATE = 'halod';
 const EVENT = 'terraform-apply.json';
 
-function eventOf(command: string): string {
-  const event = { session_id: 'demo-deploy', cwd: `${HOME}/infra`, tool_name: 'Bash' };
+function eventOf(command: string, session = 'demo-deploy'): string {
+  const event = { session_id: session, cwd: `${HOME}/infra`, tool_name: 'Bash' };
   return JSON.stringify({ ...event, tool_input: { command } });
+}
+
+/** Requests a decision on a command, as the hook does on the device with this credential. */
+export async function callHook(
+  demo: Demo,
+  credential: string,
+  command: string,
+  session?: string,
+): Promise<void> {
+  const source = {
+    client: 'claude-code',
+    home: HOME,
+    environment: {},
+    gatewayServers: [],
+  } as const;
+  const body = await bodyOf(eventOf(command, session), source);
+  await demo.call('POST', '/api/v1/hooks/calls', body, credential);
 }
 
 /**
@@ -44,17 +62,8 @@ export const hookSample: Sample = {
   async seed(demo) {
     // Uses the employee's device, because the admin and the approver cannot approve their own
     // calls.
-    const credential = demo.deviceCredentials[12];
-    const source = {
-      client: 'claude-code',
-      home: HOME,
-      environment: {},
-      gatewayServers: [],
-    } as const;
-    for (const command of COMMANDS) {
-      const body = await bodyOf(eventOf(command), source);
-      await demo.call('POST', '/api/v1/hooks/calls', body, credential);
-    }
+    const credential = laptopOf(demo, EMPLOYEE);
+    for (const command of COMMANDS) await callHook(demo, credential, command);
     type Known = { device: { id: string; user: string } };
     const { device } = await demo.call<Known>('GET', '/api/v1/auth/device', undefined, credential);
     const identity = { ...device, url: demo.url, credential, rotatedAtMs: systemClock.wallMs() };

@@ -17,10 +17,18 @@ const DEVICES = [
 ] as const;
 const ROLES = ['admin', 'approver', 'auditor', 'viewer'];
 
+/** The index of the user without a role who gets a sign-in link, and leads their team. */
+export const EMPLOYEE = ROLES.length;
+
 const userAt = (index: number): string => USERS.at(index) ?? '';
 
 export function teamOf(userIndex: number): string {
   return TEAMS[userIndex % TEAMS.length] ?? '';
+}
+
+/** The credential of a user's first device. Only for the users before the lost device's. */
+export function laptopOf(demo: Demo, userIndex: number): string {
+  return demo.deviceCredentials[userIndex * DEVICES.length] ?? '';
 }
 
 /** The users for whom the demo prints sign-in links. */
@@ -46,7 +54,9 @@ export const userSample: Sample = {
       (role, index) => `${role}:\n  groups: [halos-${role}s]\n  users: [${userAt(index)}]\n`,
     ).join(''),
     'repositories.yaml': 'organizations: [github.com/acme]',
-    'teams.yaml': JSON.stringify({ teams: TEAMS.map((name) => ({ name, groups: [name] })) }),
+    'teams.yaml': JSON.stringify({
+      teams: TEAMS.map((name, at) => ({ name, groups: [name], leads: [userAt(EMPLOYEE + at)] })),
+    }),
   },
   async seed(demo) {
     const create = (type: string, body: object): Promise<{ id: string }> =>
@@ -102,7 +112,9 @@ export const deviceSample: Sample = {
     await demo.call('POST', `/api/v1/users/${userAt(-1)}/deprovision`, {
       reason: 'Left the company.',
     });
-    demo.deviceCredentials.push(...all.slice(0, 100).map(({ credential }) => credential));
+    const unrevoked = all.slice(0, -DEVICES.length).map(({ credential }) => credential);
+    demo.deviceCredentials.push(...unrevoked.slice(0, 100));
+    demo.idleCredentials.push(...unrevoked.slice(100));
     const authenticate = (credential: string): Promise<unknown> =>
       demo.call('GET', '/api/v1/auth/device', undefined, credential);
     for (const credential of demo.deviceCredentials) await authenticate(credential);
@@ -130,7 +142,7 @@ export const accessSample: Sample = {
   async seed(demo) {
     for (const [index, kind, item, reason, verdict] of REQUESTS) {
       // Sent from the user's device, because the admin token cannot decide its own request.
-      const credential = demo.deviceCredentials[index * DEVICES.length];
+      const credential = laptopOf(demo, index);
       const { id } = await demo.call<{ id: string }>(
         'POST',
         '/api/v1/requests',

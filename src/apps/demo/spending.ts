@@ -2,9 +2,9 @@
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { type DaySpend, seedCalls } from './calls.js';
-import type { Demo, DemoGateway, Sample } from './demo.js';
-import { callModel } from './demo-gateway.js';
-import { teamOf, USERS } from './people.js';
+import type { Demo, Sample } from './demo.js';
+import { completeCall } from './demo-gateway.js';
+import { laptopOf, teamOf, USERS } from './people.js';
 
 export const RUNAWAY_AGENT = 'runaway-refactor';
 /** Agents with normal spending. */
@@ -18,10 +18,12 @@ export const AGENTS = [
 
 export const USER_BUDGET = 'llm-spend';
 export const AGENT_BUDGET = 'agent-spend';
-const USD = 1_000_000;
+export const USD = 1_000_000;
 const DAY_MS = 86_400_000;
 /** Relative spend per day, today first. */
 const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
+/** A member of the team that the demo's employee leads. */
+const REQUESTER = 8;
 const DAYS = 30;
 const ACTIVE_USERS = USERS.slice(0, -1);
 
@@ -61,15 +63,19 @@ function pastMonth(demo: Demo): DaySpend[] {
 
 async function callAsUser(demo: Demo): Promise<void> {
   const fields = { max_tokens: Math.ceil(250 * demo.random()) };
-  const credential = demo.pick(demo.deviceCredentials);
-  await (await callModel(demo.gateways[0] as DemoGateway, credential, fields)).text();
+  await completeCall(demo, demo.pick(demo.deviceCredentials), fields);
 }
 
 /** The agents' period is rolling, so the runaway agent is near its limit on any day. */
 export const spendingSample: Sample = {
   policy: {
     'budgets.yaml': `budgets:
-  - { name: ${USER_BUDGET}, unit: microusd, period: week, limit: ${250 * USD}, subjects: user }
+  - name: ${USER_BUDGET}
+    per: user
+    unit: microusd
+    period: week
+    limit: $250
+    leadsMayAdd: $200
   - { name: ${AGENT_BUDGET}, unit: microusd, period: 7d, limit: ${500 * USD} }
 `,
   },
@@ -89,6 +95,13 @@ export const spendingSample: Sample = {
       limit: 600 * USD,
       reason: 'Runs the model evaluation.',
     });
+    const more = { amount: 100 * USD, reason: 'Migrating the billing service.' };
+    await demo.call(
+      'POST',
+      `/api/v1/me/budgets/${USER_BUDGET}/requests`,
+      more,
+      laptopOf(demo, REQUESTER),
+    );
     demo.every(1_000, () => callAsUser(demo));
   },
 };

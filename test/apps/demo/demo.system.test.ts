@@ -2,7 +2,7 @@
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { runHalod } from '#apps/halod/program.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
@@ -11,6 +11,62 @@ import { openLink } from '../server/fixtures/portal.js';
 
 const PROGRAM = fileURLToPath(new URL('../../../src/cli/halo-server.js', import.meta.url));
 const AGENT = 'runaway-refactor';
+
+type Get = (path: string) => Promise<any>;
+
+async function testSamples(t: Test, get: Get, getAsEmployee: Get): Promise<void> {
+  await t.test('every unrevoked device reports its agents, and some leave a gap', async (t) => {
+    const { agents, unreported } = (await get('/fleet')).coverage;
+    t.equal(unreported, 0);
+    for (const state of ['governed', 'unconfirmed', 'notSetUp'])
+      t.ok(
+        agents.some((totals: any) => totals[state] > 0),
+        state,
+      );
+  });
+  await t.test('the devices in use have the current profile', async (t) => {
+    matches(t, await get('/fleet/profiles'), { states: { current: 100 } });
+  });
+  await t.test('a trial would hold the changes to production, but not the read', async (t) => {
+    await eventually(async () => (await get('/policy/trial')).stricter.calls >= 3, 20_000);
+    const [rule] = (await get('/policy/trial')).rules;
+    matches(t, rule, { id: 'approve-production', stricter: { calls: 3, users: 2 } });
+    t.equal(rule.examples.length, 3);
+  });
+  await t.test('an exception has allowed a call', async (t) => {
+    const outcomes = async (): Promise<string[]> =>
+      (await get('/calls?session=demo-release')).items.map(({ outcome }: any) => outcome);
+    await eventually(async () => (await outcomes()).length === 2, 20_000);
+    const [after, before] = await outcomes();
+    t.equal(after, 'ok');
+    t.match(before, /confirm/);
+  });
+  await t.test('subscription seats report usage', async (t) => {
+    t.equal((await get('/seat-usage?by=user')).items.length, 6);
+    t.ok((await getAsEmployee('/me/seat-usage')).total.listMicrousd > 0);
+  });
+  await t.test('the gateway has found a secret in a tool result', async (t) => {
+    await eventually(async () => (await get('/secret-findings')).items.length > 0, 20_000);
+    const [finding] = (await get('/secret-findings')).items;
+    matches(t, finding, { kind: 'GitHub token', agent: 'claude-code', tool: 'Bash' });
+  });
+  await t.test('API keys spend from limits of their own', async (t) => {
+    const { items } = await get('/api-keys');
+    t.equal(items.length, 2);
+    for (const { id } of items) {
+      const { used, limit } = await get(`/budgets/key-spend?explain=${id}`);
+      t.ok(used > 0 && limit < 100e6, id);
+    }
+  });
+  await t.test('the employee leads a team, in which a user requests more budget', async (t) => {
+    t.equal((await getAsEmployee('/me/teams/engineering')).requests?.length, 1);
+  });
+  await t.test('the overview knows the killed model, and names one outdated halod', async (t) => {
+    const problems = JSON.stringify((await get('/overview')).problems);
+    t.notMatch(problems, /unknown model/);
+    t.match(problems, /"1 device runs a halod older/);
+  });
+}
 
 t.test('the demo has its sample data, and the overspending agent stops when killed', async (t) => {
   const file = join(newInstallation().directory, 'ready');
@@ -21,8 +77,11 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   t.teardown(() => demo.stop('SIGKILL'));
   await demo.ready(180_000);
   const { links } = JSON.parse(readFileSync(file, 'utf8'));
+  const sessions = new Map<string, Awaited<ReturnType<typeof openLink>>>();
   for (const role of ['approver', 'auditor', 'viewer', 'employee']) {
-    const { json } = await (await openLink(demo, links[role]))('GET', '/me');
+    const session = await openLink(demo, links[role]);
+    sessions.set(role, session);
+    const { json } = await session('GET', '/me');
     t.strictSame([json.roles, json.demo], [role === 'employee' ? [] : [role], true]);
   }
   const admin = await openLink(demo, links.admin);
@@ -32,7 +91,8 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
     const { connectedGateways, laggingGateways } = (await get('/overview')).counts;
     return connectedGateways >= 3 && laggingGateways === 1;
   }, 20_000);
-  matches(t, (await get('/overview')).counts, { pendingApprovals: 4, pendingRequests: 2 });
+  matches(t, (await get('/overview')).counts, { pendingApprovals: 4, pendingRequests: 3 });
+  await testSamples(t, get, async (path) => (await sessions.get('employee')!('GET', path)).json);
   await eventually(() => demo.output.includes('Stop with'), 30_000);
   const banner = demo.output.slice(0, demo.output.indexOf('Stop with'));
   const rows = banner.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
