@@ -7,6 +7,7 @@ import t from 'tap';
 import { parse } from 'yaml';
 import { GATEWAY_OPTIONS } from '#apps/gateway/options.js';
 import { runHalo } from '#apps/halo/program.js';
+import { runHalod } from '#apps/halod/program.js';
 import { IMPORT_OPTIONS } from '#apps/server/commands/import/options.js';
 import { MIGRATE_OPTIONS } from '#apps/server/commands/migrate/options.js';
 import { SERVE_OPTIONS } from '#apps/server/options.js';
@@ -49,19 +50,19 @@ function firstCells(text: string): string[] {
 }
 
 /** The options in the help of a `halo` command and its subcommands. */
-async function haloOptions(words: readonly string[]): Promise<string[]> {
+async function haloOptions(words: readonly string[], run = runHalo): Promise<string[]> {
   let help = '';
   const out = (text: string): void => {
     help += text;
   };
-  await runHalo([...words, '--help'], { environment: {}, out, err: () => undefined });
+  await run([...words, '--help'], { environment: {}, out, err: () => undefined });
   const lists = help
     .split(/^.*commands:\n/im)
     .slice(1)
     .join('');
   const commands = [...lists.matchAll(/^ {2}([a-z][a-z-]+)/gm)];
   const below = commands.map(([, name = '']) => name).filter((name) => name !== 'help');
-  const nestedOptions = await Promise.all(below.map((name) => haloOptions([...words, name])));
+  const nestedOptions = await Promise.all(below.map((name) => haloOptions([...words, name], run)));
   return [...help.matchAll(/^ .*? --([a-z-]+)/gm)]
     .map(([, name = '']) => name)
     .concat(...nestedOptions);
@@ -145,9 +146,9 @@ t.test('every documented option, file and example address exists', async (t) => 
       t.ok(options.includes(name), name);
   }
   const inline = [...PAGE.matchAll(/`--([a-z-]+)[^`]*`/g)].map(([, name = '']) => name);
-  const haloFlags = await haloOptions([]);
+  const haloFlags = [...(await haloOptions([])), ...(await haloOptions([], runHalod))];
   const helmFlags = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
-  // Options of the container engine, git-sync, `halo-verify`, `halo-shadow`, `halod` and Helm.
+  // Options of the container engine, git-sync, `halo-verify`, `halo-shadow` and Helm.
   const elsewhere = [
     'read-only',
     'init',
@@ -156,7 +157,6 @@ t.test('every documented option, file and example address exists', async (t) => 
     'checkpoint',
     'skip-removed',
     'pair-key-file',
-    'ca-file',
     ...helmFlags,
     // An example of a masked option.
     'api-key',
