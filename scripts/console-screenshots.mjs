@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { startChromium } from '../dist/test/fixtures/http/chromium.js';
 import { HaloServer, newInstallation } from '../dist/test/fixtures/programs/halo-server.js';
 
-const DESKTOP = { width: 1366, height: 768 };
+const DESKTOP = { width: 1366, height: 864 };
 const VARIANTS = {
   light: { viewport: DESKTOP, colorScheme: 'light' },
   dark: { viewport: DESKTOP, colorScheme: 'dark' },
@@ -17,6 +17,15 @@ const VARIANTS = {
 };
 
 const openFirstRow = (page) => page.locator('tbody a').first().click();
+
+/** Leaves room for the fixed header above the heading. */
+const showPolicyCard = (name) => async (page) => {
+  // The trial loads separately, and moves what is below it.
+  await page.getByText('kubeContext=prod-copy').waitFor();
+  await page.waitForFunction(() => !document.querySelector('.loading'));
+  const { y } = await page.getByRole('heading', { name }).boundingBox();
+  await page.evaluate((top) => window.scrollBy(0, top), y - 85);
+};
 
 async function fillKillDialog(page) {
   await page.getByRole('button', { name: 'Kill…' }).click();
@@ -53,8 +62,9 @@ const SHOTS = {
   'kill-list': { path: '/kill-list' },
   approvals: { path: '/approvals', docs: 'light' },
   approval: { path: '/approvals', prepare: openApproval },
-  policy: { path: '/policy', docs: 'light' },
-  rule: { path: '/policy', prepare: openFirstRow },
+  policy: { path: '/policy', prepare: showPolicyCard(/^Rules, and/), docs: 'light' },
+  trial: { path: '/policy', prepare: showPolicyCard('On trial'), docs: 'light' },
+  rule: { path: '/policy/large-payments-need-approval' },
   agents: { path: '/agents' },
   models: { path: '/models' },
   releases: { path: '/releases' },
@@ -66,7 +76,8 @@ const SHOTS = {
   people: { path: '/people' },
   person: { path: '/people', prepare: openFirstRow },
   teams: { path: '/teams' },
-  devices: { path: '/devices' },
+  devices: { path: '/devices', docs: 'light' },
+  findings: { path: '/findings' },
   device: { path: '/devices', prepare: openFirstRow },
   fleet: { path: '/fleet', docs: 'light' },
   'failing-device': { path: '/fleet', prepare: openFirstRow },
@@ -76,6 +87,7 @@ const SHOTS = {
   system: { path: '/system' },
   search: { path: '/system', prepare: search },
   'my-access': { path: '/me', as: 'employee', docs: 'light' },
+  'led-team': { path: '/me/teams/engineering', as: 'employee' },
   'sign-in': { path: '', as: 'nobody' },
 };
 
