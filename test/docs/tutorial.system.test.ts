@@ -23,6 +23,7 @@ import { containing, matches } from '../fixtures/match.js';
 import { startPostgres } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
+import { shows } from './expected-output.js';
 
 const PAGE = readFileSync('docs/getting-started/tutorial.md', 'utf8');
 const PUBLIC_URL = 'https://halo.example.com';
@@ -188,13 +189,6 @@ async function run(script: string): Promise<string> {
     return output;
   }
   return '';
-}
-
-/** Each expected line starts a line of the output. `…` matches any text, and spacing is free. */
-function shows(output: string, expected: string): boolean {
-  const escaped = expected.trim().replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
-  const lines = escaped.replace(/ *… */g, '.*').replace(/ +/g, ' +').split('\n');
-  return lines.every((line) => new RegExp(`^${line}`, 'm').test(output));
 }
 
 t.test('each step works, and its check prints what the page shows', async (t) => {
