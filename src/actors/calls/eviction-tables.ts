@@ -8,6 +8,17 @@ import { excessOf } from './eviction.js';
 const DELETED_MAX = 5_000;
 /** Rows of one group between two counts, which bounds the search for its cutoff. */
 const EXCESS_MAX = 100_000;
+/** Index entries in one step of the search for the limit: about a tenth of a second. */
+const SKIPPED_MAX = 500_000;
+
+/** The record that is `$3` places before a position. Index: the primary key. */
+const SKIP: Statement = {
+  name: 'halo_calls_skip',
+  text: `
+    SELECT at_ms, request_id FROM halo_calls WHERE (at_ms, request_id) < ($1, $2)
+    ORDER BY at_ms DESC, request_id DESC OFFSET $3::bigint - 1 LIMIT 1`,
+};
+const NEWEST = { atMs: Number.MAX_SAFE_INTEGER, requestId: '', skipped: 0 };
 
 /** One snapshot. The first row has all records, and each other one the failures of a caller. */
 const COUNTS: Statement = {
@@ -62,17 +73,42 @@ export class TableEviction {
   private readonly cutoffs: Cutoff[] = [];
   /** Whether records are over the limit even after these cutoffs. */
   private isPartial = false;
+  /** Whether records were last found to be over the limit. */
+  private isOver = false;
+  private searched = NEWEST;
 
-  constructor(private readonly sql: Sql) {}
+  constructor(
+    private readonly sql: Sql,
+    private readonly skippedMax = SKIPPED_MAX,
+  ) {}
 
   /** Deletes a bounded batch. Returns true if more may be left. */
   async step(recordsMax: number): Promise<boolean> {
+    if (!this.isOver) return this.searchLimit(recordsMax);
     if (this.cutoffs.length === 0) await this.plan(recordsMax);
     const [cutoff] = this.cutoffs;
+    this.isOver = cutoff !== undefined;
     if (cutoff === undefined) return false;
     const [row = []] = await this.sql.write(cutoff.group.remove, cutoff.values);
     if (integer(row, 0) < DELETED_MAX) this.cutoffs.shift();
     return this.cutoffs.length > 0 || this.isPartial;
+  }
+
+  /**
+   * One step of the search for a record beyond the limit. Returns false if there is none. Counting
+   * millions in one statement holds up new records and the console, so only eviction does that.
+   */
+  private async searchLimit(recordsMax: number): Promise<boolean> {
+    const { atMs, requestId, skipped } = this.searched;
+    this.searched = NEWEST;
+    const count = Math.min(this.skippedMax, recordsMax + 1 - skipped);
+    const [row] = await this.sql.read(SKIP, [atMs, requestId, count]);
+    if (row === undefined) return false;
+    this.isOver = skipped + count > recordsMax;
+    if (!this.isOver) {
+      this.searched = { atMs: integer(row, 0), requestId: text(row, 1), skipped: skipped + count };
+    }
+    return true;
   }
 
   private async plan(recordsMax: number): Promise<void> {
