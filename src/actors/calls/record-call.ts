@@ -21,7 +21,11 @@ export function recordCall(
   };
   ask(calls)
     .add({ records: [record as RecordedCall] })
-    .catch(({ code }) => log.debug({ code }, 'A call record was not stored.'));
+    .catch(({ code }) => {
+      // A storage outage is logged once, as a readiness change.
+      const isOverload = code === 'overloaded' || code === 'deadline_exceeded';
+      log[isOverload ? 'warn' : 'debug']({ code }, 'A call record was not stored.');
+    });
 }
 
 /** As `recordCall`, for the repository that a coding agent's session is working in. */
