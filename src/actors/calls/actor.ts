@@ -4,8 +4,8 @@
  * Owns call records, daily totals, rule counts and seat usage, and follows no stream. It runs one
  * storage operation at a time, so any number of reports use at most one database connection.
  *
- * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: `WAITING_MAX`
- * operations, and the retention options.
+ * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: those of
+ * `StorageQueue`, and the retention options.
  */
 
 import { REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
@@ -13,6 +13,7 @@ import { httpProblems } from '#http/problems/problems.js';
 import {
   type ActorDefinition,
   type ActorHandlers,
+  BURST_DEPTH,
   READ_DEADLINE_MS,
   type WriteAsk,
 } from '#runtime/actors/actor.js';
@@ -31,7 +32,9 @@ import {
   type CallQuery,
   type CallStore,
   DAY_MS,
+  REPORT_DEADLINE_MS,
   type Reach,
+  type SpendQuery,
   type StoredCall,
   weightOf,
 } from './call-store.js';
@@ -46,9 +49,10 @@ import {
   type ReportRequest,
   type RuleCounts,
   type SessionRepository,
+  type SpendReport,
 } from './contract.js';
 import { Days } from './days.js';
-import { keyUsage } from './key-usage.js';
+import { KeyUsageReader } from './key-usage.js';
 import type { CallRetention } from './options.js';
 import { callProblems } from './problems.js';
 import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
@@ -61,19 +65,23 @@ import { UsageTokens } from './seats/tokens.js';
 import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
+import { StorageQueue } from './storage-queue.js';
 import { type CountTrial, TrialDocuments } from './trial-counts.js';
 import { UnbilledKeyUse } from './unbilled-key-use.js';
 
 const DAYS_DEFAULT = 7;
 /** A hundred engineers make about 1,100,000 model and hook calls in seven days. */
 const RECORDS_MAX_DEFAULT = 2_000_000;
-/** Queued storage operations. Reads beyond this would not finish before their deadline. */
-const WAITING_MAX = 256;
 const PRUNE_PERIOD_MS = 600_000;
 /** Pruning is also due when this share of the allowed records has been added. */
 const PRUNE_SHARE = 0.02;
-/** Each batch has up to 500 records. */
-const BOUNDS = { writeBatchMax: 64, writeLane: { depthMax: 1_024, operatorReserve: 0 } };
+/** The hooks' records of a batch share one statement, so a batch takes up to 512 of them. */
+const HOOK_RECORD_WEIGHT = 1 / 8;
+/** Each of a gateway's writes has up to 500 records. */
+const BOUNDS = {
+  writeBatchMax: 64,
+  writeLane: { depthMax: BURST_DEPTH, operatorReserve: 0, weigh },
+};
 
 export interface CallsEnvironment {
   readonly store: Store;
@@ -96,8 +104,16 @@ export function openCallStore(store: Store, clock: Clock, log?: Log): CallStore 
   return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock, undefined, log);
 }
 
+function weigh({ kind, payload }: WriteAsk): number {
+  if (kind !== 'add' || (payload as AddCalls).batchId !== undefined) return 1;
+  const weight = (payload as AddCalls).records.reduce((sum, one) => sum + weightOf(one), 0);
+  return Math.min(1, weight * HOOK_RECORD_WEIGHT);
+}
+
 class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
+  private readonly queue: StorageQueue;
+  private readonly keys: KeyUsageReader;
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;
   private readonly keyUse: UnbilledKeyUse;
@@ -107,8 +123,6 @@ class CallsActor implements ActorHandlers {
   /** Pruning is due when records of this weight have been added. */
   private readonly pruneWeight: number;
   private knownDays: Days | undefined;
-  private last: Promise<unknown> = Promise.resolve();
-  private waiting = 0;
   private pruneAtMs: number;
   private addedSincePrune = 0;
 
@@ -118,6 +132,8 @@ class CallsActor implements ActorHandlers {
   ) {
     const { store, callRetention } = environment;
     this.store = openCallStore(store, clock, environment.log);
+    this.queue = new StorageQueue(clock);
+    this.keys = new KeyUsageReader(this.store);
     this.sessions = new SessionRepositories(store);
     this.trials = new TrialDocuments(store);
     this.keyUse = new UnbilledKeyUse(store);
@@ -138,17 +154,11 @@ class CallsActor implements ActorHandlers {
 
   read(kind: string, payload: unknown): Promise<unknown> {
     if (kind === 'admitExport') return this.admitExport(payload as string);
-    if (this.waiting >= WAITING_MAX) throw problemError(httpProblems.overloaded);
-    const deadlineMs = this.clock.monotonicMs() + READ_DEADLINE_MS;
-    return this.enqueue(async () => {
-      if (this.clock.monotonicMs() > deadlineMs) throw problemError(httpProblems.deadline_exceeded);
-      if (kind === 'spend') {
-        const today = this.days.at(this.clock.wallMs());
-        const report = await spendReport(this.store, payload as ReportRequest, today);
-        return { ...report, zone: this.days.zone };
-      }
+    if (kind === 'spend') return this.spend(payload as ReportRequest, READ_DEADLINE_MS);
+    if (kind === 'longSpend') return this.spend(payload as ReportRequest, REPORT_DEADLINE_MS);
+    if (kind === 'seatReport') return this.seatReport(payload as SeatQuery);
+    return this.queue.reader(READ_DEADLINE_MS)<unknown>(async () => {
       if (kind === 'keyUsage') return this.keyUsage(payload as KeyUsageQuery);
-      if (kind === 'seatReport') return this.seatReport(payload as SeatQuery);
       if (kind === 'usageToken') return this.usageToken(payload as string);
       if (kind === 'reach') return this.reach();
       if (kind === 'ruleCounts') return this.ruleCounts();
@@ -176,7 +186,7 @@ class CallsActor implements ActorHandlers {
       if (kind === 'addSeatCalls') return this.addSeatCalls(payload as AddSeatCalls);
       if (kind === 'countStops') return this.countStops(payload as Stop[]);
       if (kind === 'countTrial') return this.countTrial(payload as CountTrial);
-      if (kind === 'endTrial') return this.enqueue(() => this.trials.delete(payload as string));
+      if (kind === 'endTrial') return this.queue.write(() => this.trials.delete(payload as string));
       if (kind !== 'add') return this.eraseCommands(payload as CallFilter);
       const batch = payload as AddCalls;
       return batch.batchId === undefined ? together : this.add(batch);
@@ -193,20 +203,27 @@ class CallsActor implements ActorHandlers {
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
     const firstDay = firstKeptDay(this.days.at(clock.wallMs()));
     const retention = { sinceMs: this.keptSinceMs, recordsMax, firstDay };
-    while (await this.enqueue(() => this.store.prune(retention)));
+    while (await this.queue.write(() => this.store.prune(retention)));
   }
 
   async close(): Promise<void> {
-    await this.last;
+    await this.queue.settled();
   }
 
   inspect(): Readonly<Record<string, unknown>> {
     return {};
   }
 
+  private async spend(request: ReportRequest, timeoutMs: number): Promise<SpendReport> {
+    const { days } = this;
+    const step = this.queue.reportReader(timeoutMs);
+    const sum = (query: SpendQuery) => step(() => this.store.spend(query));
+    return { ...(await spendReport(sum, request, days.at(this.clock.wallMs()))), zone: days.zone };
+  }
+
   private async keyUsage(query: KeyUsageQuery): Promise<KeyUsage[]> {
     const unbilled = await this.keyUse.of(query.ids);
-    return keyUsage(this.store, unbilled, query, this.days.at(this.clock.wallMs()));
+    return this.keys.read(unbilled, query, this.days.at(this.clock.wallMs()));
   }
 
   private async usageToken(device: string): Promise<UsageToken> {
@@ -227,12 +244,17 @@ class CallsActor implements ActorHandlers {
 
   private addSeatCalls(batch: AddSeatCalls): Promise<number> {
     const { store } = this.environment;
-    return this.enqueue(() => addSeatCalls(store, batch, this.days, this.clock.wallMs()));
+    return this.queue.write(() => addSeatCalls(store, batch, this.days, this.clock.wallMs()));
   }
 
   private async seatReport(query: SeatQuery): Promise<SeatReport> {
+    const { store } = this.environment;
+    const step = this.queue.reportReader(REPORT_DEADLINE_MS);
     const report = await reportSeats(
-      this.environment.store,
+      {
+        documents: (keys) => step(() => store.documents(keys)),
+        listDocuments: (...page) => step(() => store.listDocuments(...page)),
+      },
       query,
       this.days.at(this.clock.wallMs()),
     );
@@ -272,7 +294,7 @@ class CallsActor implements ActorHandlers {
 
   /** A record from a clock that is ahead counts at the current time. */
   private add({ batchId, records: given }: AddCalls): Promise<boolean> {
-    return this.enqueue(async () => {
+    return this.queue.write(async () => {
       const nowMs = this.clock.wallMs();
       const sinceMs = this.keptSinceMs;
       const dated = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
@@ -294,17 +316,17 @@ class CallsActor implements ActorHandlers {
 
   private countStops(stops: readonly Stop[]): Promise<boolean> {
     const ruleCounts = hourlyCounts(stops, this.countsKeptMs);
-    return this.enqueue(() =>
+    return this.queue.write(() =>
       this.store.add({ batchId: undefined, records: [], totals: [], ruleCounts }),
     );
   }
 
   private countTrial(counts: CountTrial): Promise<null> {
-    return this.enqueue(() => this.trials.add(counts, this.keptSinceMs));
+    return this.queue.write(() => this.trials.add(counts, this.keptSinceMs));
   }
 
   private eraseCommands(filter: CallFilter): Promise<number> {
-    return this.enqueue(async () => {
+    return this.queue.write(async () => {
       await this.trials.eraseExamples(filter);
       return this.store.eraseCommands(filter);
     });
@@ -313,7 +335,7 @@ class CallsActor implements ActorHandlers {
   private setRepository({ repository: given, ...session }: SessionRepository): Promise<null> {
     const settings = this.environment.settings.of(repositoriesFile);
     const repository = given && recordedRepository(given, settings);
-    return this.enqueue(() => this.sessions.set({ ...session, repository }));
+    return this.queue.write(() => this.sessions.set({ ...session, repository }));
   }
 
   /** The reason of a rejection can repeat the caller's input, such as a key in place of a model. */
@@ -322,16 +344,6 @@ class CallsActor implements ActorHandlers {
     const masked = String(this.environment.evidence.maskData({ reason: call.reason })['reason']);
     if (masked === call.reason) return call;
     return { ...call, reason: recordText(masked, REASON_LENGTH_MAX) ?? '' };
-  }
-
-  private enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
-    this.waiting += 1;
-    const result = this.last.then(work).finally(() => {
-      this.waiting -= 1;
-    });
-    // Resolves without the result, so that the last report is not kept in memory.
-    this.last = Promise.allSettled([result]).then(() => undefined);
-    return result;
   }
 
   private get keptSinceMs(): number {

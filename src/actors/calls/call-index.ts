@@ -111,6 +111,7 @@ export class CallIndex {
           const value = total[totalField(name)];
           return name === only?.dimension && !only.values.includes(value) ? null : value;
         });
+        if (only?.omitsOthers && group.includes(null)) continue;
         const key = JSON.stringify(group);
         const row = groups.get(key) ?? { ...noMeasures(), group };
         groups.set(key, row);

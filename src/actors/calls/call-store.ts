@@ -107,8 +107,12 @@ export interface SpendQuery {
   readonly to: string;
   readonly by: readonly Grouping[];
   readonly filter: { readonly [Name in Dimension]?: string | undefined };
-  /** Every other value of this dimension is grouped as null. */
-  readonly only?: { readonly dimension: Grouping; readonly values: readonly string[] };
+  /** Every other value of this dimension is grouped as null, or left out with `omitsOthers`. */
+  readonly only?: {
+    readonly dimension: Grouping;
+    readonly values: readonly string[];
+    readonly omitsOthers?: boolean;
+  };
   /** The result may be incomplete once it has more than this many groups. */
   readonly limit: number;
 }
@@ -179,6 +183,8 @@ export interface CallStore {
 export const SESSION_CALLS_MAX = 5_000;
 /** Bounds the search for the costliest sessions. A busy user makes a tenth of this in a week. */
 export const RANKED_CALLS_MAX = 200_000;
+/** A year of 1,000 engineers takes seconds to sum. The console waits 12 s, and `halo` 15 s. */
+export const REPORT_DEADLINE_MS = 10_000;
 export const DAY_MS = 86_400_000;
 export const TOTALS_DAYS = 400;
 /** A prompt that runs for longer than this counts again. */

@@ -220,6 +220,12 @@ export class CallTables implements CallStore {
       if (filter[name] === undefined) continue;
       conditions.push(`${columnOf(totalField(name))} = ${values.of(filter[name])}`);
     }
+    if (only?.omitsOthers) {
+      const column = columnOf(totalField(only.dimension));
+      // Most rows have no API key, and this spares them the search of the list.
+      if (!only.values.includes('')) conditions.push(`${column} <> ''`);
+      conditions.push(`${column} = ANY(${values.of(only.values)}::text[])`);
+    }
     const sums = MEASURES.map((name) => `sum(${columnOf(name)})`);
     const query = `
       SELECT ${[...groups, ...sums].join(', ')} FROM halo_spend WHERE ${conditions.join(' AND ')}

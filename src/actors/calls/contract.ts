@@ -1,6 +1,13 @@
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
-import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
+import {
+  type CallFilter,
+  type CallPosition,
+  REPORT_DEADLINE_MS,
+  type Reach,
+  type SessionRow,
+  type SpendQuery,
+} from './call-store.js';
 import type { FoundSummary, ReadSummaries } from './recorded-summaries.js';
 import type { RuleCount, Stop } from './rule-counts.js';
 import type { call, spendReport } from './schemas.js';
@@ -27,6 +34,8 @@ export interface ReportRequest extends Pick<SpendQuery, 'by' | 'filter'> {
   readonly month?: 'this' | 'last' | undefined;
   /** Keeps this many values of the first dimension in `by`, and sums the others. */
   readonly top?: number | undefined;
+  /** Includes the measures of prompts in any grouping. */
+  readonly withPrompts?: boolean;
 }
 
 export interface KeyUsageQuery {
@@ -82,6 +91,8 @@ export const calls = actor(
     /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
     eraseCommands: write<CallFilter, number>(),
     spend: read<ReportRequest, SpendReport>(),
+    /** As `spend`, with enough time for any period. */
+    longSpend: read<ReportRequest, SpendReport>({ timeoutMs: REPORT_DEADLINE_MS }),
     keyUsage: read<KeyUsageQuery, readonly KeyUsage[]>(),
     /** Newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),

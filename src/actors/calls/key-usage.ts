@@ -1,31 +1,58 @@
 /** The last use and the recent spend of API keys. */
+import { RecentMap } from '#runtime/collections/recent-map.js';
 import { type CallStore, TOTALS_DAYS } from './call-store.js';
 import type { KeyUsage, KeyUsageQuery } from './contract.js';
 import { addDays } from './days.js';
 import { firstKeptDay } from './state.js';
 
-/** Omits the keys without a call. `unbilled` has the last days of calls that the totals lack. */
-export async function keyUsage(
-  store: CallStore,
-  unbilled: ReadonlyMap<string, string>,
-  { ids, days, findsEarlierUse }: KeyUsageQuery,
-  today: string,
-): Promise<KeyUsage[]> {
-  const from = addDays(today, 1 - days);
-  const found = await usageBetween(store, ids, from, today);
-  const idle = findsEarlierUse ? ids.filter((id) => !found.has(id)) : [];
-  const earlier = await usageBetween(store, idle, firstKeptDay(today), addDays(today, -days));
-  for (const [id, one] of earlier) found.set(id, { ...one, microusd: 0 });
-  for (const [id, day] of unbilled) {
-    const { lastUsedOn = '', microusd = 0 } = found.get(id) ?? {};
-    const isWanted = findsEarlierUse || day >= from;
-    if (isWanted && day > lastUsedOn) found.set(id, { id, lastUsedOn: day, microusd });
+/** Twenty pages of the list, in about 2 MB. */
+const IDLE_KEYS_CACHED = 10_000;
+
+export class KeyUsageReader {
+  /**
+   * The last use of each idle key up to a day, or ''. Finding it reads a year of all users' totals,
+   * and those days no longer change, because gateways retry records for only a week.
+   */
+  private readonly earlierUse = new RecentMap<string, string>(IDLE_KEYS_CACHED);
+
+  constructor(private readonly store: Pick<CallStore, 'spend'>) {}
+
+  /** Omits the keys without a call. `unbilled` has the last days of calls that the totals lack. */
+  async read(
+    unbilled: ReadonlyMap<string, string>,
+    { ids, days, findsEarlierUse }: KeyUsageQuery,
+    today: string,
+  ): Promise<KeyUsage[]> {
+    const from = addDays(today, 1 - days);
+    const found = await usageBetween(this.store, ids, from, today);
+    const idle = findsEarlierUse ? ids.filter((id) => !found.has(id)) : [];
+    const earlier = await this.lastUse(idle, firstKeptDay(today), addDays(today, -days));
+    for (const [id, lastUsedOn] of earlier) {
+      if (lastUsedOn) found.set(id, { id, lastUsedOn, microusd: 0 });
+    }
+    for (const [id, day] of unbilled) {
+      const { lastUsedOn = '', microusd = 0 } = found.get(id) ?? {};
+      const isWanted = findsEarlierUse || day >= from;
+      if (isWanted && day > lastUsedOn) found.set(id, { id, lastUsedOn: day, microusd });
+    }
+    return [...found.values()];
   }
-  return [...found.values()];
+
+  private async lastUse(ids: readonly string[], from: string, to: string) {
+    const days = new Map(ids.map((id) => [id, this.earlierUse.get(`${to} ${id}`)]));
+    const unknown = ids.filter((id) => days.get(id) === undefined);
+    const found = await usageBetween(this.store, unknown, from, to);
+    for (const id of unknown) {
+      const day = found.get(id)?.lastUsedOn ?? '';
+      days.set(id, day);
+      this.earlierUse.set(`${to} ${id}`, day);
+    }
+    return days;
+  }
 }
 
 async function usageBetween(
-  store: CallStore,
+  store: Pick<CallStore, 'spend'>,
   ids: readonly string[],
   from: string,
   to: string,
@@ -37,9 +64,8 @@ async function usageBetween(
     to,
     by: ['key', 'day'],
     filter: {},
-    only: { dimension: 'key', values: ids },
-    // All other calls are one more group on each day.
-    limit: (ids.length + 1) * TOTALS_DAYS,
+    only: { dimension: 'key', values: ids, omitsOthers: true },
+    limit: ids.length * TOTALS_DAYS,
   });
   for (const { group, microusd } of rows) {
     const [id, day] = group;

@@ -205,7 +205,7 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       const absent = Object.fromEntries(without?.split(',').map((name) => [name, '']) ?? []);
       const filter = scope.limited({ ...absent, ...given }, caller);
       const request = { from, to, days, month, top, by: groups, filter };
-      return { status: 200, body: await withKeyNames(await ask(calls).spend(request), ask) };
+      return { status: 200, body: await withKeyNames(await ask(calls).longSpend(request), ask) };
     },
   });
 

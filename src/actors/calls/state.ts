@@ -25,6 +25,10 @@ const DAYS_DEFAULT = 30;
 export const ROWS_MAX = 10_000;
 /** The most distinct values that `top` can rank. Only the top ones are serialized. */
 export const RANKED_MAX = 100_000;
+/** Days in one query: about 150,000 totals of 1,000 engineers. A month needs only one. */
+const SLICE_DAYS = 31;
+
+type Sum = CallStore['spend'];
 
 export function firstKeptDay(today: string): string {
   return addDays(today, 1 - TOTALS_DAYS);
@@ -67,7 +71,7 @@ export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTo
 
 /** Items are sorted by day if they have one, and then by cost, highest first. */
 export async function spendReport(
-  store: CallStore,
+  sum: Sum,
   request: ReportRequest,
   today: string,
 ): Promise<Omit<SpendReport, 'zone'>> {
@@ -75,10 +79,11 @@ export async function spendReport(
   const { from, to } = rangeOf(request, today);
   const kept = firstKeptDay(today);
   const first = Date.parse(from) < Date.parse(kept) ? kept : from;
-  const rows = await topRows(store, { from: first, to, by, filter, limit: ROWS_MAX }, top);
+  const query = { from: first, to, by, filter, limit: ROWS_MAX };
+  const rows = await topRows((whole) => sumInSlices(sum, whole, today), query, top);
   const total = noMeasures();
   const hasRatios = ORIGINS.some((name) => by.includes(name) || filter[name] !== undefined);
-  const shown = hasRatios ? withRatios : withoutPrompts;
+  const shown = hasRatios || request.withPrompts ? withRatios : withoutPrompts;
   const items = rows.map(({ group, ...measures }) => {
     addMeasures(total, measures);
     const named = by.flatMap((name, at) => (group[at] ? [[name, group[at]]] : []));
@@ -128,22 +133,38 @@ export function rangeOf(
   return { from, to };
 }
 
-async function topRows(store: CallStore, query: SpendQuery, top?: number): Promise<SpendRow[]> {
+/** One query for a long period would hold up new records, and could exceed its timeout. */
+async function sumInSlices(sum: Sum, query: SpendQuery, today: string): Promise<SpendRow[]> {
+  const lastFrom = addDays(query.to < today ? query.to : today, 1 - SLICE_DAYS);
+  const groups = new Map<string, SpendRow>();
+  for (let { from } = query; ; from = addDays(from, SLICE_DAYS)) {
+    const to = from < lastFrom ? addDays(from, SLICE_DAYS - 1) : query.to;
+    for (const row of await sum({ ...query, from, to })) {
+      const key = JSON.stringify(row.group);
+      const known = groups.get(key);
+      if (known === undefined) groups.set(key, row);
+      else addMeasures(known, row);
+    }
+    if (to === query.to || groups.size > query.limit) return [...groups.values()];
+  }
+}
+
+async function topRows(sum: Sum, query: SpendQuery, top?: number): Promise<SpendRow[]> {
   const dimension = query.by.find((name) => name !== 'day');
-  if (top === undefined || dimension === undefined) return sortedRows(store, query);
-  const ranking = await sortedRows(store, { ...query, by: [dimension], limit: RANKED_MAX });
+  if (top === undefined || dimension === undefined) return sortedRows(sum, query);
+  const ranking = await sortedRows(sum, { ...query, by: [dimension], limit: RANKED_MAX });
   const kept = ranking.slice(0, top);
   if (query.by.length > 1) {
     const values = kept.map(({ group }) => group[0] ?? '');
-    return sortedRows(store, { ...query, only: { dimension, values } });
+    return sortedRows(sum, { ...query, only: { dimension, values } });
   }
   const other = { ...noMeasures(), group: [null] };
   for (const row of ranking.slice(top)) addMeasures(other, row);
   return ranking.length > top ? [...kept, other] : kept;
 }
 
-async function sortedRows(store: CallStore, query: SpendQuery): Promise<SpendRow[]> {
-  const rows = await store.spend(query);
+async function sortedRows(sum: Sum, query: SpendQuery): Promise<SpendRow[]> {
+  const rows = await sum(query);
   if (rows.length > query.limit) throw problemError(callProblems.report_too_large);
   const dayAt = query.by.indexOf('day');
   const order = (one: string, other: string): number => Number(one > other) - Number(one < other);

@@ -178,7 +178,8 @@ export class ActorChannel {
       if (hasSameOptions && message.kind === kind && message.actor === actor) return group;
     }
     const write = this.isWrite(actor, kind);
-    const deadlineMs = this.clock.monotonicMs() + (write ? WRITE_DEADLINE_MS : READ_DEADLINE_MS);
+    const timeoutMs = options?.timeoutMs ?? (write ? WRITE_DEADLINE_MS : READ_DEADLINE_MS);
+    const deadlineMs = this.clock.monotonicMs() + timeoutMs;
     const group: Group = {
       message: {
         type: 'ask',

@@ -164,8 +164,8 @@ class LocalRef implements ActorRef {
       kind,
       payload,
       arrivedMs,
-      deadlineMs: arrivedMs + timeoutMs,
       sinceMs: options.sinceMs,
+      deadlineMs: arrivedMs + (options.timeoutMs ?? timeoutMs),
       operator: options.operator ?? false,
       index: 0,
       to: {

@@ -34,6 +34,8 @@ export interface AskOptions {
    * it, the catch-up read must begin after the call. See `read-ahead.ts`.
    */
   readonly sinceMs?: number;
+  /** Replaces the usual deadline, for a kind of call whose work takes longer. */
+  readonly timeoutMs?: number;
 }
 
 /** A reference to an actor, from any thread. Never throws: errors arrive as a `Failure`. */

@@ -2,6 +2,7 @@
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
 import type { View } from '#http/schema/view.js';
 import { read, write } from '#runtime/actors/contract.js';
+import { REPORT_DEADLINE_MS } from '../call-store.js';
 import type { SEAT_DIMENSIONS, SEAT_GROUPINGS, seatReport, usageToken } from './schemas.js';
 
 export type SeatReport = View<typeof seatReport>;
@@ -34,5 +35,5 @@ export const seatCalls = {
   /** Idempotent. Returns the number of calls that were rejected, which excludes repeated ones. */
   addSeatCalls: write<AddSeatCalls, number>(),
   /** Codes: `range_invalid`, `report_too_large`. */
-  seatReport: read<SeatQuery, SeatReport>(),
+  seatReport: read<SeatQuery, SeatReport>({ timeoutMs: REPORT_DEADLINE_MS }),
 };

@@ -12,12 +12,13 @@ import { SEAT_DIMENSIONS, SEAT_MEASURES } from './schemas.js';
 /** Documents per read: a few milliseconds of work. */
 const PAGE_MAX = 500;
 
+type Documents = Pick<Store, 'documents' | 'listDocuments'>;
 type Sums = Record<(typeof SEAT_MEASURES)[number], number>;
 type Item = Sums & { readonly day?: string };
 
 /** Items are sorted by day if they have one, and then by cost, highest first. */
 export async function reportSeats(
-  store: Store,
+  store: Documents,
   query: SeatQuery,
   today: string,
 ): Promise<Omit<SeatReport, 'zone' | 'enabled'>> {
@@ -54,7 +55,7 @@ export async function reportSeats(
 }
 
 async function* pagesOf(
-  store: Store,
+  store: Documents,
   kind: string,
   from: string,
   to: string,

@@ -1,0 +1,58 @@
+/** Runs the calls actor's storage operations one at a time. */
+import { httpProblems } from '#http/problems/problems.js';
+import { problemError } from '#runtime/problem.js';
+import type { Clock } from '#runtime/time/clock.js';
+
+/** Queued operations. Reads beyond this would not finish before their deadline. */
+const WAITING_MAX = 256;
+
+export type Run = <Result>(work: () => Promise<Result>) => Promise<Result>;
+
+class Sequence {
+  last: Promise<unknown> = Promise.resolve();
+  waiting = 0;
+
+  readonly run: Run = (work) => {
+    this.waiting += 1;
+    const result = this.last.then(work).finally(() => {
+      this.waiting -= 1;
+    });
+    // Resolves without the result, so that the last report is not kept in memory.
+    this.last = Promise.allSettled([result]).then(() => undefined);
+    return result;
+  };
+}
+
+export class StorageQueue {
+  private readonly operations = new Sequence();
+  /** The next steps of all reports. Only the first is among the operations. */
+  private readonly steps = new Sequence();
+  readonly write = this.operations.run;
+
+  constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
+
+  /** Throws if the queue is full. The returned function starts no work after the timeout. */
+  reader(timeoutMs: number): Run {
+    const { clock, operations, steps } = this;
+    if (operations.waiting + steps.waiting >= WAITING_MAX) {
+      throw problemError(httpProblems.overloaded);
+    }
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    return (work) =>
+      operations.run(() => {
+        if (clock.monotonicMs() > deadlineMs) throw problemError(httpProblems.deadline_exceeded);
+        return work();
+      });
+  }
+
+  /** As `reader`, for a report's steps. Other work waits for one step, however many reports run. */
+  reportReader(timeoutMs: number): Run {
+    const read = this.reader(timeoutMs);
+    return (work) => this.steps.run(() => read(work));
+  }
+
+  async settled(): Promise<void> {
+    await this.steps.last;
+    await this.operations.last;
+  }
+}
