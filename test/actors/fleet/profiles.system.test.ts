@@ -1,4 +1,5 @@
 /** Profiles from the policy directory to devices and the gateway, on the starter setup. */
+import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -66,6 +67,26 @@ async function laptopOf(user: string) {
   return { halod, settings, out };
 }
 
+/** More combinations of user and client version than a report has rows. */
+async function recordLargeCompany(): Promise<void> {
+  const { token } = await site.admin('POST', '/gateways', { name: 'others' });
+  const call = { at: new Date().toISOString(), kind: 'total', outcome: 'ok', microusd: 1 };
+  for (let batch = 0; batch < 20; batch += 1) {
+    const records = Array.from({ length: 500 }, (_, at) => ({
+      requestId: `req_${batch}_${at}`,
+      user: `user-${batch}-${at % 50}`,
+      client: `claude-code/2.1.${Math.floor(at / 50)}`,
+      ...call,
+    }));
+    const response = await fetch(`${site.ready.url}/api/v1/calls`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ batchId: `batch-${batch}`, hasOrigins: true, records }),
+    });
+    assert.deepEqual(await response.json(), { applied: true, refused: 0 });
+  }
+}
+
 /** The status and message of a model call from that version of Claude Code. */
 async function modelCall(laptop: Awaited<ReturnType<typeof laptopOf>>, version: string) {
   const { out } = await laptop.halod('token --agent claude-code --audience halo:gateway');
@@ -116,6 +137,10 @@ t.test(
     t.equal(await modelCall(pia, '2.1.5'), '200 ');
     const { stage } = await untilProfiles(site, ({ stage }) => stage.candidate.prompts === 1);
     t.ok(stage.candidate.microusdPerPrompt > 0);
+    await recordLargeCompany();
+    matches(t, await site.admin('GET', '/fleet/profiles'), {
+      stage: { candidate: { prompts: 1 } },
+    });
 
     writePolicy(site, { 'profiles.yaml': { ...profiles, enforceVersions: true } });
     await untilProfiles(site, ({ enforceVersions }) => enforceVersions);

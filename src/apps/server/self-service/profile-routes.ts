@@ -22,7 +22,7 @@ async function withCosts(stage: Stage, users: ArmUsers, context: RouteContext): 
   const dates = new Intl.DateTimeFormat('en-CA', { timeZone: settings.timeZone });
   const from = dates.format(Math.max(stage.sinceMs, clock.wallMs() - COST_DAYS_MAX * DAY_MS));
   const { items } = await ask(calls)
-    .spend({ from, by: ['user', 'client'], filter: {} })
+    .spend({ from, by: ['user'], filter: {}, withPrompts: true })
     .catch((error: unknown) => {
       // The stage matters more than its cost, as when the report would be too large.
       if (error instanceof CodedError) return { items: [] };
