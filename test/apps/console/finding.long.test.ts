@@ -248,6 +248,22 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.match(page.url(), /user=aisha/);
   });
 
+  t.test('a screen reports that the server stopped searching or counting', async (t) => {
+    t.teardown(() => page.unrouteAll());
+    const { json } = await server.admin('GET', '/api/v1/overview');
+    json.counts.pendingApprovals = 100;
+    await page.route(/v1\/overview/, (route) => route.fulfill({ json }));
+    await page.route(/v1\/holds/, (route) => route.fulfill({ json: { items: [], next: 'a' } }));
+    for (const [path, text] of [
+      ['', '100 or more from agents'],
+      ['/budgets/spend?view=holds', 'The search continues on the next page'],
+      [`/spend?user=${AISHA}`, 'Among the newest 200,000'],
+    ] as const) {
+      await tab.load(path);
+      await t.resolves(tab.sees(text), text);
+    }
+  });
+
   t.test('under enforcement, an approval opens with its command and visible buttons', async (t) => {
     writeFileSync(join(policy, 'halos.yaml'), 'hooks: {mode: enforce}');
     await tab.load('/policy');

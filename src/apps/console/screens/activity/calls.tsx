@@ -137,7 +137,9 @@ export function Sessions({
   return (
     <Card
       title={title}
-      note={isByCost && 'Among the calls that are still kept, by default those of the last 7 days.'}
+      note={
+        isByCost && 'Among the newest 200,000 of these calls, by default within the last 7 days.'
+      }
       actions={<a href={activityHref(filter, isOwn)}>All calls</a>}
     >
       <Table

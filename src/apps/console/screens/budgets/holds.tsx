@@ -65,6 +65,15 @@ export function Holds({ name }: { readonly name: string }): VNode {
   const { subject, expired, cursor } = useLocation().query;
   const query = { budget: name, subject, expired, cursor, limit: WHOLE_ROWS };
   const page = useResource<Listed<OpenHold>>(withQuery('/holds', query), POLL_MS);
+  // The server scans settled holds too, and a large company has more than a page of them.
+  const empty =
+    page.data?.next === undefined ? (
+      <Empty title={cursor === undefined ? 'No open holds' : 'No more open holds'} />
+    ) : (
+      <Empty icon="search" title="None found so far">
+        The search continues on the next page.
+      </Empty>
+    );
   return (
     <Page
       title="Open holds"
@@ -85,7 +94,7 @@ export function Holds({ name }: { readonly name: string }): VNode {
           }}
           columns={COLUMNS}
           keyOf={({ gateway, id }) => `${gateway}/${id}`}
-          empty={<Empty title="No open holds" />}
+          empty={empty}
         />
       </Card>
     </Page>

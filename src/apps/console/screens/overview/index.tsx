@@ -100,6 +100,9 @@ function Checklist({ of: { counts, replicas } }: { readonly of: Overview }): VNo
   );
 }
 
+/** The server stops counting there. */
+const APPROVALS_COUNTED_MAX = 100;
+
 function Counts({ counts }: Pick<Overview, 'counts'>): VNode {
   const {
     pendingRequests,
@@ -111,6 +114,7 @@ function Counts({ counts }: Pick<Overview, 'counts'>): VNode {
   } = counts;
   const waiting =
     pendingRequests === undefined ? undefined : pendingRequests + (pendingApprovals ?? 0);
+  const orMore = pendingApprovals === APPROVALS_COUNTED_MAX ? ' or more' : '';
   const stats = [
     [
       'approvals',
@@ -118,7 +122,7 @@ function Counts({ counts }: Pick<Overview, 'counts'>): VNode {
       waiting,
       pendingApprovals === undefined
         ? 'Access requests'
-        : `${pendingApprovals} from agents, ${pendingRequests ?? 0} from people`,
+        : `${pendingApprovals}${orMore} from agents, ${pendingRequests ?? 0} from people`,
     ],
     [
       'kill-list',
