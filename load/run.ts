@@ -39,6 +39,7 @@ import { runHolds, runUsage } from './profiles/spending/holds.js';
 import { runReports } from './profiles/spending/reports.js';
 import { runShadowReserve } from './profiles/spending/shadow-reserve.js';
 import { runCompany } from './profiles/whole-server/company.js';
+import { runCompanyScale } from './profiles/whole-server/company-scale.js';
 import { runConsole } from './profiles/whole-server/console.js';
 import { runOverload } from './profiles/whole-server/overload.js';
 import { runRoundTrips } from './profiles/whole-server/round-trips.js';
@@ -92,6 +93,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
   console: runConsole,
   soak: runSoak,
   company: runCompany,
+  'company-scale': runCompanyScale,
 };
 
 async function main(argv: readonly string[]): Promise<number> {

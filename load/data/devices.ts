@@ -22,10 +22,11 @@ export function enrollDevices(
   url: string,
   adminToken: string,
   count: number,
+  userOf = (index: number) => `load-user-${Math.floor(index / DEVICES_PER_USER)}@example.com`,
 ): Promise<LoadDevice[]> {
   const indexes = Array.from({ length: count }, (_, index) => index);
   return mapConcurrently(indexes, async (index) => {
-    const user = `load-user-${Math.floor(index / DEVICES_PER_USER)}@example.com`;
+    const user = userOf(index);
     const minted = await postJson<{ token: string }>(
       `${url}/api/v1/enrollment-tokens`,
       { user },

@@ -388,6 +388,17 @@ export const PROFILES = [
     durationSeconds: 1_800,
     devices: 100,
   },
+  {
+    ...SERVERS_IN_TURN,
+    name: 'company-scale',
+    title: 'A company of 1,000',
+    summary: 'a working day and the console with 1,000 engineers, compared with 100',
+    backend: 'postgres',
+    rounds: 5,
+    durationSeconds: 3_600,
+    devices: 1_000,
+    fixed: true,
+  },
 ] as const satisfies readonly ProfileEntry[];
 
 export type Profile = (typeof PROFILES)[number]['name'];

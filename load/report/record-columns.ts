@@ -287,6 +287,13 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['Restart (ms)', fact('restartMs')],
     ['Slowest console request (ms)', fact('slowestMs')],
   ],
+  'company-scale': [
+    ['History (MB)', fact('historyMb')],
+    ['One day (MB)', fact('dayMb')],
+    ['Memory (MB)', fact('memoryMb')],
+    ['Slowest console request (ms)', fact('slowestMs')],
+    ['At scale / small baseline', fact('ofSmall')],
+  ],
   archives: [
     ['Records', fact('records')],
     ['Search by kind (s)', fact('kindSeconds')],

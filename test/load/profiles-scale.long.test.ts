@@ -46,6 +46,13 @@ t.test('a company’s old audit records reach the archives', async (t) => {
   t.ok(checkedReport(t, ended, json).facts['archiveMb']! > 0.1);
 });
 
+t.test('a company with a history loses nothing, and every screen loads', async (t) => {
+  const directory = folder(t);
+  const json = join(directory, 'report.json');
+  const ended = await run(directory, 'company-scale', '--devices', '2', '--json', json);
+  t.ok(checkedReport(t, ended, json).facts['ofSmall']! > 0);
+});
+
 t.test('SCIM provisioning is measured', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');

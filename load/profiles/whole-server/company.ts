@@ -8,28 +8,23 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { policyFiles } from '#apps/halo/init/policy-files.js';
 import { NumberedIds } from '#runtime/numbered-id.js';
 import { systemRandom } from '#runtime/random.js';
 import { writeFiles } from '#test/fixtures/hooks/starter.js';
 import { enrollDevices, postJson } from '../../data/devices.js';
-import { type Company, sendTurns, TURNS_PER_BATCH } from '../../data/working-day.js';
+import { replayTurns, TURNS_PER_ENGINEER } from '../../data/working-day.js';
 import { Calendar } from '../../harness/calendar.js';
 import type { LoadOptions } from '../../harness/options.js';
 import type { RunContext } from '../../harness/run-context.js';
 import { figure, table } from '../../report/figures.js';
 import { type LoadReport, reportOf, verdict } from '../../report/report.js';
-import { median } from '../../report/statistics.js';
 import { LoadDatabases } from '../../servers/databases.js';
 import { type HaloSpec, startHalo } from '../../servers/halo-servers.js';
 import { makeHaloStorage } from '../../servers/halo-store.js';
 import type { ServerProcess } from '../../servers/server-process.js';
+import { starterPolicy } from './company-site.js';
 
 const DAYS_MAX = 30;
-/** Each is a model call and a hook call. */
-const TURNS_PER_ENGINEER = 800;
-const CONCURRENT_BATCHES = 16;
-const TURNS_PER_SAMPLE = 40 * TURNS_PER_BATCH;
 const MEGABYTE = 1_000_000;
 const CONSOLE_REQUESTS = [
   'overview',
@@ -73,7 +68,8 @@ export async function runCompany(options: LoadOptions, context: RunContext): Pro
   const days: Day[] = [];
   for (let dayMs = 0; days.length < DAYS_MAX && performance.now() + dayMs < endMs; ) {
     const startMs = performance.now();
-    const memoryMb = await replayDay(company, site.server, days.length * turns, turns);
+    const ofDay = { first: days.length * turns, count: turns };
+    const { memoryMb } = await replayTurns(company, site.server, ofDay);
     const seconds = (performance.now() - startMs) / 1000;
     days.push({ day: days.length + 1, seconds, memoryMb, ...(await measure(site, days.length)) });
     context.progress(JSON.stringify(days.at(-1)));
@@ -104,11 +100,7 @@ async function startSite(
     options.backend === 'postgres' ? await LoadDatabases.start(directory, env) : undefined;
   if (databases !== undefined) onEnd(() => databases.stop());
   const storage = await makeHaloStorage(options.backend, 'halos', directory, databases);
-  const files = policyFiles('ann', 'http://127.0.0.1').map(([path, text]) => [
-    path.replace('policy/', ''),
-    text.replace('mode: observe', 'mode: enforce'),
-  ]);
-  const policy = ['--policy-dir', writeFiles(join(directory, 'policy'), Object.fromEntries(files))];
+  const policy = ['--policy-dir', writeFiles(join(directory, 'policy'), starterPolicy())];
   const archiveDir = join(directory, 'archive');
   mkdirSync(archiveDir);
   const retention = [`--audit-archive-dir=${archiveDir}`, '--audit-archive-after=7d'];
@@ -121,22 +113,6 @@ async function startSite(
   const server = servers[0] as ServerProcess;
   onEnd(() => server.stop());
   return { spec, server, adminToken, archiveDir, databases };
-}
-
-/** Returns the server's median memory in MB, since one sample depends on the last collection. */
-async function replayDay(company: Company, server: ServerProcess, first: number, turns: number) {
-  const samples: number[] = [];
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < turns) {
-      const at = next;
-      next += TURNS_PER_BATCH;
-      await sendTurns(company, first + at);
-      if (at % TURNS_PER_SAMPLE === 0) samples.push(server.usage().rssBytes / MEGABYTE);
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENT_BATCHES }, work));
-  return median(samples);
 }
 
 async function measure(
