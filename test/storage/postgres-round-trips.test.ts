@@ -227,3 +227,16 @@ t.test('a commit that waits for an overwritten row sees the kills of that time',
   await committed;
   matches(t, await store.documents([SEEN]), [{ body: '1 kill' }]);
 });
+
+t.test('after a restore, no commit relies on an overwritten row that was lost', async (t) => {
+  const { site, store } = await setUp(t);
+  const row = { ...SEEN, isOverwritten: true };
+  await put(store, await store.position(), row, 'lost');
+  await site.evidence.database.sql('DELETE FROM halo_documents');
+  await site.evidence.database.sql("UPDATE halo_store SET epoch = '0123456789abcdef'");
+  const work = { streams: [], position: await store.position(), rows: [row], isOptimistic: true };
+  await store.commit(work, ({ documents }) => {
+    t.equal(documents.size, 0);
+    return {};
+  });
+});

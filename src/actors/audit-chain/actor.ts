@@ -191,6 +191,7 @@ class AuditChainer implements ActorHandlers {
       this.idleMark = mark;
       await this.tick().finally(() => this.refreshBacklog());
       await this.indexing.indexForTick(() => this.closed);
+      if (this.indexing.hasFailed) this.idleMark = undefined;
     } catch (error) {
       if (hasCode(error, 'signing_key_missing') && !(await this.isKeyHidden(error))) {
         this.environment.chaining.allow(false);

@@ -73,6 +73,7 @@ export class OptimisticCommitter {
     rows: readonly RowKey[],
     decide: (locked: Locked) => Changes,
   ): Promise<Committed | undefined> {
+    this.known.follow(position);
     const kind = rows[0]?.kind;
     const toSkip = this.toSkip.get(kind) ?? 0;
     if (toSkip > 0) {

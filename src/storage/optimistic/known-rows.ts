@@ -1,12 +1,13 @@
 /**
  * The documents that one thread last read or wrote under a lock. Another thread or replica may have
- * changed them since, so they are only ever used as assumptions that storage checks.
+ * changed them since, so storage checks each one that a commit uses, unless it `isOverwritten`.
  */
 import {
   type Changes,
   type DocumentKey,
   documentName,
   type Locked,
+  type Position,
   type RowKey,
   type StoredDocument,
 } from '../store.js';
@@ -18,6 +19,14 @@ export class KnownRows {
   /** Null for a document that does not exist. */
   private readonly rows = new Map<string, StoredDocument | null>();
   private characters = 0;
+  private history = '';
+
+  /** Forgets all rows after a restore or a failover, which may have lost this thread's writes. */
+  follow({ epoch, serverStart }: Position): void {
+    const history = `${epoch} ${serverStart}`;
+    if (history !== this.history) this.clear();
+    this.history = history;
+  }
 
   /** The live documents among these rows, or undefined if a row to be compared is unknown. */
   read(rows: readonly RowKey[], nowMs: number): Locked['documents'] | undefined {
@@ -34,10 +43,7 @@ export class KnownRows {
 
   /** Remembers rows as a commit was decided on them. */
   learn(rows: readonly RowKey[], { documents }: Locked): void {
-    if (this.characters > CHARACTERS_MAX) {
-      this.rows.clear();
-      this.characters = 0;
-    }
+    if (this.characters > CHARACTERS_MAX) this.clear();
     for (const row of rows) if (!row.isNew) this.set(row, documents.get(documentName(row)) ?? null);
   }
 
@@ -59,6 +65,11 @@ export class KnownRows {
       const version = before && isLive(before, storeTimeMs) ? before.version + 1 : 1;
       this.set(change, { kind, id, version, body, expiresAtMs });
     }
+  }
+
+  private clear(): void {
+    this.rows.clear();
+    this.characters = 0;
   }
 
   private set(key: DocumentKey, document: StoredDocument | null): void {

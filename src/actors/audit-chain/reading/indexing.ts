@@ -19,6 +19,10 @@ export class Indexing {
     private readonly log: Log,
   ) {}
 
+  get hasFailed(): boolean {
+    return this.failure !== '';
+  }
+
   /** Never rejects: without an index, searches are slower but still correct. */
   async indexForTick(isClosed: () => boolean): Promise<void> {
     const untilMs = this.clock.monotonicMs() + INDEXING_MAX_MS;
