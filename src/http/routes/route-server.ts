@@ -239,7 +239,9 @@ export class RouteServer {
 /** The reads run together, so that the result is as fresh as it can be. */
 async function recheck(late: LateAnswer, lookUp: () => Promise<Authenticated>): Promise<Answer> {
   const lookingUp = lookUp().catch((error: unknown) => {
-    if (error instanceof TokenUnknown) late.undo();
+    // An error such as `store_unavailable` would tell the caller that nothing was committed.
+    if (!(error instanceof TokenUnknown)) throw new HttpProblem(httpProblems.stale);
+    late.undo();
     throw error;
   });
   const [answer] = await Promise.all([late.recheck(), lookingUp]);

@@ -150,7 +150,7 @@ for (const [what, name] of Object.entries({ gateway: 'gateway', credential: 'ann
   t.test(`a failed recheck of the ${what} gives 503, and the holds stay`, async (t) => {
     const { admit, slowCommit, released } = await start(t);
     slowCommit({ [name]: 'store_unavailable' });
-    t.equal((await admit(ANN, BOB)).status, 503);
+    matches(t, await admit(ANN, BOB), { status: 503, json: { code: 'stale' } });
     t.strictSame(await released(), []);
   });
 }
