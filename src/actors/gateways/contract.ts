@@ -114,7 +114,7 @@ export type GatewaysBroadcast =
 
 export const gateways = actor(
   'gateways',
-  // On the kill list's thread, so that their frequent polls are one statement.
+  // On the kill list's thread, which receives notifications and polls for both in one statement.
   { threadIndex: 2, hints: 'gateways', broadcast: broadcast<GatewaysBroadcast>() },
   {
     /**

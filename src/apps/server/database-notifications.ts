@@ -1,11 +1,10 @@
 /**
  * Delivers LISTEN/NOTIFY notifications from other replicas to the affected actors. One connection
- * per process listens, on the kill list's thread, and all threads receive its notifications.
+ * per process listens, on the kill list's thread, which hosts all of those actors.
  *
  * A notification triggers the actor's catch-up read, which broadcasts changes to the HTTP threads.
  * Polling covers any notification that fails or is lost.
  */
-import { BroadcastChannel } from 'node:worker_threads';
 import { killList } from '#actors/kill-list/contract.js';
 import type { ActorHost } from '#runtime/actors/actor-host.js';
 import { askForValue } from '#runtime/actors/ask.js';
@@ -18,8 +17,7 @@ import {
 } from '#storage/open-store.js';
 import { notifiedStreamOf } from './contracts.js';
 
-/** Reaches every thread of this process, and no other process. */
-const CHANNEL = 'halos/hints';
+const NOT_LISTENING: Hints = { isListening: false, open: 0, close: async () => undefined };
 
 type CatchUp = () => Promise<unknown>;
 
@@ -35,33 +33,16 @@ export async function followNotifications(
   environment: StoreEnvironment,
 ): Promise<Hints> {
   const catchUps = catchUpsByStream(host, actors);
-  const deliver = (stream: string | undefined): void => {
+  if (catchUps.size === 0) return NOT_LISTENING;
+  if (!actors.includes(killList.name)) {
+    throw new RangeError('An actor with notifications must run on the kill list’s thread.');
+  }
+  const listener = await openHints(store, environment, (stream) => {
     for (const [of, catchUp] of catchUps) {
       if (stream === undefined || stream === of) catchUp().catch(() => undefined);
     }
-  };
-  const channel = new BroadcastChannel(CHANNEL);
-  channel.unref();
-  channel.onmessage = (message) => deliver((message as { data: string | undefined }).data);
-  const listens = actors.includes(killList.name);
-  const listener = listens
-    ? await openHints(store, environment, (stream) => {
-        deliver(stream);
-        channel.postMessage(stream);
-      })
-    : undefined;
-  return {
-    get isListening(): boolean {
-      return listener?.isListening === true;
-    },
-    get open(): number {
-      return listener?.open ?? 0;
-    },
-    close: async () => {
-      channel.close();
-      await listener?.close();
-    },
-  };
+  });
+  return listener ?? NOT_LISTENING;
 }
 
 function catchUpsByStream(host: ActorHost, actors: readonly string[]): Map<string, CatchUp> {

@@ -11,7 +11,7 @@ const MEDIAN_MAX_MS = 60;
 
 const halo = await startHaloCluster(1, {}, ['--front-threads', '1']);
 t.teardown(() => halo.stop());
-// On this replica, the gateways actor is not on the thread with the LISTEN connection.
+// On this replica, only one of the threads has the LISTEN connection.
 await halo.add(['--actor-threads', '2']);
 const [one, two] = halo.servers as [HaloServer, HaloServer];
 for (const server of [one, two]) {
@@ -59,5 +59,5 @@ t.test('a removal closes the connections on another replica before the next poll
   const status = await two.admin('GET', '/v1/status');
   const threadOf = (actor: string): string =>
     status.json.actors.find(({ name }: { name: string }) => name === actor).thread;
-  t.not(threadOf('gateways'), threadOf('kill-list'));
+  t.equal(threadOf('gateways'), threadOf('kill-list'));
 });
