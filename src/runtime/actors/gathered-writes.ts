@@ -7,6 +7,8 @@ import type { Clock, Timer } from '../time/clock.js';
 
 /** A message waits at most until this long after the previous one was sent. */
 export const GATHER_MS = 20;
+/** The limit once every message has returned, which shows that the replica has time to spare. */
+export const IDLE_GATHER_MS = 10;
 /** A larger message would save little, and would leave the actor idle while it fills. */
 const ENOUGH = 16;
 
@@ -32,7 +34,7 @@ export class GatheredWrites {
   /** If this returns true, the caller must send the message of `count` callers. */
   trySend(count: number): boolean {
     const nowMs = this.clock.monotonicMs();
-    const leftMs = this.sentAtMs + GATHER_MS - nowMs;
+    const leftMs = this.dueAtMs - nowMs;
     if (this.waiting < this.expected && leftMs > 0) {
       this.timer ??= this.clock.schedule(() => this.due(), leftMs);
       return false;
@@ -49,10 +51,17 @@ export class GatheredWrites {
   settled(count: number): void {
     this.expected = Math.min(this.inFlight + this.waiting, ENOUGH);
     this.inFlight -= count;
+    if (this.inFlight > 0 || this.timer === undefined) return;
+    this.timer.cancel();
+    this.timer = this.clock.schedule(() => this.due(), this.dueAtMs - this.clock.monotonicMs());
   }
 
   close(): void {
     this.timer?.cancel();
+  }
+
+  private get dueAtMs(): number {
+    return this.sentAtMs + (this.inFlight === 0 ? IDLE_GATHER_MS : GATHER_MS);
   }
 
   private due(): void {
