@@ -16,7 +16,7 @@ import { type CompanySite, findLosses, get, startCompany } from './company-site.
 
 const SCALE = 10;
 const MEGABYTE = 1_000_000;
-/** Outlasts the cached overview and rankings, so that each round computes them. */
+/** Outlasts the cached overview. Only the first round sums the spend of past months. */
 const ROUND_MIN_MS = 5_000;
 const CHAIN_POLL_MS = 1_000;
 
@@ -40,13 +40,13 @@ export async function runCompanyScale(
     await paced;
   }
   for (const request of large.times.keys()) {
-    const medians = both.map(({ times }) => median(times.get(request) ?? []).toFixed(0));
-    context.progress(`${request}: ${medians.join(' ms, and ')} ms at scale`);
+    const medians = both.map(({ times }) => timesText(times.get(request) ?? []));
+    context.progress(`${request}: ${medians.join(', and ')} at scale`);
   }
   const losses = [];
   for (const { site, turns } of both) losses.push(...(await findLosses(site, turns)));
   for (const loss of losses) context.note(loss);
-  const slowestOf = (times: Times): number => Math.max(...[...times.values()].map(median));
+  const slowestOf = (times: Times): number => Math.max(...[...times.values()].flat());
   const slowestMs = slowestOf(large.times);
   const ofSmall = slowestMs / slowestOf(small.times);
   const failed = both
@@ -126,4 +126,8 @@ async function openScreen(
     }
   });
   await Promise.all(each);
+}
+
+function timesText(samples: readonly number[]): string {
+  return `${median(samples).toFixed(0)} ms (at most ${Math.max(...samples).toFixed(0)})`;
 }

@@ -54,6 +54,7 @@ import {
 import { Days } from './days.js';
 import { KeyUsageReader } from './key-usage.js';
 import type { CallRetention } from './options.js';
+import { PastSums } from './past-sums.js';
 import { callProblems } from './problems.js';
 import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
 import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
@@ -113,6 +114,7 @@ function weigh({ kind, payload }: WriteAsk): number {
 class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
   private readonly queue: StorageQueue;
+  private readonly sums: PastSums;
   private readonly keys: KeyUsageReader;
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;
@@ -133,6 +135,7 @@ class CallsActor implements ActorHandlers {
     const { store, callRetention } = environment;
     this.store = openCallStore(store, clock, environment.log);
     this.queue = new StorageQueue(clock);
+    this.sums = new PastSums(this.store, clock);
     this.keys = new KeyUsageReader(this.store);
     this.sessions = new SessionRepositories(store);
     this.trials = new TrialDocuments(store);
@@ -217,8 +220,9 @@ class CallsActor implements ActorHandlers {
   private async spend(request: ReportRequest, timeoutMs: number): Promise<SpendReport> {
     const { days } = this;
     const step = this.queue.reportReader(timeoutMs);
-    const sum = (query: SpendQuery) => step(() => this.store.spend(query));
-    return { ...(await spendReport(sum, request, days.at(this.clock.wallMs()))), zone: days.zone };
+    const today = days.at(this.clock.wallMs());
+    const sum = (query: SpendQuery) => step(() => this.sums.spend(query, today));
+    return { ...(await spendReport(sum, request, today)), zone: days.zone };
   }
 
   private async keyUsage(query: KeyUsageQuery): Promise<KeyUsage[]> {
@@ -310,7 +314,9 @@ class CallsActor implements ActorHandlers {
       );
       // The batch's totals matter more, and the key's next call repeats this.
       await this.keyUse.add(all, this.days).catch(() => undefined);
-      return this.store.add({ batchId, records, totals: dailyTotals(all, this.days), ruleCounts });
+      const totals = dailyTotals(all, this.days);
+      this.sums.forgetIfChanged(totals, this.days.at(nowMs));
+      return this.store.add({ batchId, records, totals, ruleCounts });
     });
   }
 

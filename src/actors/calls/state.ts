@@ -142,7 +142,7 @@ async function sumInSlices(sum: Sum, query: SpendQuery, today: string): Promise<
     for (const row of await sum({ ...query, from, to })) {
       const key = JSON.stringify(row.group);
       const known = groups.get(key);
-      if (known === undefined) groups.set(key, row);
+      if (known === undefined) groups.set(key, { ...row });
       else addMeasures(known, row);
     }
     if (to === query.to || groups.size > query.limit) return [...groups.values()];

@@ -5,6 +5,7 @@ import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import { addDays, Days } from '#actors/calls/days.js';
 import { TableEviction } from '#actors/calls/eviction-tables.js';
 import { KeyUsageReader } from '#actors/calls/key-usage.js';
+import { PastSums } from '#actors/calls/past-sums.js';
 import { recordCall } from '#actors/calls/record-call.js';
 import { StorageQueue } from '#actors/calls/storage-queue.js';
 import { ActorChannel } from '#runtime/actors/actor-channel.js';
@@ -48,6 +49,32 @@ onEachBackend('a long report counts each day once', WANTED, async ({ ask }, _, t
   for (const day of ['1970-01-01', '9999-12-31']) {
     t.strictSame((await report({ from: day, to: day })).items, []);
   }
+});
+
+onEachBackend('a repeated report includes a very late record', WANTED, async ({ ask }, _, t) => {
+  const total = async () => (await ask(calls).longSpend({ days: 365, by: [], filter: {} })).total;
+  for (const count of [1, 2, 3]) {
+    await ask(calls).add({ records: [call(count, { atMs: NOW_MS - count * 50 * DAY_MS })] });
+    t.strictSame([(await total()).calls, (await total()).calls], [count, count]);
+  }
+});
+
+root.test('only the sums of past days are reused, and for five minutes', async (t) => {
+  const site = { nowMs: 0, reads: 0 };
+  const spend = async () => {
+    site.reads += 1;
+    return [];
+  };
+  const sums = new PastSums({ spend }, { monotonicMs: () => site.nowMs });
+  const readsAfterTwo = async (daysAgo: number): Promise<number> => {
+    const to = addDays(TODAY, -daysAgo);
+    for (const from of [to, to])
+      await sums.spend({ from, to, by: [], filter: {}, limit: 9 }, TODAY);
+    return site.reads;
+  };
+  t.strictSame([await readsAfterTwo(8), await readsAfterTwo(9)], [2, 3]);
+  site.nowMs = 300_000;
+  t.equal(await readsAfterTwo(9), 4);
 });
 
 onPostgres('a record does not wait for a long report', WANTED, async ({ ask }, _, t) => {

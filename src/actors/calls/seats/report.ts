@@ -28,10 +28,10 @@ export async function reportSeats(
   const kept = addDays(today, 1 - days);
   const first = Date.parse(from) < Date.parse(kept) ? kept : from;
   const groups = new Map<string, Item>();
-  const total = noSums();
+  const filtered = SEAT_DIMENSIONS.filter((name) => filter[name] !== undefined);
   for await (const page of pagesOf(store, kind, first, to < today ? to : today, filter.user)) {
     for (const { names, amounts } of page.flatMap(rowsOf)) {
-      if (SEAT_DIMENSIONS.some((name) => (filter[name] ?? names[name]) !== names[name])) continue;
+      if (filtered.some((name) => filter[name] !== names[name])) continue;
       const key = by.map((name) => names[name]).join('\n');
       let item = groups.get(key);
       if (item === undefined) {
@@ -39,14 +39,13 @@ export async function reportSeats(
         item = { ...Object.fromEntries(named), ...noSums() };
         groups.set(key, item);
       }
-      for (const [at, name] of SEAT_MEASURES.entries()) {
-        item[name] += amounts[at] ?? 0;
-        total[name] += amounts[at] ?? 0;
-      }
+      for (const [at, name] of SEAT_MEASURES.entries()) item[name] += amounts[at] ?? 0;
     }
     if (groups.size > (top ? RANKED_MAX : ROWS_MAX))
       throw problemError(callProblems.report_too_large);
   }
+  const total = noSums();
+  for (const item of groups.values()) for (const name of SEAT_MEASURES) total[name] += item[name];
   const items = [...groups.values()]
     .sort((one, other) => other.listMicrousd - one.listMicrousd)
     .slice(0, top)
