@@ -6,6 +6,8 @@ import type { DistantDatabase, SentStatement } from '#test/fixtures/postgres/dis
 
 /** How long a request's background work, such as chaining, takes to start. */
 const QUIET_MS = 3 * READ_LEASE_MS;
+/** Three ticks of the chainer, which checks the log in full after its last record. */
+const IDLE_AFTER_MS = 6_000;
 /** Stops waiting for silence, which a long delay can make rare. */
 const QUIET_WAITS_MAX = 10;
 /** A hook's record in the activity log races with its response, which does not wait for it. */
@@ -63,6 +65,7 @@ export async function idleRates(
   network: DistantDatabase,
   durationMs: number,
 ): Promise<{ total: number; byName: Record<string, number> }> {
+  await wait(Math.min(durationMs, IDLE_AFTER_MS));
   const startMs = performance.now();
   const statements = await network.during(() => wait(durationMs));
   const share = 1000 / (performance.now() - startMs);

@@ -46,12 +46,14 @@ function presenceKey({ id, startedAtMs }: ReplicaStatus): DocumentKey {
   return { kind: PRESENCE_KIND, id: `${Number.MAX_SAFE_INTEGER - startedAtMs}/${id}` };
 }
 
-/** Only the replica itself writes its documents, so nothing is locked. */
+/** Only the replica itself writes its documents, so nothing is compared. */
 export async function publishStatus(store: Store, publish: PublishStatus): Promise<null> {
   const { status, ttlMs, hasCrashed = false } = publish;
   const { id, host = id, version, startedAtMs } = status;
   const position = await store.position();
-  await store.commit({ streams: [], position }, ({ storeTimeMs }) => {
+  const statusKey = { kind: STATUS_KIND, id };
+  const rows = [statusKey, presenceKey(status)].map((key) => ({ isOverwritten: true, ...key }));
+  await store.commit({ streams: [], position, rows, isOptimistic: true }, ({ storeTimeMs }) => {
     const write = (key: DocumentKey, body: ReplicaStatus | Presence, lastsMs: number) =>
       lastsMs === 0
         ? ({ op: 'delete', ...key } as const)
@@ -73,7 +75,7 @@ export async function publishStatus(store: Store, publish: PublishStatus): Promi
     const hasShutDown = ttlMs === 0 && !hasCrashed;
     return {
       documents: [
-        write({ kind: STATUS_KIND, id }, status, ttlMs),
+        write(statusKey, status, ttlMs),
         write(presenceKey(status), presence, hasShutDown ? 0 : PRESENCE_TTL_MS),
       ],
     };
