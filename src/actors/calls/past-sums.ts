@@ -2,7 +2,6 @@
  * Caches the sums of past periods. The Spend screen needs the same ones for its table
  * and its chart, and again at each poll, and a year of 1,000 engineers takes seconds to sum.
  */
-import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { CallStore, DailyTotal, SpendQuery, SpendRow } from './call-store.js';
 import { addDays } from './days.js';
@@ -11,9 +10,10 @@ import { addDays } from './days.js';
 const OPEN_DAYS = 8;
 /** Bounds how late a restore is seen, or an older record that another replica accepts. */
 const KEPT_MS = 300_000;
-/** The tables and charts of two screens of a year. With `ROWS_MAX`, at most about 50 MB. */
-const QUERIES_MAX = 64;
-const ROWS_MAX = 2_500;
+/** About 30 MB: six screens of a year of 1,000 engineers. Beyond it, the cache starts over. */
+const ROWS_MAX = 100_000;
+/** A query's text counts as one row per this many characters. */
+const CHARACTERS_PER_ROW = 100;
 
 interface Sums {
   readonly rows: SpendRow[];
@@ -22,7 +22,8 @@ interface Sums {
 
 /** Calls must not overlap each other, or a write of totals. */
 export class PastSums {
-  private readonly cached = new BoundedCache<string, Sums>(QUERIES_MAX);
+  private readonly cached = new Map<string, Sums>();
+  private rows = 0;
 
   constructor(
     private readonly store: Pick<CallStore, 'spend'>,
@@ -37,12 +38,19 @@ export class PastSums {
     const known = this.cached.get(key);
     if (known !== undefined && nowMs < known.untilMs) return known.rows;
     const rows = await this.store.spend(query);
-    if (rows.length <= ROWS_MAX) this.cached.set(key, { rows, untilMs: nowMs + KEPT_MS });
+    if (this.rows > ROWS_MAX) this.clear();
+    this.rows += rows.length + key.length / CHARACTERS_PER_ROW;
+    this.cached.set(key, { rows, untilMs: nowMs + KEPT_MS });
     return rows;
   }
 
   forgetIfChanged(added: readonly Pick<DailyTotal, 'day'>[], today: string): void {
     const firstOpen = addDays(today, -OPEN_DAYS);
-    if (added.some(({ day }) => day < firstOpen)) this.cached.clear();
+    if (added.some(({ day }) => day < firstOpen)) this.clear();
+  }
+
+  private clear(): void {
+    this.cached.clear();
+    this.rows = 0;
   }
 }
