@@ -2,13 +2,13 @@
 import t from 'tap';
 import { ActorChannel } from '#runtime/actors/actor-channel.js';
 import { askForValue } from '#runtime/actors/ask.js';
-import { GATHER_MS, IDLE_GATHER_MS } from '#runtime/actors/gathered-writes.js';
+import { GATHER_MS } from '#runtime/actors/gathered-writes.js';
 import { delay } from '#runtime/time/clock.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 const COMMIT_MS = 3;
 
-function connect(commitMs = COMMIT_MS) {
+function connect() {
   const clock = new SimulatedClock();
   const channel = new ActorChannel(clock, () => true);
   const sizes: number[] = [];
@@ -18,7 +18,7 @@ function connect(commitMs = COMMIT_MS) {
     postMessage: ({ group, payloads }) => {
       sizes.push(payloads.length);
       const response = { type: 'answer', group, answers: payloads, freshSinceMs: 0 } as const;
-      clock.schedule(() => channel.receive(response), commitMs);
+      clock.schedule(() => channel.receive(response), COMMIT_MS);
     },
   });
   const write = async (): Promise<void> => {
@@ -61,21 +61,13 @@ t.test('callers that send again upon each response wait only for each other', as
   t.strictSame(new Set(latencies.slice(10)), new Set([COMMIT_MS]));
 });
 
-t.test('while commits return quickly, calls still share them, but wait less', async (t) => {
-  const { sizes, latencies, pace } = connect();
+t.test('under steady load, messages are large and no call waits beyond the limit', async (t) => {
+  const { clock, sizes, latencies, pace } = connect();
   await pace(500, 2);
-  t.ok(sizes.length < 120, `${sizes.length} messages`);
-  t.ok(Math.max(...latencies) <= IDLE_GATHER_MS + COMMIT_MS);
-});
-
-t.test('with slow commits, messages are large and no call waits beyond the limit', async (t) => {
-  const commitMs = GATHER_MS + 1;
-  const { clock, sizes, latencies, pace } = connect(commitMs);
-  await pace(500, 2);
-  await clock.advance(GATHER_MS + commitMs);
+  await clock.advance(2 * GATHER_MS);
   t.equal(latencies.length, 500);
   t.ok(sizes.length < 70, `${sizes.length} messages`);
-  t.ok(Math.max(...latencies) <= GATHER_MS + commitMs);
+  t.ok(Math.max(...latencies) <= GATHER_MS + COMMIT_MS);
 });
 
 t.test('a call that still waits when the actor stops is known not to have run', async (t) => {

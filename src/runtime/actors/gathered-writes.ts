@@ -7,10 +7,6 @@ import type { Clock, Timer } from '../time/clock.js';
 
 /** A message waits at most until this long after the previous one was sent. */
 export const GATHER_MS = 20;
-/** The limit while the replica has time to spare for more commits. */
-export const IDLE_GATHER_MS = 10;
-/** It has none for this long after messages were in flight for `GATHER_MS` without a break. */
-const BUSY_FOR_MS = 250;
 /** A larger message would save little, and would leave the actor idle while it fills. */
 const ENOUGH = 16;
 
@@ -19,8 +15,6 @@ export class GatheredWrites {
   private inFlight = 0;
   private waiting = 0;
   private sentAtMs = Number.NEGATIVE_INFINITY;
-  private inFlightSinceMs = 0;
-  private busyUntilMs = 0;
   private timer: Timer | undefined;
 
   /** `onDue` is called when a held message must be sent. */
@@ -38,7 +32,7 @@ export class GatheredWrites {
   /** If this returns true, the caller must send the message of `count` callers. */
   trySend(count: number): boolean {
     const nowMs = this.clock.monotonicMs();
-    const leftMs = this.sentAtMs + (nowMs < this.busyUntilMs ? GATHER_MS : IDLE_GATHER_MS) - nowMs;
+    const leftMs = this.sentAtMs + GATHER_MS - nowMs;
     if (this.waiting < this.expected && leftMs > 0) {
       this.timer ??= this.clock.schedule(() => this.due(), leftMs);
       return false;
@@ -47,7 +41,6 @@ export class GatheredWrites {
     this.timer = undefined;
     this.sentAtMs = nowMs;
     this.waiting -= count;
-    if (this.inFlight === 0) this.inFlightSinceMs = nowMs;
     this.inFlight += count;
     return true;
   }
@@ -56,8 +49,6 @@ export class GatheredWrites {
   settled(count: number): void {
     this.expected = Math.min(this.inFlight + this.waiting, ENOUGH);
     this.inFlight -= count;
-    const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.inFlightSinceMs > GATHER_MS) this.busyUntilMs = nowMs + BUSY_FOR_MS;
   }
 
   close(): void {
