@@ -20,6 +20,8 @@ import type { AskMessage, FromActorThread } from './protocol.js';
  * actors share one timer, because each timer wakes the thread.
  */
 const EXPIRY_PERIOD_MS = 100;
+/** The chainer's tick. Replicas that start together must not index the same records at once. */
+const PHASE_MAX_MS = 2_000;
 
 /** The part of a MessagePort that the host uses, so that a simulated bus can stand in for it. */
 export interface ResponsePort {
@@ -64,7 +66,8 @@ export class ActorHost {
     this.expiryTimer = repeat(this.environment.clock, EXPIRY_PERIOD_MS, () => {
       for (const cell of this.cells.values()) cell.expire();
     });
-    const beat = new Beat(this.environment.clock);
+    const { clock, random } = this.environment;
+    const beat = new Beat(clock, Math.floor(random.fraction() * PHASE_MAX_MS));
     await Promise.all([...this.cells.values()].map((cell) => cell.open(beat)));
   }
 

@@ -14,8 +14,12 @@ export class Beat {
   private readonly originMs: number;
   private readonly waiting = new Map<() => void, Waiting>();
 
-  constructor(private readonly clock: Clock) {
-    this.originMs = clock.monotonicMs();
+  /** The origin was `phaseMs` ago. */
+  constructor(
+    private readonly clock: Clock,
+    phaseMs = 0,
+  ) {
+    this.originMs = clock.monotonicMs() - phaseMs;
   }
 
   /**
