@@ -87,7 +87,10 @@ export class OptimisticCommitter {
     const changes = decide(locked);
     if (!onlyPuts(changes)) return undefined;
     if (!(await this.backend.commitIf({ position, documents, rows, ...estimate }, changes))) {
-      this.toSkip.set(kind, SKIPPED_AFTER_MISS);
+      // With no stream or row to compare, the cause was a stall rather than contention.
+      const hasStreams = Object.keys(position.cursors).length > 0;
+      const isCompared = hasStreams || rows.some(({ isOverwritten }) => !isOverwritten);
+      if (isCompared) this.toSkip.set(kind, SKIPPED_AFTER_MISS);
       return undefined;
     }
     const overwritten = rows.filter(({ isOverwritten }) => isOverwritten);
