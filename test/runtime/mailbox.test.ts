@@ -243,6 +243,22 @@ t.test('requests get store_unavailable while a view is being reopened', async (t
   t.equal(toy.host.snapshots()[0]!.restarts, 0, 'not a crash');
 });
 
+t.test('background work that fails after a replay does not cause another', async (t) => {
+  const changed = new MustReopen('another history', undefined);
+  const slow = new Gate();
+  let polls = 0;
+  const background = async () => (polls++ === 0 ? slow.opened : undefined);
+  const refresh = () => Promise.reject(changed);
+  const toy = await openToy({ background, refresh }, { backgroundPeriodMs: 5 });
+  t.teardown(() => toy.host.close());
+  await until(() => polls === 1);
+  matches(t, await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
+  await until(() => toy.host.snapshots()[0]!.state === 'running');
+  slow.fail(changed);
+  await until(() => polls > 1);
+  t.strictSame(toy.events, ['open', 'refresh', 'close', 'open']);
+});
+
 t.test('a read that needs a write continues in the write queue', async (t) => {
   const toy = await openToy({ read: (_, payload) => new Escalate('write it', payload) });
   t.teardown(() => toy.host.close());

@@ -370,10 +370,13 @@ export class ActorCell {
 
   private async background(): Promise<void> {
     if (this.state !== 'running') return;
+    const { handlers } = this;
     try {
-      await this.handlers.background?.();
+      await handlers.background?.();
       this.backgroundFaults.succeeded();
     } catch (error) {
+      // A replay does not wait for background work, so this error can be about discarded state.
+      if (handlers !== this.handlers) return;
       if (!(error instanceof CodedError)) this.batchFailed([], error);
       // A storage outage is logged once for all actors, as a readiness change.
       else if (error.code !== 'store_unavailable') {
