@@ -12,7 +12,9 @@ function seats(by: string, filter = ''): string {
   return `seat-usage?by=${by}&top=100${filter}`;
 }
 
-/** A browser sends the requests of one screen concurrently. */
+/** The console sends a screen's reports one at a time, and its other requests concurrently. */
+export const REPORT = /^(spend|seat-usage)\?/;
+
 export const CONSOLE_SCREENS: Readonly<Record<string, readonly string[]>> = {
   Overview: ['overview'],
   'Spend, 30 days': [...spend('user'), seats('user')],

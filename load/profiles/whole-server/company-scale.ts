@@ -3,7 +3,7 @@
  * times the console's screens on both servers in turn, and checks that nothing was dropped.
  */
 import { setTimeout as wait } from 'node:timers/promises';
-import { CONSOLE_SCREENS } from '../../data/console-screens.js';
+import { CONSOLE_SCREENS, REPORT } from '../../data/console-screens.js';
 import { replayTurns, TURNS_PER_ENGINEER } from '../../data/working-day.js';
 import type { LoadOptions } from '../../harness/options.js';
 import type { RunContext } from '../../harness/run-context.js';
@@ -20,7 +20,7 @@ const MEGABYTE = 1_000_000;
 const ROUND_MIN_MS = 5_000;
 const CHAIN_POLL_MS = 1_000;
 
-/** The times of a screen's requests, by path. One that failed took infinitely long. */
+/** The time from opening a screen to each response, by path. A failure is infinitely late. */
 type Times = Map<string, number[]>;
 
 export async function runCompanyScale(
@@ -114,7 +114,7 @@ async function openScreen(
   { progress }: RunContext,
 ): Promise<void> {
   const startMs = performance.now();
-  const each = (CONSOLE_SCREENS[screen] ?? []).map(async (path) => {
+  const send = async (path: string): Promise<void> => {
     const samples = times.get(`${screen}: ${path}`) ?? [];
     times.set(`${screen}: ${path}`, samples);
     try {
@@ -124,8 +124,11 @@ async function openScreen(
       progress(`${site.engineers} engineers: ${String(error)}`);
       samples.push(Infinity);
     }
-  });
-  await Promise.all(each);
+  };
+  const paths = CONSOLE_SCREENS[screen] ?? [];
+  const others = paths.filter((path) => !REPORT.test(path)).map(send);
+  for (const path of paths) if (REPORT.test(path)) await send(path);
+  await Promise.all(others);
 }
 
 function timesText(samples: readonly number[]): string {

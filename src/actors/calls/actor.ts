@@ -35,6 +35,7 @@ import {
   REPORT_DEADLINE_MS,
   type Reach,
   type SpendQuery,
+  type SpendRow,
   type StoredCall,
   weightOf,
 } from './call-store.js';
@@ -60,7 +61,7 @@ import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
 import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
 import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
 import { addSeatCalls, lastReportAtMs } from './seats/documents.js';
-import { reportSeats } from './seats/report.js';
+import { reportSeats, type SeatGroup } from './seats/report.js';
 import { seatsFile } from './seats/settings.js';
 import { UsageTokens } from './seats/tokens.js';
 import { SessionRepositories } from './session-repositories.js';
@@ -114,7 +115,8 @@ function weigh({ kind, payload }: WriteAsk): number {
 class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
   private readonly queue: StorageQueue;
-  private readonly sums: PastSums;
+  private readonly sums: PastSums<SpendRow>;
+  private readonly seatSums: PastSums<SeatGroup>;
   private readonly keys: KeyUsageReader;
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;
@@ -135,7 +137,8 @@ class CallsActor implements ActorHandlers {
     const { store, callRetention } = environment;
     this.store = openCallStore(store, clock, environment.log);
     this.queue = new StorageQueue(clock);
-    this.sums = new PastSums(this.store, clock);
+    this.sums = new PastSums(clock);
+    this.seatSums = new PastSums(clock);
     this.keys = new KeyUsageReader(this.store);
     this.sessions = new SessionRepositories(store);
     this.trials = new TrialDocuments(store);
@@ -221,7 +224,8 @@ class CallsActor implements ActorHandlers {
     const { days } = this;
     const step = this.queue.reportReader(timeoutMs);
     const today = days.at(this.clock.wallMs());
-    const sum = (query: SpendQuery) => step(() => this.sums.spend(query, today));
+    const sum = (query: SpendQuery) =>
+      step(() => this.sums.of(query, today, () => this.store.spend(query)));
     return { ...(await spendReport(sum, request, today)), zone: days.zone };
   }
 
@@ -259,6 +263,7 @@ class CallsActor implements ActorHandlers {
         documents: (keys) => step(() => store.documents(keys)),
         listDocuments: (...page) => step(() => store.listDocuments(...page)),
       },
+      this.seatSums,
       query,
       this.days.at(this.clock.wallMs()),
     );

@@ -3,7 +3,7 @@
  * and its chart, and again at each poll, and a year of 1,000 engineers takes seconds to sum.
  */
 import type { Clock } from '#runtime/time/clock.js';
-import type { CallStore, DailyTotal, SpendQuery, SpendRow } from './call-store.js';
+import type { DailyTotal } from './call-store.js';
 import { addDays } from './days.js';
 
 /** Gateways retry records for a week, so earlier days almost never change. */
@@ -15,29 +15,34 @@ const ROWS_MAX = 100_000;
 /** A query's text counts as one row per this many characters. */
 const CHARACTERS_PER_ROW = 100;
 
-interface Sums {
-  readonly rows: SpendRow[];
+interface Sums<Row> {
+  readonly rows: Row[];
   readonly untilMs: number;
 }
 
-/** Calls must not overlap each other, or a write of totals. */
-export class PastSums {
-  private readonly cached = new Map<string, Sums>();
+export function firstOpenDay(today: string): string {
+  return addDays(today, -OPEN_DAYS);
+}
+
+/** A read must not overlap a write to the past days that it sums. */
+export class PastSums<Row> {
+  private readonly cached = new Map<string, Sums<Row>>();
   private rows = 0;
 
-  constructor(
-    private readonly store: Pick<CallStore, 'spend'>,
-    private readonly clock: Pick<Clock, 'monotonicMs'>,
-  ) {}
+  constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
 
-  /** The caller must not change the rows. */
-  async spend(query: SpendQuery, today: string): Promise<SpendRow[]> {
-    if (query.to >= addDays(today, -OPEN_DAYS)) return this.store.spend(query);
+  /** `read` sums the query. The caller must not change the rows. */
+  async of(
+    query: { readonly to: string },
+    today: string,
+    read: () => Promise<Row[]>,
+  ): Promise<Row[]> {
+    if (query.to >= firstOpenDay(today)) return read();
     const key = JSON.stringify(query);
     const nowMs = this.clock.monotonicMs();
     const known = this.cached.get(key);
     if (known !== undefined && nowMs < known.untilMs) return known.rows;
-    const rows = await this.store.spend(query);
+    const rows = await read();
     if (this.rows > ROWS_MAX) this.clear();
     this.rows += rows.length + key.length / CHARACTERS_PER_ROW;
     this.cached.set(key, { rows, untilMs: nowMs + KEPT_MS });
@@ -45,7 +50,7 @@ export class PastSums {
   }
 
   forgetIfChanged(added: readonly Pick<DailyTotal, 'day'>[], today: string): void {
-    const firstOpen = addDays(today, -OPEN_DAYS);
+    const firstOpen = firstOpenDay(today);
     if (added.some(({ day }) => day < firstOpen)) this.clear();
   }
 

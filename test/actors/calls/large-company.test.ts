@@ -7,6 +7,7 @@ import { TableEviction } from '#actors/calls/eviction-tables.js';
 import { KeyUsageReader } from '#actors/calls/key-usage.js';
 import { PastSums } from '#actors/calls/past-sums.js';
 import { recordCall } from '#actors/calls/record-call.js';
+import { TOTALS, userDayKey } from '#actors/calls/seats/documents.js';
 import { StorageQueue } from '#actors/calls/storage-queue.js';
 import { ActorChannel } from '#runtime/actors/actor-channel.js';
 import { actorClients, clientOf } from '#runtime/actors/contract.js';
@@ -65,16 +66,36 @@ root.test('only the sums of past days are reused, and for five minutes', async (
     site.reads += 1;
     return [];
   };
-  const sums = new PastSums({ spend }, { monotonicMs: () => site.nowMs });
+  const sums = new PastSums({ monotonicMs: () => site.nowMs });
   const readsAfterTwo = async (daysAgo: number): Promise<number> => {
     const to = addDays(TODAY, -daysAgo);
-    for (const from of [to, to])
-      await sums.spend({ from, to, by: [], filter: {}, limit: 9 }, TODAY);
+    for (const query of [{ to }, { to }]) await sums.of(query, TODAY, spend);
     return site.reads;
   };
   t.strictSame([await readsAfterTwo(8), await readsAfterTwo(9)], [2, 3]);
   site.nowMs = 300_000;
   t.equal(await readsAfterTwo(9), 4);
+});
+
+onEachBackend('seat reports reread only recent days', WANTED, async ({ ask, store }, _, t) => {
+  const storeEachDay = async (count: number) => {
+    const documents = Array.from({ length: 20 }, (_, ago) => ({
+      op: 'put' as const,
+      expiresAtMs: null,
+      ...userDayKey(TOTALS.kind, addDays(TODAY, -ago), 'ann'),
+      body: JSON.stringify({ user: 'ann', rows: [['web', 'opus', '', [count]]] }),
+    }));
+    await store.commit({ streams: [], position: await store.position() }, () => ({ documents }));
+  };
+  const counted = async (more: object) =>
+    (await ask(calls).seatReport({ by: ['user'], filter: {}, to: TODAY, ...more })).total.calls;
+  await storeEachDay(1);
+  for (const days of [1, 9, 10, 20, 20]) t.equal(await counted({ days }), days);
+  t.equal(await counted({ days: 3, to: addDays(TODAY, -12) }), 3);
+  t.equal(await counted({ days: 20, filter: { team: 'other' } }), 0);
+  await storeEachDay(100);
+  t.equal(await counted({ days: 3 }), 300);
+  t.equal(await counted({ days: 3, to: addDays(TODAY, -12) }), 3);
 });
 
 onPostgres('a record does not wait for a long report', WANTED, async ({ ask }, _, t) => {

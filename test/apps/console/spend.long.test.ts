@@ -40,6 +40,27 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.close();
   });
 
+  t.test('reports are requested one at a time, and also after one has failed', async (t) => {
+    const tab = await ConsoleTab.signIn(chromium, await startConsoleServer(t), 'olga', 'ops');
+    const events: string[] = [];
+    await tab.page.route(/v1\/(spend|seat-usage)\?/, async (route) => {
+      const { pathname, searchParams } = new URL(route.request().url());
+      events.push(`${pathname} by ${searchParams.get('by')}`);
+      const response = await route.fetch();
+      events.push('ended');
+      await (events.length === 2 ? route.abort() : route.fulfill({ response }));
+    });
+    const last = tab.page.waitForResponse(/v1\/seat-usage/);
+    await tab.load('/spend?days=365');
+    await last;
+    const reports = ['spend by user', 'spend by day,user', 'seat-usage by user'];
+    t.strictSame(
+      events,
+      reports.flatMap((report) => [`/api/v1/${report}`, 'ended']),
+    );
+    await tab.close();
+  });
+
   t.test('spend by tier stays inside its card at every width', async (t) => {
     const server = await startConsoleServer(t);
     await seedMarkup(server);

@@ -3,6 +3,7 @@ import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { Store, StoredDocument } from '#storage/store.js';
 import { addDays } from '../days.js';
+import { firstOpenDay, type PastSums } from '../past-sums.js';
 import { callProblems } from '../problems.js';
 import { RANKED_MAX, ROWS_MAX, rangeOf } from '../state.js';
 import type { SeatQuery, SeatReport } from './contract.js';
@@ -15,10 +16,20 @@ const PAGE_MAX = 500;
 type Documents = Pick<Store, 'documents' | 'listDocuments'>;
 type Sums = Record<(typeof SEAT_MEASURES)[number], number>;
 type Item = Sums & { readonly day?: string };
+export type SeatGroup = readonly [key: string, item: Item];
+
+interface Scan extends Pick<SeatQuery, 'by' | 'filter'> {
+  readonly kind: string;
+  readonly from: string;
+  readonly to: string;
+  /** The most groups. */
+  readonly limit: number;
+}
 
 /** Items are sorted by day if they have one, and then by cost, highest first. */
 export async function reportSeats(
   store: Documents,
+  past: PastSums<SeatGroup>,
   query: SeatQuery,
   today: string,
 ): Promise<Omit<SeatReport, 'zone' | 'enabled'>> {
@@ -27,9 +38,41 @@ export async function reportSeats(
   const { from, to } = rangeOf(query, today);
   const kept = addDays(today, 1 - days);
   const first = Date.parse(from) < Date.parse(kept) ? kept : from;
-  const groups = new Map<string, Item>();
+  const last = to < today ? to : today;
+  const scan = { kind, by, filter, from: first, to: last, limit: top ? RANKED_MAX : ROWS_MAX };
+  // Sessions have too many groups to cache, and one user has too few documents to need it.
+  const isCached = kind === TOTALS.kind && filter.user === undefined;
+  const groups = await (isCached ? sumWithPast(store, past, scan, today) : sum(store, scan));
+  const total = noSums();
+  for (const item of groups.values()) for (const name of SEAT_MEASURES) total[name] += item[name];
+  const items = [...groups.values()]
+    .sort((one, other) => other.listMicrousd - one.listMicrousd)
+    .slice(0, top)
+    .sort(({ day: one = '' }, { day: other = '' }) => Number(one > other) - Number(one < other));
+  return { from: first <= to ? first : from, to, items, more: items.length < groups.size, total };
+}
+
+async function sumWithPast(
+  store: Documents,
+  past: PastSums<SeatGroup>,
+  scan: Scan,
+  today: string,
+): Promise<Map<string, Item>> {
+  const open = firstOpenDay(today);
+  if (scan.from >= open) return sum(store, scan);
+  const closed = { ...scan, to: scan.to < open ? scan.to : addDays(open, -1) };
+  const earlier = await past.of(closed, today, async () => [...(await sum(store, closed))]);
+  return sum(store, { ...scan, from: open }, earlier);
+}
+
+async function sum(
+  store: Documents,
+  { kind, by, filter, from, to, limit }: Scan,
+  earlier: readonly SeatGroup[] = [],
+): Promise<Map<string, Item>> {
+  const groups = new Map(earlier.map(([key, item]) => [key, { ...item }]));
   const filtered = SEAT_DIMENSIONS.filter((name) => filter[name] !== undefined);
-  for await (const page of pagesOf(store, kind, first, to < today ? to : today, filter.user)) {
+  for await (const page of pagesOf(store, kind, from, to, filter.user)) {
     for (const { names, amounts } of page.flatMap(rowsOf)) {
       if (filtered.some((name) => filter[name] !== names[name])) continue;
       const key = by.map((name) => names[name]).join('\n');
@@ -41,16 +84,9 @@ export async function reportSeats(
       }
       for (const [at, name] of SEAT_MEASURES.entries()) item[name] += amounts[at] ?? 0;
     }
-    if (groups.size > (top ? RANKED_MAX : ROWS_MAX))
-      throw problemError(callProblems.report_too_large);
+    if (groups.size > limit) throw problemError(callProblems.report_too_large);
   }
-  const total = noSums();
-  for (const item of groups.values()) for (const name of SEAT_MEASURES) total[name] += item[name];
-  const items = [...groups.values()]
-    .sort((one, other) => other.listMicrousd - one.listMicrousd)
-    .slice(0, top)
-    .sort(({ day: one = '' }, { day: other = '' }) => Number(one > other) - Number(one < other));
-  return { from: first <= to ? first : from, to, items, more: items.length < groups.size, total };
+  return groups;
 }
 
 async function* pagesOf(

@@ -7,6 +7,11 @@ import { type ApiError, adminToken, asApiError, request, revision, withQuery } f
 export const POLL_MS = 3_000;
 /** Responses kept for screens that are not shown, so that they survive an outage. */
 const CACHED_MAX = 100;
+/**
+ * Reports are sent one at a time, as the server sums them. Sent together, those of a long period
+ * would reach their deadlines while they wait for each other.
+ */
+const REPORT = /^(\/me(\/team)?)?\/(spend|seat-usage)\?/;
 
 /** The latest result. An outage sets `error` and keeps any earlier `data`. */
 export interface Resource<T> {
@@ -20,6 +25,8 @@ export interface Resource<T> {
 
 class Poller extends Store<Resource<unknown>> {
   subscribers = 0;
+  /** Sends the request of a report that is waiting for its turn. */
+  queued: (() => Promise<void>) | undefined;
   private etag: string | null = null;
   private cancel: (() => void) | undefined;
   /** Numbers the requests, so that a slow response cannot replace a newer one. */
@@ -34,6 +41,14 @@ class Poller extends Store<Resource<unknown>> {
 
   async load(isPolled: boolean): Promise<void> {
     this.stop();
+    if (!REPORT.test(this.url)) return this.send(isPolled);
+    this.queued = () => this.send(isPolled);
+    lastReport = lastReport.then(sendNextReport, sendNextReport);
+    return lastReport;
+  }
+
+  private async send(isPolled: boolean): Promise<void> {
+    this.queued = undefined;
     const requestNumber = this.latest;
     const loaded = await this.read(isPolled).catch((cause: unknown) => {
       const error = asApiError(cause);
@@ -56,6 +71,7 @@ class Poller extends Store<Resource<unknown>> {
 
   stop(): void {
     this.latest += 1;
+    this.queued = undefined;
     this.cancel?.();
   }
 
@@ -79,6 +95,12 @@ class Poller extends Store<Resource<unknown>> {
 
 const pollers = new Map<string, Poller>();
 const NOTHING = new Store<Resource<unknown>>({});
+let lastReport = Promise.resolve();
+
+/** In the order of rendering, so a screen's totals precede the chart that reuses their sums. */
+async function sendNextReport(): Promise<void> {
+  await [...pollers.values()].find(({ queued }) => queued)?.queued?.();
+}
 
 function pollerOf(url: string, intervalMs: number): Poller {
   const key = `${intervalMs} ${url}`;
