@@ -59,17 +59,25 @@ export function compareOnOneCore(
 }
 
 /**
- * The highest rate below `ceiling` that holds the limit. Autocannon needs a request per second and
- * connection, so the search uses the paced generator.
+ * For each installation, the highest rate below `ceiling` that holds the limit. The steps of the
+ * searches alternate. Autocannon needs a request per second and connection, so they use the paced
+ * generator.
  */
-export function searchRate(
-  servers: DecidingServers,
+export function searchRates(
+  installations: readonly DecidingServers[],
   ceiling: number,
   { options, context }: Site,
-): Promise<number> {
+): Promise<number[]> {
   const durationMs = preparationMs(SHORT_MS, options.durationSeconds);
-  return highestRate(Math.round(ceiling), async (ratePerSecond) => {
-    context.progress(`trying ${ratePerSecond} decisions/s on ${servers.servers[0]?.name}`);
-    return holdsLimit((await servers.measure({ ratePerSecond, durationMs })).result);
-  });
+  let lastStep = Promise.resolve(true);
+  const searches = installations.map((one) =>
+    highestRate(Math.round(ceiling), (ratePerSecond) => {
+      lastStep = lastStep.then(async () => {
+        context.progress(`trying ${ratePerSecond} decisions/s on ${one.servers[0]?.name}`);
+        return holdsLimit((await one.measure({ ratePerSecond, durationMs })).result);
+      });
+      return lastStep;
+    }),
+  );
+  return Promise.all(searches);
 }

@@ -19,7 +19,7 @@ import { LoadDatabases } from '../../servers/databases.js';
 import { serverOf } from '../../servers/halo-servers.js';
 import { DecidingServers, type Site } from './deciding-servers.js';
 import { compareWithCerbos } from './decisions-cerbos.js';
-import { type Comparison, compare, compareOnOneCore, searchRate } from './decisions-compared.js';
+import { type Comparison, compare, compareOnOneCore, searchRates } from './decisions-compared.js';
 import { rowsOf } from './decisions-saturated.js';
 import { decisionVerdicts, holdsLimit, p95Of } from './decisions-targets.js';
 
@@ -48,7 +48,11 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   const autocannon = await halos.measure({ ratePerSecond }, 'autocannon');
   const isHeld = holdsLimit(paced.result) && holdsLimit(autocannon.result);
   const ceiling = fast.facts.saturatedPerSecond;
-  const ratePerSecondWithinLimit = await searchRate(halos, isHeld ? ceiling : ratePerSecond, site);
+  const [ratePerSecondWithinLimit = 0] = await searchRates(
+    [halos],
+    isHeld ? ceiling : ratePerSecond,
+    site,
+  );
   const floor = await compareWithFloor(halos, site);
   if (!isHeld) {
     const outcome = floor.otherP95Ms < P95_LIMIT_MS ? 'held it' : 'missed it too';
@@ -129,8 +133,8 @@ async function compareCheckouts(
   const step = { durationMs: preparationMs(SATURATED_MS, durationSeconds) };
   const send = async () => (await other.measure(step)).result;
   await warmUp(count(halos) - count(other), durationSeconds, send);
-  const rate = await searchRate(halos, ceiling, site);
-  const otherRate = await searchRate(other, ceiling, site);
+  await other.drained();
+  const [rate = 0, otherRate = 0] = await searchRates([halos, other], ceiling, site);
   const { databaseCpuRatio, p95Ratio, otherP95Ms } = await compare(halos, other, site);
   const cpuRatio = await compareOnOneCore(halos, other, site);
   for (const server of other.servers) await server.stop();
