@@ -186,7 +186,9 @@ t.test('records of the maximum size can be exported and paged', async (t) => {
   t.strictSame(seen, [...Array(13).keys()]);
   const { text } = await one.get('/api/v1/audit/export');
   t.ok(text.length > 9 * large.length);
-  matches(t, await verifyFile(t, text, one), { ok: true, records: 14 });
+  // The export's own event is chained either before its checkpoint or after it.
+  const records = text.includes('"kind":"audit.exported"') ? 15 : 14;
+  matches(t, await verifyFile(t, text, one), { ok: true, records });
 });
 
 t.test('a record with invalid JSON does not hide the others', async (t) => {
