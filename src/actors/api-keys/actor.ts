@@ -70,6 +70,10 @@ export function apiKeysActor(
   }));
 }
 
+function mentions({ name, user, id }: ApiKey, part: string): boolean {
+  return [name, user, id].some((text) => text.toLowerCase().includes(part));
+}
+
 const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
   authenticate: (state, { digest, allowsExpired }, { storeTimeMs }) => {
     const key = state.byDigest.get(digest);
@@ -77,9 +81,10 @@ const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
     const hasExpired = !allowsExpired && storeTimeMs >= key.expiresAtMs;
     return hasExpired ? problemFailure(apiKeyProblems.api_key_expired) : key;
   },
-  list: (state, { user, after, limit }, { storeTimeMs }) =>
+  list: (state, { user, search, after, limit }, { storeTimeMs }) =>
     [...state.byId.values()]
       .filter((key) => (user ?? key.user) === key.user && key.id > after)
+      .filter((key) => search === undefined || mentions(key, search.toLowerCase()))
       .filter((key) => isListed(state, key, storeTimeMs))
       .sort((one, other) => (one.id < other.id ? -1 : 1))
       .slice(0, limit),

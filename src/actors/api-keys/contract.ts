@@ -38,7 +38,10 @@ export const apiKeys = actor(
      */
     authenticate: read<{ readonly digest: string; readonly allowsExpired: boolean }, KnownKey>(),
     /** Sorted by ID. Omits keys that are revoked, ended by a deprovisioning or long expired. */
-    list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),
+    list: read<
+      KeyPage & { readonly user?: string | undefined; readonly search?: string | undefined },
+      readonly ApiKey[]
+    >(),
     /** Includes keys that no longer work, until new ones replace them. */
     names: read<readonly string[], readonly (readonly [id: string, name: string])[]>(),
     /**

@@ -143,6 +143,7 @@ const listKeys = (withUsage: AddUsage): Route =>
     query: fields({
       ...pages.query,
       user: optional(userName()),
+      search: optional(name('Only keys whose name, user or ID contains this, in any letter case.')),
       with: optional(word(['usage'], 'Adds each key’s last use, spend and budget.')),
     }),
     answers: [
@@ -160,7 +161,12 @@ const listKeys = (withUsage: AddUsage): Route =>
       if (own !== undefined && user !== own) {
         throw problemError(httpProblems.role_missing, 'Other users’ keys require the role viewer.');
       }
-      const found = await ask(apiKeys).list({ user, after, limit: limit + 1 });
+      const found = await ask(apiKeys).list({
+        user,
+        search: query.search,
+        after,
+        limit: limit + 1,
+      });
       const page = pages.pageOf(found, limit, ({ id }) => id);
       const items = query.with === undefined ? page.items : await withUsage(ask, page.items);
       return { status: 200, view: { ...page, items } };

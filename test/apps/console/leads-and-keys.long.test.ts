@@ -55,6 +55,23 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await page.evaluate(overflow), 0, 'the table fits its card');
   });
 
+  t.test('a key is found among more than one request returns', async (t) => {
+    const keys: { id: string; name: string }[] = [];
+    for (let at = 0; at <= 500; at += 1) {
+      const body = { user: `owner-${at}`, name: `job-${at}-key` };
+      keys.push((await server.call('POST', '/api/v1/api-keys', { body })).json);
+    }
+    const last = keys.reduce((one, other) => (one.id > other.id ? one : other));
+    const tab = await ConsoleTab.signIn(chromium, server, 'root', 'admin');
+    await tab.load('/api-keys');
+    await tab.page.getByPlaceholder('Name, owner or ID').fill(last.name.toUpperCase());
+    await tab.page.keyboard.press('Enter');
+    await tab.page.getByRole('row', { name: last.name }).waitFor();
+    await tab.load(`/api-keys?q=${last.id}`);
+    await tab.page.getByRole('row', { name: last.name }).waitFor();
+    t.equal(await tab.page.locator('tbody tr').count(), 1);
+  });
+
   t.test('Devices sorts by last use, and fits a phone', async (t) => {
     const used = await server.enroll('in.use@example.com');
     await server.enroll('idle@example.com');

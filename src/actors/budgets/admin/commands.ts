@@ -51,7 +51,7 @@ const LIST: CommandSpec = {
 
 const EXPLAIN: CommandSpec = {
   usage: 'explain <budget> [subject]',
-  description: 'Explain a subject’s remaining budget, or list the usage of all subjects',
+  description: 'Explain a subject’s remaining budget, or list the usage of the first 100',
   prepare: ({ words: [budget = '', subject] }) =>
     subject === undefined
       ? (api) => listSubjects(api, budget)

@@ -7,7 +7,7 @@ import { useLocation } from 'preact-iso/router';
 import { type Query, withQuery } from '../api/client.js';
 import { mapped, type Resource, useResource } from '../api/resource.js';
 import { changedUrl, TextFilter } from './filters.js';
-import { Empty } from './layout.js';
+import { Empty, Notice } from './layout.js';
 import { bothWays, type Sorting, useOrder } from './sorting.js';
 import { type CursorName, type Listed, PAGE_ROWS, Table, type TableProps } from './table.js';
 
@@ -23,6 +23,8 @@ export interface Search<Row> {
   readonly placeholder: string;
   /** The texts to search. The first is the row's name, which is suggested. */
   readonly textsOf: (row: Row) => readonly (string | undefined)[];
+  /** The caller also sends the text to the server, so a list of any length can be searched. */
+  readonly isOnServer?: boolean;
 }
 
 interface ListProps<Row> extends TableProps<Row> {
@@ -89,7 +91,9 @@ export function List<Row>(props: ListProps<Row>): VNode {
   const rowCursor = `${prefix}row-cursor`;
   const { items = [], next } = of.data ?? {};
   const isWhole = !isPartial && next === undefined && query[cursor] === undefined;
-  const text = (isWhole && search && query[`${prefix}q`]) || '';
+  const isSearchable = isWhole || search?.isOnServer === true;
+  const wanted = (search && query[`${prefix}q`]) || '';
+  const text = isSearchable ? wanted : '';
   const own = isWhole && sorts ? sortingOf(`${prefix}sort`, sorts, items) : undefined;
   const found = items.filter(
     (row) => !text || search?.textsOf(row).some((one) => includesText(one, text)),
@@ -100,7 +104,7 @@ export function List<Row>(props: ListProps<Row>): VNode {
   const start = { [cursor]: undefined, [rowCursor]: undefined };
   const more = next === undefined ? undefined : { ...start, [cursor]: next };
   const names = found.flatMap((row) => search?.textsOf(row)[0] ?? []);
-  const hasSearch = search !== undefined && isWhole && (items.length > 0 || text !== '');
+  const hasSearch = search !== undefined && isSearchable && (items.length > 0 || text !== '');
   const noMatch = (
     <Empty icon="search" title="Nothing matches">
       <a href={changedUrl({ [`${prefix}q`]: undefined })}>Clear the search</a>
@@ -120,6 +124,11 @@ export function List<Row>(props: ListProps<Row>): VNode {
           )}
           {filters}
         </div>
+      )}
+      {wanted !== text && (
+        <Notice tone="warning" title="This list is too long to search">
+          It also shows rows that do not match “{wanted}”.
+        </Notice>
       )}
       <Table
         {...props}

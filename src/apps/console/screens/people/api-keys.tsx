@@ -158,8 +158,9 @@ const OWNER: Column<ApiKey> = ['Owner', ({ user }) => <UserLink user={user} />];
 
 /** Their usage sums many rows, so they are polled like a report. */
 function useKeys(user: string | undefined, name: CursorName): Resource<Listed<ApiKey>> {
-  const cursor = useLocation().query[name];
-  const url = withQuery('/api-keys', { user, with: 'usage', limit: WHOLE_ROWS, cursor });
+  const { [name]: cursor, q } = useLocation().query;
+  const search = user === undefined ? q?.trim() : undefined;
+  const url = withQuery('/api-keys', { user, search, with: 'usage', limit: WHOLE_ROWS, cursor });
   return useResource(url, REPORT_POLL_MS);
 }
 
@@ -228,6 +229,7 @@ export function AllApiKeys(): VNode {
           search={{
             placeholder: 'Name, owner or ID',
             textsOf: ({ name, user, id }) => [name, user, id],
+            isOnServer: true,
           }}
           label="API keys"
           columns={columns('all')}
