@@ -61,7 +61,7 @@ import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
 import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
 import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
 import { addSeatCalls, lastReportAtMs } from './seats/documents.js';
-import { reportSeats, type SeatGroup } from './seats/report.js';
+import { reportSeats, type SeatRow } from './seats/report.js';
 import { seatsFile } from './seats/settings.js';
 import { UsageTokens } from './seats/tokens.js';
 import { SessionRepositories } from './session-repositories.js';
@@ -116,7 +116,7 @@ class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
   private readonly queue: StorageQueue;
   private readonly sums: PastSums<SpendRow>;
-  private readonly seatSums: PastSums<SeatGroup>;
+  private readonly seatSums: PastSums<SeatRow>;
   private readonly keys: KeyUsageReader;
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;

@@ -101,15 +101,22 @@ const SPEND: CommandSpec = {
       const isCsv = wantsCsv(given, output);
       if (given.on('seats')) {
         const value = readAs(seatReport, await api.get(seatsPath));
+        warnOfDeletedDays(value.keptSince, output);
         return { value, text: (isCsv ? seatsCsv : seatsText)(value, by) };
       }
       const value = readAs(spendReport, await api.get(`/api/v1/spend?${parameters.toString()}`));
+      warnOfDeletedDays(value.keptSince, output);
       if (isCsv) return { value, text: spendCsv(value, by) };
       const seats = fitsSeats && !output.isJson ? await fetchSeats(api, seatsPath, by) : '';
       return { value, text: spendText(value, by) + seats };
     };
   },
 };
+
+function warnOfDeletedDays(keptSince: string | undefined, output: Output): void {
+  if (keptSince === undefined) return;
+  output.err(`halo: days before ${printable(keptSince)} are no longer kept, and are not counted\n`);
+}
 
 /** The section below the spend. Empty without usage, and for a server that does not report it. */
 async function fetchSeats(api: Api, path: string, by: readonly string[]): Promise<string> {

@@ -35,6 +35,15 @@ export function firstOfMonth(day: string): string {
   return `${day.slice(0, 'YYYY-MM'.length)}-01`;
 }
 
+export function lastOfMonth(day: string): string {
+  const inNextMonth = addDays(firstOfMonth(day), 31);
+  return addDays(firstOfMonth(inNextMonth), -1);
+}
+
+export function earlier(day: string, other: string): string {
+  return day < other ? day : other;
+}
+
 /** `Date.parse` accepts February 30, so the text must survive a round trip. */
 export function isDay(text: string): boolean {
   const isWellFormed = /^\d{4}-\d\d-\d\d$/.test(text) && text >= '1970';

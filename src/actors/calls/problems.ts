@@ -30,8 +30,10 @@ export const callProblems = problems({
   report_too_large: {
     status: 422,
     title: 'Report has too many rows',
-    detail: 'A report has at most 10,000 rows. Use a shorter period or fewer dimensions.',
-    meaning: 'A spend report has at most 10,000 rows.',
+    detail:
+      'A report has at most 10,000 rows, and ranks at most 100,000. Use a shorter period or ' +
+      'fewer dimensions.',
+    meaning: 'A spend report has at most 10,000 rows, and `top` ranks at most 100,000.',
     usualCause: 'Grouping by day and user over a long period. Request one part at a time.',
   },
 });

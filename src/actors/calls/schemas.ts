@@ -147,8 +147,9 @@ const measures = {
 };
 
 export const spendReport = fields({
-  from: date('The first day.'),
+  from: date('The first day, which is moved past deleted ones.'),
   to: date('The last day.'),
+  keptSince: optional(date('The first day that is kept, if earlier ones were requested.')),
   zone: name('The time zone of the days.'),
   items: array(
     fields({

@@ -17,7 +17,7 @@ import {
   TOTALS_DAYS,
 } from './call-store.js';
 import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
-import { addDays, type Days, firstOfMonth, isDay } from './days.js';
+import { addDays, type Days, earlier, firstOfMonth, isDay } from './days.js';
 import { callProblems } from './problems.js';
 
 const DAYS_DEFAULT = 30;
@@ -29,6 +29,7 @@ export const RANKED_MAX = 100_000;
 const SLICE_DAYS = 31;
 
 type Sum = CallStore['spend'];
+type Range = Pick<SpendReport, 'from' | 'to' | 'keptSince'>;
 
 export function firstKeptDay(today: string): string {
   return addDays(today, 1 - TOTALS_DAYS);
@@ -76,10 +77,8 @@ export async function spendReport(
   today: string,
 ): Promise<Omit<SpendReport, 'zone'>> {
   const { by, filter, top } = request;
-  const { from, to } = rangeOf(request, today);
-  const kept = firstKeptDay(today);
-  const first = Date.parse(from) < Date.parse(kept) ? kept : from;
-  const query = { from: first, to, by, filter, limit: ROWS_MAX };
+  const range = keptPart(rangeOf(request, today), firstKeptDay(today));
+  const query = { from: range.keptSince ?? range.from, to: range.to, by, filter, limit: ROWS_MAX };
   const rows = await topRows((whole) => sumInSlices(sum, whole, today), query, top);
   const total = noMeasures();
   const hasRatios = ORIGINS.some((name) => by.includes(name) || filter[name] !== undefined);
@@ -93,7 +92,7 @@ export async function spendReport(
       ...shown(measures),
     };
   });
-  return { from, to, items, total: shown(total) };
+  return { ...range, items, total: shown(total) };
 }
 
 function withoutPrompts(measures: Measures): SpendReport['total'] {
@@ -110,10 +109,16 @@ function withRatios(measures: Measures): SpendReport['total'] {
   };
 }
 
+/** A report must not claim days that have been deleted. A range without a kept day is unchanged. */
+export function keptPart({ from, to }: Range, keptSince: string): Range {
+  if (Date.parse(from) >= Date.parse(keptSince)) return { from, to };
+  return { from: keptSince <= to ? keptSince : from, to, keptSince };
+}
+
 export function rangeOf(
   request: Pick<ReportRequest, 'from' | 'to' | 'days' | 'month'>,
   today: string,
-): { from: string; to: string } {
+): Range {
   const invalid = (detail: string) => problemError(callProblems.range_invalid, detail);
   if (request.month !== undefined) {
     if ((request.from ?? request.to ?? request.days) !== undefined) {
@@ -135,7 +140,7 @@ export function rangeOf(
 
 /** One query for a long period would hold up new records, and could exceed its timeout. */
 async function sumInSlices(sum: Sum, query: SpendQuery, today: string): Promise<SpendRow[]> {
-  const lastFrom = addDays(query.to < today ? query.to : today, 1 - SLICE_DAYS);
+  const lastFrom = addDays(earlier(query.to, today), 1 - SLICE_DAYS);
   const groups = new Map<string, SpendRow>();
   for (let { from } = query; ; from = addDays(from, SLICE_DAYS)) {
     const to = from < lastFrom ? addDays(from, SLICE_DAYS - 1) : query.to;

@@ -52,6 +52,20 @@ onEachBackend('a long report counts each day once', WANTED, async ({ ask }, _, t
   }
 });
 
+onEachBackend('a report says that it lacks deleted days', WANTED, async ({ ask }, _, t) => {
+  const reports = [
+    (range: object) => ask(calls).longSpend({ by: [], filter: {}, ...range }),
+    (range: object) => ask(calls).seatReport({ by: [], filter: {}, ...range }),
+  ];
+  for (const report of reports) {
+    const { from, to, keptSince } = await report({ from: '2020-01-01' });
+    t.strictSame([from, keptSince], [addDays(to, -399), addDays(to, -399)]);
+    t.equal((await report({ days: 400 })).keptSince, undefined);
+    const deleted = { from: '2020-01-01', to: '2020-12-31' };
+    matches(t, await report(deleted), { ...deleted, keptSince: String });
+  }
+});
+
 onEachBackend('a repeated report includes a very late record', WANTED, async ({ ask }, _, t) => {
   const total = async () => (await ask(calls).longSpend({ days: 365, by: [], filter: {} })).total;
   for (const count of [1, 2, 3]) {
@@ -79,7 +93,7 @@ root.test('only the sums of past days are reused, and for five minutes', async (
 
 onEachBackend('seat reports reread only recent days', WANTED, async ({ ask, store }, _, t) => {
   const storeEachDay = async (count: number) => {
-    const documents = Array.from({ length: 20 }, (_, ago) => ({
+    const documents = Array.from({ length: 70 }, (_, ago) => ({
       op: 'put' as const,
       expiresAtMs: null,
       ...userDayKey(TOTALS.kind, addDays(TODAY, -ago), 'ann'),
@@ -90,12 +104,14 @@ onEachBackend('seat reports reread only recent days', WANTED, async ({ ask, stor
   const counted = async (more: object) =>
     (await ask(calls).seatReport({ by: ['user'], filter: {}, to: TODAY, ...more })).total.calls;
   await storeEachDay(1);
-  for (const days of [1, 9, 10, 20, 20]) t.equal(await counted({ days }), days);
+  for (const days of [1, 9, 10, 20, 70, 70]) t.equal(await counted({ days }), days);
   t.equal(await counted({ days: 3, to: addDays(TODAY, -12) }), 3);
   t.equal(await counted({ days: 20, filter: { team: 'other' } }), 0);
   await storeEachDay(100);
   t.equal(await counted({ days: 3 }), 300);
-  t.equal(await counted({ days: 3, to: addDays(TODAY, -12) }), 3);
+  const past = { days: 3, to: addDays(TODAY, -12) };
+  t.equal(await counted({ ...past, by: ['model'], filter: { team: 'web' } }), 3, 'shared sums');
+  t.equal(await counted({ ...past, by: ['day'] }), 300);
 });
 
 onPostgres('a record does not wait for a long report', WANTED, async ({ ask }, _, t) => {

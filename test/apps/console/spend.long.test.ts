@@ -61,6 +61,22 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.close();
   });
 
+  t.test('an abandoned report does not hold up the next, and deleted days are named', async (t) => {
+    const tab = await ConsoleTab.signIn(chromium, await startConsoleServer(t), 'olga', 'ops');
+    const { page } = tab;
+    await tab.load('/spend?days=custom&from=2020-01-01');
+    await tab.sees('Totals are kept for 400 days');
+    await page.route(/v1\/spend\?days=365/, () => undefined);
+    const sent = page.waitForRequest(/v1\/spend\?days=365/);
+    await page.getByLabel('Period').selectOption('Last 365 days');
+    const abandoned = await sent;
+    const next = page.waitForResponse(/v1\/spend\?days=1&/);
+    await page.getByLabel('Period').selectOption('Today');
+    await next;
+    t.equal(abandoned.failure(), null, 'it has not timed out yet');
+    await tab.close();
+  });
+
   t.test('spend by tier stays inside its card at every width', async (t) => {
     const server = await startConsoleServer(t);
     await seedMarkup(server);

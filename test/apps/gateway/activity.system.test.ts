@@ -188,6 +188,7 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
     (await halo('spend', '--user', user, '--csv')).out,
     containing(`\r\n"${user}",3,300,0,60,1200,0,0`),
   );
+  matches(t, await halo('spend', '--since', '2020-01-01', '--csv'), { err: /no longer kept/ });
   matches(t, await halo('spend', '--by', 'color'), { exitCode: 2, err: /list of day, user/ });
   matches(t, await halo('spend', '--since', '2026-02-30'), { exitCode: 2, err: /--since must be/ });
   matches(t, await halo('spend', '--since', '2999-01-01'), { exitCode: 1, err: /is after/ });

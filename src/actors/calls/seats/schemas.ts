@@ -35,6 +35,7 @@ export const seatFilters = {
 export const seatReport = fields({
   from: date('The first day. With sessions, no earlier than they are kept.'),
   to: date('The last day.'),
+  keptSince: optional(date('The first day that is kept, if earlier ones were requested.')),
   zone: name('The time zone of the days.'),
   enabled: yesOrNo('Whether `seats.yaml` has devices report their usage.'),
   items: array(

@@ -42,7 +42,11 @@ class Poller extends Store<Resource<unknown>> {
   async load(isPolled: boolean): Promise<void> {
     this.stop();
     if (!REPORT.test(this.url)) return this.send(isPolled);
-    this.queued = () => this.send(isPolled);
+    // A report that is no longer wanted does not hold up the next.
+    const stopped = new Promise<void>((resolve) => {
+      this.cancel = resolve;
+    });
+    this.queued = () => Promise.race([this.send(isPolled), stopped]);
     lastReport = lastReport.then(sendNextReport, sendNextReport);
     return lastReport;
   }

@@ -313,6 +313,11 @@ export function SpendScreen({ params }: { readonly params: Params }): VNode {
       actions={actions}
       {...(isLed && { back: [ledTeam, path`/console/me/teams/${ledTeam}`] as const })}
     >
+      {ranking.data?.keptSince && (
+        <Notice tone="warning" title={`Days before ${ranking.data.keptSince} are not counted`}>
+          Totals are kept for 400 days.
+        </Notice>
+      )}
       {ranking.data && <Totals total={ranking.data.total} />}
       {ranking.data && by === 'repository' && chosen.length === 0 && (
         <RepositoryAdvice items={ranking.data.items} />
@@ -343,6 +348,9 @@ export function SpendScreen({ params }: { readonly params: Params }): VNode {
       {ranking.data?.items.length !== 0 && ![403, 422].includes(ranking.error?.status ?? 0) && (
         <Card title={`By ${nounOf(by)}`}>
           <Ranking of={ranking} by={by} />
+          {ranking.data?.items.some(({ other }) => other) && (
+            <p class="muted small">These are the top {RANKED_ROWS}. The CSV has every row.</p>
+          )}
         </Card>
       )}
       <SeatUsage scope={scope} by={by} />
