@@ -65,7 +65,7 @@ interface Round {
   readonly databaseCpuMs: number;
   readonly statements: number;
   /** CPU time of all processes outside the run. */
-  readonly otherCpuMs: number;
+  readonly otherCores: number;
   readonly rssBytes: number;
   readonly rssPeakBytes: number;
 }
@@ -179,7 +179,10 @@ async function measureOnce(
   const databaseBefore = plan.databaseCpuMs();
   const statementsBefore = statementsSent();
   const serverBefore = cpuMs();
+  const startMs = performance.now();
   const result = await runLoad();
+  // Includes the generator's startup, as the machine's CPU time does.
+  const elapsedMs = performance.now() - startMs;
   const usages = target.servers.map((server) => server.usage());
   const serverCpuMs = cpuMs() - serverBefore;
   const databaseCpuMs = plan.databaseCpuMs() - databaseBefore;
@@ -189,7 +192,7 @@ async function measureOnce(
     serverCpuMs,
     databaseCpuMs,
     statements: statementsSent() - statementsBefore,
-    otherCpuMs: Math.max(0, machineCpuMs() - machineBefore - ownCpuMs),
+    otherCores: Math.max(0, machineCpuMs() - machineBefore - ownCpuMs) / elapsedMs,
     rssBytes: usages.reduce((total, usage) => total + usage.rssBytes, 0),
     rssPeakBytes: usages.reduce((total, usage) => total + usage.rssPeakBytes, 0),
   };
@@ -222,7 +225,7 @@ function summarize(name: string, rounds: readonly Round[]): Measured {
     generatorCpuUs: middle(({ result }) => perRequestUs(result.generatorCpuMs, result)),
     serverCores: middle(({ serverCpuMs, result }) => serverCpuMs / result.elapsedMs),
     generatorCores: middle(({ result }) => result.generatorCpuMs / result.elapsedMs),
-    otherCores: middle(({ otherCpuMs, result }) => otherCpuMs / result.elapsedMs),
+    otherCores: middle(({ otherCores }) => otherCores),
     rssBytes: last?.rssBytes ?? 0,
     rssPeakBytes: last?.rssPeakBytes ?? 0,
     roundsCpuUs,
