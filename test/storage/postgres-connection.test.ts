@@ -43,6 +43,7 @@ t.test('a URL to another host must specify verify-full', async (t) => {
   t.equal(codeOf(`${remote}?sslmode=verify-full`), 'accepted');
   t.equal(codeOf(remote, true), 'accepted', 'unless explicitly allowed');
   t.equal(codeOf(`${remote}?sslmode=require`, true), 'accepted');
+  t.throws(() => clientConfig({ url: 'postgres://u:p@ss/w#rd@127.0.0.1/halos' }), /as %2F/);
 });
 
 t.test('a URL to this machine does not need TLS', async (t) => {

@@ -22,5 +22,6 @@ export function roundedText(amount: number, unit: string): string {
 /** A warning for a bare number of microdollars that was probably meant as dollars. */
 export function unitWarning(micro: number): string | undefined {
   if (micro === 0 || Math.abs(micro) >= SUSPICIOUS_BELOW) return undefined;
-  return `${micro} is read as microusd, or ${dollarsText(micro)}; for dollars, write $${micro}`;
+  // Without the quotes, a shell would turn $80 into 0.
+  return `${micro} is read as microusd, or ${dollarsText(micro)}; for dollars, write '$${micro}'`;
 }

@@ -160,7 +160,7 @@ export function clientConfig({
 
 function parseConfig(url: string, insecureTls: boolean): pg.ClientConfig {
   const target = parseTarget(url);
-  requireVerifiedServer(target, insecureTls);
+  requireVerifiedServer(target, url, insecureTls);
   const options = target.parameters.get('options');
   const ssl = tlsOptions(target);
   return {
@@ -180,6 +180,8 @@ function parseConfig(url: string, insecureTls: boolean): pg.ClientConfig {
 
 /** The most common mistake: each of these characters ends the URL's authority part. */
 const ENCODED = 'in a password, encode # as %23, / as %2F and ? as %3F';
+/** With a password such as `p@ss/word`, the host is read as `ss`. */
+const LATE_AT_SIGN = /^[^/]*\/\/[^/?#]*[/?#].*@/;
 
 function parseTarget(text: string): Target {
   if (!/^\s*postgres(ql)?:/i.test(text)) throw invalid('does not begin with postgres://');
@@ -230,13 +232,14 @@ function decode(text: string): string {
   }
 }
 
-function requireVerifiedServer(target: Target, insecureTls: boolean): void {
+function requireVerifiedServer(target: Target, url: string, insecureTls: boolean): void {
   if (modeOf(target) === 'verify-full') return;
   if (insecureTls || isLoopback(target.host)) return;
+  const hint = LATE_AT_SIGN.test(url) ? ` Its password may have ended early: ${ENCODED}.` : '';
   throw new DatabaseError(
     'database_tls_required',
     'The database URL points to a remote host: it must set sslmode=verify-full (or start with ' +
-      '--database-insecure-tls).',
+      `--database-insecure-tls).${hint}`,
   );
 }
 
