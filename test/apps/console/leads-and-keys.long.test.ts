@@ -59,7 +59,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     const keys: { id: string; name: string }[] = [];
     for (let at = 0; at <= 500; at += 1) {
       const body = { user: `owner-${at}`, name: `job-${at}-key` };
-      keys.push((await server.call('POST', '/api/v1/api-keys', { body })).json);
+      keys.push((await server.admin('POST', '/api/v1/api-keys', body)).json);
     }
     const last = keys.reduce((one, other) => (one.id > other.id ? one : other));
     const tab = await ConsoleTab.signIn(chromium, server, 'root', 'admin');
