@@ -32,7 +32,10 @@ t.test('limits may be in dollars, and a small bare number draws a warning', asyn
   const spend = (limit: string) => read(`unit: microusd, period: day, limit: ${limit}`);
   t.strictSame([spend('$100').budget?.limit, spend('$100').issues], [100_000_000, []]);
   t.equal(spend('$0.07').budget?.limit, 70_000);
-  matches(t, spend('100.00'), { budget: { limit: 100 }, issues: [/^warning .*microusd.*\$100$/] });
+  matches(t, spend('100.00'), {
+    budget: { limit: 100 },
+    issues: [/^warning .*microusd.*'\$100'$/],
+  });
   t.strictSame([...spend('0').issues, ...spend('50000000').issues], []);
   for (const wrong of ['12.50', '$-1', '$1.0000001', '$']) {
     matches(t, spend(wrong).issues, [/^error .*dollar amount/], wrong);
