@@ -29,11 +29,8 @@ import {
 } from './actor.js';
 import { ActorMetrics, type ActorSnapshot, type CellState } from './actor-metrics.js';
 import type { CellEnvironment } from './cell-environment.js';
-import { Lane, type Message } from './lane.js';
+import { LANE_FULL, Lane, type Message } from './lane.js';
 import { splitStale } from './stale-reads.js';
-
-/** A full queue drains in less than the one second that the caller is told to wait. */
-const FULL = failure('overloaded', 'The mailbox is full.', 1);
 
 /**
  * Errors inside the actor reach the affected callers as a `Failure`. The supervisor is notified
@@ -110,7 +107,7 @@ export class ActorCell {
     const lane = this.definition.isWrite(message.kind) ? this.writeLane : this.readLane;
     if (lane.offer(message)) return;
     this.metrics.rejected += 1;
-    this.answer(message, FULL, 0);
+    this.answer(message, LANE_FULL, 0);
   }
 
   /** Queues a write from the actor itself. It may use the operator reserve. */

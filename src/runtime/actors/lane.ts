@@ -1,5 +1,10 @@
 /** The read queue or the write queue of an actor's mailbox: bounded, and drained in batches. */
 
+import { failure } from '../failure.js';
+
+/** A full queue drains in less than the one second that the caller is told to wait. */
+export const LANE_FULL = failure('overloaded', 'The mailbox is full.', 1);
+
 export interface Reply {
   reply(index: number, answer: unknown, freshSinceMs: number): void;
 }
