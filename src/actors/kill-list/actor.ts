@@ -62,7 +62,10 @@ export function killListActor(
       draft: (state, unit) => new KillListDraft(state, unit, members, environment.store.isShared),
       writes: decideKills,
       needs: (batch) => ({ documents: batch.flatMap(documentsOf) }),
-      committed: (draft) => known.settle(draft.settled),
+      committed: (draft) => {
+        known.settle(draft.settled);
+        members.markStored(draft.teams);
+      },
       broadcast: (state, view, routine) => {
         known.observe(state, view.position.epoch, view.storeTimeMs);
         return broadcastOf(state, view, routine);

@@ -1,5 +1,5 @@
 import type { JsonObject } from '#audit/format/canonical-json.js';
-import type { Members } from '#policy/files/teams-file.js';
+import type { Members, Team } from '#policy/files/teams-file.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { problemError } from '#runtime/problem.js';
@@ -18,7 +18,7 @@ import type {
   Lift,
   Lifted,
 } from './contract.js';
-import type { KilledMembers } from './killed-members.js';
+import { type KilledMembers, membersOf } from './killed-members.js';
 import { hasLaterLiftNote, isCovered, noteLift } from './lost-kills.js';
 import { killListProblems } from './problems.js';
 import { LIFTED_KEPT_MS } from './slots.js';
@@ -43,6 +43,8 @@ export class KillListDraft {
   version: number;
   /** The known kills that this batch has decided on. */
   readonly settled: KnownKill[] = [];
+  /** The teams whose members this batch stores. */
+  readonly teams: Team[] = [];
   private readonly slots;
   private readonly free: Slots;
 
@@ -67,7 +69,9 @@ export class KillListDraft {
     const slot = this.entries.get(name) === undefined ? this.free.take() : this.slots.get(name);
     this.entries.set(name, entry);
     if (slot !== undefined) this.slots.set(name, slot);
-    const members = this.members.toStore(this.state, entry) ?? knownMembers;
+    const team = this.members.toStore(this.state, entry);
+    if (team !== undefined) this.teams.push(team);
+    const members = team === undefined ? knownMembers : membersOf(team);
     const version = this.version + 1;
     this.append({ type: 'kill', version, entry, slot, ...(members && { members }) });
   }

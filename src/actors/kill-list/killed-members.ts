@@ -6,18 +6,22 @@ import type { KillListState } from './state.js';
 
 export class KilledMembers {
   /**
-   * This replica's definitions that it has found in the kill list. It does not store them again, or
-   * replicas with different policies would overwrite each other without end.
+   * This replica's definitions that it has stored, or found in the kill list. It does not store
+   * them again, or replicas with different policies would overwrite each other without end.
    */
   private readonly stored = new WeakSet<Team>();
 
   constructor(private readonly settings: AcceptedSettings) {}
 
-  /** The members for a new record of this kill. Those of a removed team carry over. */
-  toStore(state: KillListState, { kind, id }: KillTarget): Members | undefined {
+  /** The team for a new record of this kill. A removed team carries over. */
+  toStore(state: KillListState, { kind, id }: KillTarget): Team | undefined {
     if (kind !== 'team') return undefined;
-    const team = this.teams.find(({ name }) => name === id) ?? storedTeam(state, id);
-    return team && membersOf(team);
+    return this.teams.find(({ name }) => name === id) ?? storedTeam(state, id);
+  }
+
+  /** Call after a commit: by the next poll, another replica may have replaced its records. */
+  markStored(teams: readonly Team[]): void {
+    for (const team of teams) this.stored.add(team);
   }
 
   /** The kills whose stored members are missing, or predate this replica's policy. */
@@ -49,6 +53,6 @@ function storedTeam({ killedTeams }: KillListState, name: string): Team | undefi
   return killedTeams.get(name)?.all[0];
 }
 
-function membersOf({ groups, users, agents }: Team): Members {
+export function membersOf({ groups, users, agents }: Team): Members {
   return { groups, users, agents };
 }

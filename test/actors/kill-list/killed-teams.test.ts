@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { decisionsActor } from '#actors/decisions/actor.js';
 import { decisions } from '#actors/decisions/contract.js';
@@ -24,6 +25,7 @@ keepAlive(t);
 
 const SCHEMA = `entity Team; entity User in [Team]; entity Tool;
 action "tool:call" appliesTo { principal: [User], resource: [Tool] };`;
+const THREE_POLLS_MS = 600;
 const KILL = { kind: 'team', id: 'ops', reason: 'a test', by: adminParty('root') };
 
 function openStorage() {
@@ -91,6 +93,18 @@ t.test('a kill follows its team’s members while the team exists', async (t) =>
   await until('ann is stored', async () => (await without.reasonFor('ann')) !== 'all');
   await start('{name: ops, users: [bob]}');
   await until('bob is stored', async () => (await without.reasonFor('bob')) !== 'all');
+  t.equal(await without.reasonFor('bob'), 'killed:team/ops');
+});
+
+t.test('a replica does not store its members again after another has replaced them', async (t) => {
+  const { clock, start } = openStorage();
+  const without = await start();
+  const older = await start('{name: ops, users: [ann]}');
+  const newer = await start('{name: ops, users: [bob]}');
+  await older.kills.kill(KILL);
+  const { version } = await newer.kills.kill({ ...KILL, expiresAtMs: clock.wallMs() + 3_600_000 });
+  await sleep(THREE_POLLS_MS);
+  t.equal((await without.kills.version()).version, version);
   t.equal(await without.reasonFor('bob'), 'killed:team/ops');
 });
 
