@@ -24,7 +24,7 @@ const CLI_INTRODUCTION = `# CLI reference
 
 ${GENERATED}
 
-This page lists every command with its \`--help\` output. For the options of the servers, see
+This page lists every command with its \`--help\` output, apart from the help option itself. For the options of the servers, see
 [Configuration](configuration.md).`;
 
 const CONFIGURATION_INTRODUCTION = `# Configuration
@@ -69,11 +69,14 @@ async function commandTree(command) {
 const isCommandList = (block) => /^.*commands:\n/i.test(block);
 const anchorOf = (command) => command.replaceAll(' ', '-');
 
+const withoutHelpOption = (help) =>
+  help.replaceAll(/\n.* display help for command$/gm, '').replace(/\n\nOptions:(?!\n )/, '');
+
 function cliSection({ command, help }) {
   const heading = `${'#'.repeat(command.split(' ').length + 1)} ${command}`;
   const body = SERVICES.includes(command)
     ? `See [Configuration](configuration.md#${anchorOf(command)}).`
-    : `\`\`\`text\n${help}\n\`\`\``;
+    : `\`\`\`text\n${withoutHelpOption(help)}\n\`\`\``;
   return `${heading}\n\n${body}`;
 }
 
