@@ -16,8 +16,9 @@ t.test('the file matches the chain byte for byte and has mode 0600', async (t) =
   const site = open(t);
   const server = await site.start();
   await act(server, 20);
-  await allWritten(server);
+  // An export can contain its own event, so it precedes the wait for the sink.
   const chain = await exported(server);
+  await allWritten(server);
   t.strictSame(lines(site.path).slice(0, chain.length), chain);
   t.equal(statSync(site.path).mode & 0o777, 0o600);
   const { json } = await server.admin('GET', '/api/v1/audit/sinks');
