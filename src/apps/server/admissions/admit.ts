@@ -35,8 +35,10 @@ import type { RouteContext } from '#http/routes/route.js';
 import { timeText } from '#http/schema/schema.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { canonicalRequest } from '#policy/request/request.js';
+import { WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
 import type { ActorContract } from '#runtime/actors/contract.js';
 import { isRecord } from '#runtime/json.js';
+import { delay } from '#runtime/time/clock.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
@@ -44,6 +46,8 @@ import { type Found, identify, kindOf } from './identify.js';
 import type { admissionRequest } from './schemas.js';
 
 const HOLD_TTL_SECONDS = 900;
+/** Enough to store a decision if only the budgets are stuck. */
+const DECISION_WAIT_MIN_MS = 1_000;
 const MODEL_AUDIENCE = 'halo:gateway';
 
 declare module '#http/routes/route.js' {
@@ -137,9 +141,11 @@ class Steps {
     const clientVersions = await this.clientVersions();
     const denied = list && (await this.listDenied(list));
     const decision = intent && (await this.decide(intent, items.length > 0 ? prepare : decide));
+    const deadlineMs = this.context.clock.monotonicMs() + WRITE_DEADLINE_MS;
     await this.hold().catch(async (error: unknown) => {
       if (error instanceof Denial) throw error;
-      if (intent && this.unstored) await this.decideWithoutHold(intent);
+      if (intent && this.unstored && !(await this.decideWithoutHold(intent, deadlineMs)))
+        throw error;
       const { detail, retryable } = await this.context.reportOf(error);
       // Everything else has passed, so a gateway that fails open on budgets can go ahead.
       throw retryable ? new Denial('budgets_unavailable', detail, { retryable }) : error;
@@ -229,13 +235,20 @@ class Steps {
   /**
    * A gateway that fails open on budgets goes ahead after a failed hold, so the decision must be
    * stored on its own. The hold may have been taken, and a denied call must not keep it.
+   *
+   * After the hold's deadline, it resolves to false and continues in the background.
    */
-  private async decideWithoutHold(intent: Intent): Promise<void> {
+  private decideWithoutHold(intent: Intent, deadlineMs: number): Promise<boolean> {
     const { id, gateway, context } = this;
-    await this.decide(intent, decide).catch(async (error: unknown) => {
+    const deciding = this.decide(intent, decide).catch(async (error: unknown) => {
       if (error instanceof Denial) await release(context.ask, { gateway, id }).catch(() => false);
       throw error;
     });
+    const waitMs = Math.max(DECISION_WAIT_MIN_MS, deadlineMs - context.clock.monotonicMs());
+    return Promise.race([
+      deciding.then(() => true),
+      delay(context.clock, waitMs).then(() => false),
+    ]);
   }
 
   private listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {

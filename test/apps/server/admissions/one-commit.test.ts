@@ -67,6 +67,20 @@ onEachBackend('a gateway may fail open only on a stored decision', async (t, ser
   matches(t, await server.admit('two'), { admitted: false, code: 'store_unavailable' });
 });
 
+t.test('a hold that times out is not followed by a second whole timeout', async (t) => {
+  const server = await openAdmitting(t);
+  server.watch.beforeAsk = async (message) => {
+    if (isHold(message)) return new Promise(() => undefined);
+    if (message.kind === 'decide') await admitting;
+    return undefined;
+  };
+  const admitting = server.admit('one');
+  matches(t, await admitting, { admitted: false, code: 'outcome_unknown' });
+  // After its own timeout, the actor would discard the decision.
+  await until('the decision is stored', async () => (await resultsOf(server)).length > 0);
+  t.strictSame(await resultsOf(server), ['allow']);
+});
+
 onEachBackend('a call that is denied after a lost response keeps no hold', async (t, server) => {
   server.watch.beforeAsk = async (message) => {
     if (!isHold(message)) return undefined;
