@@ -77,7 +77,8 @@ testWithRelease(t, RELEASE_1_1, 'the rollback table is complete', async (t, serv
   }
 
   writeFileSync(join(setup.home, 'halos/policy/connections.yaml'), CONNECTIONS);
-  // The only steps that a new setup needs, for 1.2.0 and then for 1.1.0.
+  // The only steps that a new setup needs, for 1.3.0, 1.2.0 and then 1.1.0.
+  setup.edit('halos/gateway.yaml', (text) => text.replace(/^secretNotices:.*\n/m, ''));
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^likelyHolds:.*\n/m, ''));
   setup.edit('halos/gateway.yaml', (text) => text.replaceAll(', catalogIds: true', ''));
   for (const [program, ...args] of Object.values(CHECKS)) {

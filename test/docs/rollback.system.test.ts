@@ -49,6 +49,8 @@ testWithRelease(
     }
 
     matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
+    matches(t, notes, /`secretNotices: true`[^-]*remove it before a rollback/);
+    setup.edit('halos/gateway.yaml', (text) => text.replace(/^secretNotices:.*\n/m, ''));
     if (release === RELEASE_1_2) {
       matches(t, notes, containing('| `likelyHolds` in `gateway.yaml` | Remove it'));
       setup.edit('halos/gateway.yaml', (text) => text.replace(/^likelyHolds:.*\n/m, ''));
