@@ -55,6 +55,16 @@ const isSpent = (user: string, used: number) =>
     return spent.used === used && spent.held === 0;
   }, WITHIN_MS);
 
+/** A gateway writes its running calls after a short delay, and a crash before that loses them. */
+function isInJournal(directory: string, text: string, what: string) {
+  const usage = join(directory, 'usage');
+  const isWritten = () =>
+    readdirSync(usage, { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.running'))
+      .some((name) => readFileSync(join(usage, name), 'utf8').includes(text));
+  return eventually(isWritten, WITHIN_MS, what);
+}
+
 const shared = await serve(t, await site.gatewayFiles());
 
 t.test('after halo kill --wait, no more content is forwarded', async (t) => {
@@ -202,6 +212,7 @@ t.test('no usage is lost if a unit kills a gateway that is still draining', asyn
   const other = await site.device();
   const [finishing, upstream] = await begin(gateway, one.credential);
   await begin(gateway, other.credential);
+  await isInJournal(directory, '"id":2', 'both calls');
   void gateway.stop();
   await eventually(() => gateway.output.includes('Shutting down.'), WITHIN_MS);
   upstream.finish(1);
@@ -244,13 +255,7 @@ t.test(
     const long = await opening;
     const firstHold = (await site.spent(user)).held;
     const [finishing, finished] = await begin(gateway, credential);
-    const usage = join(directory, 'usage');
-    const journal = () =>
-      readdirSync(usage, { recursive: true, encoding: 'utf8' })
-        .filter((name) => name.endsWith('.running'))
-        .map((name) => readFileSync(join(usage, name), 'utf8'))
-        .join();
-    await eventually(() => journal().includes('"id":2'), WITHIN_MS, 'both calls');
+    await isInJournal(directory, '"id":2', 'both calls');
     finished.finish(1);
     await finishing.ended;
     // 4,000 tokens need a second hold. The last 1,000 arrive just before the crash.
@@ -261,7 +266,7 @@ t.test(
     };
     await write(4_000);
     await eventually(async () => (await site.spent(user)).held > 1.8 * firstHold, WITHIN_MS);
-    await eventually(() => journal().includes('"amount":0'), WITHIN_MS, 'the second hold');
+    await isInJournal(directory, '"amount":0', 'the second hold');
     await write(1_000);
     await gateway.stop('SIGKILL');
     await (await serve(t, directory)).stop();
