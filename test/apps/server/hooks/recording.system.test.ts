@@ -290,6 +290,10 @@ onEachBackend('variables are masked, and an approval has one target', WANTED, as
   const { context } = (await eventsOf(one)).at(-1).data;
   t.ok(context.targets.length > 0);
   t.notMatch(JSON.stringify(context.targets), /zebra|okapi/i);
+});
+
+onEachBackend('a record with the command has all of its targets', WANTED, async (one, _, t) => {
+  const { bash } = await hookOn(one, OBSERVE);
   for (const [command, expected] of [
     ['make restart ENV=staging; make reload ENV=prod', ['targets=staging', 'targets=prod']],
     [
@@ -298,6 +302,6 @@ onEachBackend('variables are masked, and an approval has one target', WANTED, as
     ],
   ] as const) {
     await bash(command);
-    t.strictSame((await eventsOf(one)).at(-1).data.targets, expected, command);
+    t.strictSame((await eventsOf(one)).at(-1).data.hook.targets, expected, command);
   }
 });
