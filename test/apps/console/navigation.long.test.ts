@@ -6,7 +6,15 @@ import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 
-const GROUPED = ['Models', 'Gateways', 'System', 'Fleet', 'Mandates', 'Releases'];
+const GROUPED = [
+  'Models',
+  'Gateways',
+  'Secret findings',
+  'System',
+  'Fleet',
+  'Mandates',
+  'Releases',
+];
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
   const installation = newInstallation();
