@@ -31,6 +31,8 @@ const CLIENTS = {
   },
 };
 const FIRST_PROVIDER = /((?:name|provider): (?:anthropic|openai))[\w-]*/g;
+/** Codex rewrites its own cache in place, so it can find that file empty. */
+const UNREADABLE_MODELS = /failed to (refresh|decode|load).* models(?! cache: EOF)/i;
 const OVERLOADED = { type: 'overloaded_error', code: 'server_error', message: 'Overloaded' };
 const NO_CREDIT = { type: 'invalid_request_error', message: 'Your credit balance is too low.' };
 
@@ -93,7 +95,7 @@ async function testFaults(t: Test): Promise<void> {
         const before = { spent: await spent(), bill: first.bill + second.bill };
         const { code, out, err } = await setup.spawn(program, args);
         matches(t, { code, out, err }, { code: 0, out: containing(FINAL_TEXT) });
-        t.notMatch(err, /failed to (refresh|decode|load).* models/i, 'the model list is readable');
+        t.notMatch(err, UNREADABLE_MODELS, 'the model list is readable');
         const calls = async (): Promise<any[]> =>
           (await setup.admin('GET', `/calls?since=${from}`)).items.filter(
             ({ kind }: any) => kind === 'model',
