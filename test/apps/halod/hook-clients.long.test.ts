@@ -218,14 +218,16 @@ async function testSpend(t: Test, name: string, client: Client, machine: Machine
 /** The client must still trust and run a hook that upkeep has rewritten. */
 async function testUpdate(t: Test, name: string, machine: Machine, older: string): Promise<void> {
   const { setup, run, has } = machine;
-  const { settingsFile, shell } = CLIENTS[name]!;
+  const { settingsFile, shell, search } = CLIENTS[name]!;
   await setup.must('halod', 'setup', name, '--undo');
   matches(t, await setup.spawn(process.execPath, [older, 'setup', name]), { code: 0 });
   await setup.must('halod', 'run', '--once');
   t.notOk(setup.read(settingsFile).includes(older), 'every command is rewritten');
+  // Only a new setup turns the search on.
+  const notes = search ? 'note +The gateway now serves web search.*\nhint .*\n' : '';
   matches(t, await setup.run('halod', 'status'), {
     code: 0,
-    out: / (?:ok|not yet confirmed) \(.*\)\nversion /,
+    out: new RegExp(` (?:ok|not yet confirmed) \\(.*\\)\n${notes}version `),
   });
   await run([shell('touch updated'), shell('touch unguarded .mcp.json')]);
   t.strictSame(['updated', 'unguarded'].filter(has), ['updated']);

@@ -356,6 +356,21 @@ t.test('settings that name Node’s path keep working, and are replaced or undon
   }
 });
 
+t.test('status does not promise that upkeep turns on a new web search', async (t) => {
+  const laptop = await Laptop.enrolled();
+  await laptop.halod('setup codex');
+  // As a setup for a gateway without the route leaves them.
+  for (const file of [CODEX, '.halod/setup-codex.json']) {
+    laptop.edit(file, (old) => old.replace(/"?supports_standalone_web_search\W+true,?/, ''));
+  }
+  await laptop.halod('run --once');
+  const { out } = await laptop.halod('status');
+  matches(t, out, /note +The gateway now serves web search.*\nhint +Run `halod setup codex`/);
+  t.notMatch(out, /Normal use/);
+  await laptop.halod('setup codex');
+  t.notMatch((await laptop.halod('status')).out, /web search|out of date/);
+});
+
 t.test('a CI job is set up in one command, renews its token, and has its own budget', async (t) => {
   const job = new Laptop();
   const options = `--url ${url} --workload github-actions`;

@@ -24,6 +24,15 @@ interface Inspection extends Surroundings {
   readonly device: Device | undefined;
 }
 
+interface Desired {
+  readonly desired: readonly Setting[];
+  readonly needsNoHook: boolean;
+  /** A change that only a new setup applies, because upkeep keeps the last one's choices. */
+  readonly change?: string;
+}
+
+const OUTDATED = 'These settings are out of date. Normal use usually updates them.';
+
 /** `fix` is the advice to repeat the setup. */
 export async function inspectSettings(
   installation: Installation,
@@ -32,7 +41,7 @@ export async function inspectSettings(
 ): Promise<InspectedSettings> {
   const { client, file: main, applied, recordFile } = installation;
   const statePath = inspection.state.path;
-  const { desired, needsNoHook } = await desiredNow(installation, inspection);
+  const { desired, needsNoHook, change } = await desiredNow(installation, inspection);
   const findings: Finding[] = [];
   const tables: Table[] = [];
   let isOutdated = false;
@@ -63,16 +72,13 @@ export async function inspectSettings(
       note('This device has no record of these settings, and never updates them.', fix),
     );
   } else if (isOutdated) {
-    findings.push(note('These settings are out of date. Normal use usually updates them.', fix));
+    findings.push(note(change ?? OUTDATED, fix));
   }
   return { findings, tables, isForeign: false };
 }
 
 /** Follows what the server offers now, which can have changed since the setup. */
-async function desiredNow(
-  installation: Installation,
-  inspection: Inspection,
-): Promise<{ readonly desired: readonly Setting[]; readonly needsNoHook: boolean }> {
+async function desiredNow(installation: Installation, inspection: Inspection): Promise<Desired> {
   const { state, device } = inspection;
   const choices = choicesOf(installation, inspection);
   if (choices === undefined) {
@@ -92,7 +98,12 @@ async function desiredNow(
     offer.gatewayUrl === choices.gatewayUrl ? offer : choices;
   const search = { allowsWebSearch, hasSearchRoute };
   const desired = desiredSettings({ ...choices, hookMode, ...search }, inspection);
-  return { desired, needsNoHook: hookMode === undefined };
+  const needsNoHook = hookMode === undefined;
+  if (Boolean(hasSearchRoute) === Boolean(choices.hasSearchRoute)) return { desired, needsNoHook };
+  const change = hasSearchRoute
+    ? 'The gateway now serves web search, which these settings leave off.'
+    : 'The gateway no longer serves the web search in these settings.';
+  return { desired, needsNoHook, change };
 }
 
 function foreignFinding(
