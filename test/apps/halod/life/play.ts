@@ -1,24 +1,17 @@
 /**
  * Draws a laptop's life, and plays it against a real server with each release of `halod`. After
  * each step, status must succeed exactly when the client would work, and no user's value is lost.
+ * A series of lives takes many minutes, so each has its own test file.
  */
 import { hash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import t, { type Test } from 'tap';
+import type { Test } from 'tap';
 import { programPath } from '#test/fixtures/programs/new-setup.js';
-import {
-  LAST_RELEASE,
-  RELEASE_1_0,
-  RELEASE_1_1,
-  RELEASE_1_2,
-  testWithRelease,
-} from '../../server/fixtures/released-build.js';
 import { type Client, Company, FILES, Laptop } from '../fixtures/laptop.js';
 import { Life, profileOf, type Release } from './life.js';
 import { drawStep, type Kind, type Promises, STEPS, type World } from './steps.js';
 
-const ROUNDS = Number(process.env['ROUNDS'] ?? 6);
 const FIRST_SEED = Number(process.env['SEED'] ?? 0);
 const STEPS_PER_LIFE = 14;
 const CLIENTS = Object.keys(FILES) as Client[];
@@ -92,13 +85,18 @@ async function play(t: Test, company: Company, shared: Shared, seed: number): Pr
   return played;
 }
 
-async function playLives(t: Test, releases: Shared['releases'], released: World['programs']) {
+export async function playLives(
+  t: Test,
+  rounds: number,
+  releases: Shared['releases'],
+  released: World['programs'],
+) {
   const company = await Company.start(t);
   const programs = { ...released, current: programPath('halod') };
   const dotfiles = await dotfilesOf(company, programs[releases[1]]!);
   // Every life begins with this step.
   const played = new Set<Kind>(['own-helper']);
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + ROUNDS; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + rounds; seed++) {
     const kinds = await play(t, company, { releases, programs, dotfiles }, seed);
     for (const kind of kinds) played.add(kind);
   }
@@ -106,17 +104,4 @@ async function playLives(t: Test, releases: Shared['releases'], released: World[
   t.strictSame([...played].sort(), Object.keys(STEPS).sort(), 'the seeds cover every step');
 }
 
-const halodOf = (server: string): string => join(dirname(server), 'halod.js');
-
-testWithRelease(
-  t,
-  [LAST_RELEASE, RELEASE_1_2],
-  'a laptop stays right throughout its life',
-  (t, last) => playLives(t, ['last', 'last', 'current'], { last: halodOf(last) }),
-);
-
-testWithRelease(t, RELEASE_1_0, 'so does one that an older release set up', async (t, oldest) => {
-  testWithRelease(t, RELEASE_1_1, 'also with an update in between', (t, older) =>
-    playLives(t, ['1.0', '1.1', 'current'], { '1.0': halodOf(oldest), '1.1': halodOf(older) }),
-  );
-});
+export const halodOf = (server: string): string => join(dirname(server), 'halod.js');
