@@ -4,6 +4,7 @@
 export const SLOWEST = [
   'actors/releases/company-small.long',
   'actors/releases/company-large.long',
+  'simulation/short-run.system',
   'load/run.long',
   'load/profiles-run.long',
   'load/profiles-scale.long',
