@@ -2,6 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { RELEASE_1_1 } from '../apps/server/fixtures/released-build.js';
 import { matches } from '../fixtures/match.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
@@ -13,6 +14,7 @@ const ON_FREE_PORTS = ['--listen', '--gateway-listen', '--metrics-listen'].flatM
 ]);
 
 export async function checkSetup(t: Test, release: Release): Promise<void> {
+  await avoidMidnight();
   const setup = await NewSetup.open(t);
   setup.pathOf = (name) => release.program(name);
   await setup.init(['anthropic']);

@@ -12,6 +12,7 @@ import type { ProviderCall } from '#test/fixtures/gateway/stand-in.js';
 import { reportMissing } from '#test/fixtures/installed.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { NewSetup } from '#test/fixtures/programs/new-setup.js';
+import { avoidMidnight } from '../halo/fixtures/midnight.js';
 
 const AT_ONCE = 50;
 const GPT = 'gpt-4o';
@@ -52,6 +53,7 @@ t.test(
   async (t) => {
     const directory = process.env['NEWEST_SDKS_DIR'];
     if (directory === undefined) return reportMissing(t, 'NEWEST_SDKS_DIR');
+    await avoidMidnight();
     const setup = await NewSetup.init(t, ['anthropic', 'openai']);
     const rate = 'unit: tokens, period: 1min, limit: 100000';
     const rateLimit = `{name: tpm, per: user, ${rate}, models: [${GPT}]}`;

@@ -11,6 +11,7 @@ import { StandIn } from '../../fixtures/gateway/stand-in.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
+import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import {
   FailingProvider,
   type Fault,
@@ -68,6 +69,7 @@ async function testFaults(t: Test): Promise<void> {
   t.teardown(() => cloud.close());
   const bedrock = ['--provider', 'bedrock', '--aws-region', 'ap-south-1'];
   const url = ['--provider-url', `${cloud.url}/anthropic`];
+  await avoidMidnight();
   const setup = await NewSetup.init(t, ['anthropic', 'openai'], ...bedrock, ...url);
   const first = new FailingProvider(setup.provider);
   const second = new FailingProvider(cloud);
