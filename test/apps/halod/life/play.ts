@@ -90,7 +90,7 @@ export async function playLives(
   rounds: number,
   releases: Shared['releases'],
   released: World['programs'],
-) {
+): Promise<void> {
   const company = await Company.start(t);
   const programs = { ...released, current: programPath('halod') };
   const dotfiles = await dotfilesOf(company, programs[releases[1]]!);
