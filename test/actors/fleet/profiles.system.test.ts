@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t from 'tap';
 import { runHalod } from '#apps/halod/program.js';
+import { packageVersion } from '#cli/program/version.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { matches } from '../../fixtures/match.js';
 import {
@@ -51,6 +52,7 @@ async function laptopOf(user: string) {
   const home = mkdtempSync(join(site.home, 'home-'));
   const { token } = await site.admin('POST', '/enrollment-tokens', { user });
   const host = {
+    version: packageVersion(),
     program: () => [process.execPath, programPath('halod')],
     systemRoot: home,
     input: () => Readable.from([token]),

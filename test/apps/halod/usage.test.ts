@@ -3,6 +3,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { packageVersion } from '#cli/program/version.js';
 import { managedFiles } from '#coding-agents/claude-code/managed-settings.js';
 import { writeFiles } from '../../fixtures/hooks/starter.js';
 import { containing, matches } from '../../fixtures/match.js';
@@ -36,6 +37,7 @@ async function laptop(t: Test) {
   const host = {
     systemRoot: home,
     directory: () => join(home, 'shop'),
+    version: packageVersion(),
     program: () => [process.execPath, programPath('halod')],
   };
   const halod = (args: string[], variables = {}) => run(args, host, variables);
