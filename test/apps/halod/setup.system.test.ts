@@ -8,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { runHalod } from '#apps/halod/program.js';
 import { shellWord } from '#cli/program/shell-word.js';
+import { packageVersion } from '#cli/program/version.js';
 import { parseToml } from '#coding-agents/settings/toml-patch.js';
 import { mintSecret } from '#identity/secrets.js';
 import { systemRandom } from '#runtime/random.js';
@@ -54,6 +55,7 @@ class Laptop {
   halod(line: string, variables: object = {}, input = '') {
     const environment = { ...this.environment, ...variables };
     const host = {
+      version: packageVersion(),
       program: () => HALOD,
       systemRoot: this.home,
       directory: () => join(this.home, 'project'),
@@ -367,8 +369,34 @@ t.test('status does not promise that upkeep turns on a new web search', async (t
   const { out } = await laptop.halod('status');
   matches(t, out, /note +The gateway now serves web search.*\nhint +Run `halod setup codex`/);
   t.notMatch(out, /Normal use/);
+
+  // As an older halod left another key of the same table.
+  for (const file of [CODEX, '.halod/setup-codex.json']) {
+    laptop.edit(file, (old) => old.replace(/(timeout_ms\W+)\d+/, (_, key) => `${key}1234`));
+  }
+  const both = (await laptop.halod('status')).out;
+  matches(t, both, /note +The gateway now serves web search/);
+  matches(t, both, /note +These settings are out of date/);
+
   await laptop.halod('setup codex');
   t.notMatch((await laptop.halod('status')).out, /web search|out of date/);
+});
+
+t.test('status reports a web search that the gateway no longer allows', async (t) => {
+  const laptop = await Laptop.enrolled();
+  await laptop.halod('setup codex');
+  const status = async () => (await laptop.halod('status')).out;
+  const isReported = async () => /note +The gateway no longer serves the web/.test(await status());
+  const original = site.read('halos/gateway.yaml');
+  t.teardown(async () => {
+    site.edit('halos/gateway.yaml', () => original);
+    await eventually(async () => !(await isReported()), WITHIN_MS, 'the search to return');
+  });
+  site.edit('halos/gateway.yaml', (yaml) => yaml.replaceAll(', providerTools: [web_search]', ''));
+  await eventually(isReported, WITHIN_MS, 'a note about the search');
+  const out = await status();
+  matches(t, out, /web_search is missing.*\nfix +Run `halod setup codex`/);
+  t.notMatch(out, /Normal use/);
 });
 
 t.test('a CI job is set up in one command, renews its token, and has its own budget', async (t) => {

@@ -7,7 +7,7 @@ import { hasHalodHook, isToolHook, limitingKeyOf } from '#coding-agents/settings
 import { readTable } from '#coding-agents/settings/read-settings.js';
 import { isSame, isTable, type Setting, type Table } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
-import { type Comparison, compare } from '../setup/compare.js';
+import { type Comparison, compare, isSamePlace } from '../setup/compare.js';
 import { choicesOf, desiredSettings } from '../setup/desired.js';
 import type { Installation, Surroundings } from '../setup/installations.js';
 import { offerOf } from '../setup/offer.js';
@@ -27,8 +27,14 @@ interface Inspection extends Surroundings {
 interface Desired {
   readonly desired: readonly Setting[];
   readonly needsNoHook: boolean;
-  /** A change that only a new setup applies, because upkeep keeps the last one's choices. */
-  readonly change?: string;
+  readonly change?: Change;
+}
+
+/** A change that only a new setup applies, because upkeep keeps the last one's choices. */
+interface Change {
+  readonly text: string;
+  /** The settings without the change, which upkeep writes. */
+  readonly kept: readonly Setting[];
 }
 
 const OUTDATED = 'These settings are out of date. Normal use usually updates them.';
@@ -44,7 +50,7 @@ export async function inspectSettings(
   const { desired, needsNoHook, change } = await desiredNow(installation, inspection);
   const findings: Finding[] = [];
   const tables: Table[] = [];
-  let isOutdated = false;
+  const notes = new Set<string>();
   for (const file of new Set([main, ...desired.map((one) => one.file)])) {
     const table = await readTable(file).catch((error: Error) => {
       const text = `${PRODUCTS[client].title} ${error.message.split(';')[0]}.`;
@@ -60,7 +66,10 @@ export async function inspectSettings(
       }
       const finding = findingOf(installation, comparison, table, statePath, fix);
       if (finding !== undefined) findings.push(finding);
-      else isOutdated ||= ['missing', 'outdated'].includes(comparison.state);
+      if (finding !== undefined || !isOutdated(comparison)) continue;
+      const kept = change?.kept.find((one) => !one.isItem && isSamePlace(one, setting)) ?? setting;
+      if (isOutdated(compare(kept, applied, table, statePath))) notes.add(OUTDATED);
+      if (change !== undefined && !isSame(kept.value, setting.value)) notes.add(change.text);
     }
     if (needsNoHook && hasHalodHook(table)) {
       const text = 'The policy no longer covers tool calls, so the hook denies them all.';
@@ -71,10 +80,14 @@ export async function inspectSettings(
     findings.push(
       note('This device has no record of these settings, and never updates them.', fix),
     );
-  } else if (isOutdated) {
-    findings.push(note(change ?? OUTDATED, fix));
+  } else {
+    findings.push(...Array.from(notes, (text) => note(text, fix)));
   }
   return { findings, tables, isForeign: false };
+}
+
+function isOutdated({ state }: Comparison): boolean {
+  return state === 'missing' || state === 'outdated';
 }
 
 /** Follows what the server offers now, which can have changed since the setup. */
@@ -100,10 +113,10 @@ async function desiredNow(installation: Installation, inspection: Inspection): P
   const desired = desiredSettings({ ...choices, hookMode, ...search }, inspection);
   const needsNoHook = hookMode === undefined;
   if (Boolean(hasSearchRoute) === Boolean(choices.hasSearchRoute)) return { desired, needsNoHook };
-  const change = hasSearchRoute
+  const text = hasSearchRoute
     ? 'The gateway now serves web search, which these settings leave off.'
     : 'The gateway no longer serves the web search in these settings.';
-  return { desired, needsNoHook, change };
+  return { desired, needsNoHook, change: { text, kept: desiredSettings(choices, inspection) } };
 }
 
 function foreignFinding(
