@@ -327,12 +327,34 @@ const REVOKED: Row = {
   shows: /Halos rejected the credential .*Device \S+ was revoked. Run `halod status`/,
 };
 
-/** Sends a prompt. Returns the screen below it once that matches, or at the deadline. */
-async function send({ terminal }: Workstation, prompt: string, shows: RegExp, withinMs: number) {
+/** A step's `before` causes an outage only once the client has called the model. */
+function watchCauses(planned: readonly Step[]) {
+  const pending = new Set(planned.filter(({ before }) => before !== undefined));
+  const steps = planned.map((step) => ({
+    ...step,
+    before: () => {
+      step.before?.();
+      pending.delete(step);
+    },
+  }));
+  return { steps, hasBegun: () => pending.size === 0 };
+}
+
+/**
+ * Sends a prompt. Returns the screen below it once that matches, or at the deadline, which counts
+ * from when there is something to show.
+ */
+async function send(
+  { terminal }: Workstation,
+  prompt: string,
+  shows: RegExp,
+  hasBegun = () => true,
+) {
   await terminal.paste(prompt);
   await terminal.waitFor((text) => text !== '', WITHIN_MS, prompt);
   await terminal.press('Enter');
-  return terminal.waitFor((text) => shows.test(text), withinMs, prompt);
+  await eventually(hasBegun, SHOWN_WITHIN_MS, 'the start of the outage');
+  return terminal.waitFor((text) => shows.test(text), SHOWN_WITHIN_MS, prompt);
 }
 
 async function testClient(t: Test, client: Client): Promise<void> {
@@ -341,7 +363,7 @@ async function testClient(t: Test, client: Client): Promise<void> {
   const model = new ScriptedModel(setup.provider);
   const works = async (): Promise<void> => {
     const { prompt } = model.task([]);
-    let text = await send(station, prompt, new RegExp(TEXT), SHOWN_WITHIN_MS);
+    let text = await send(station, prompt, new RegExp(TEXT));
     // A client that is still starting keeps the prompt, but drops the key.
     if (!text.includes(TEXT)) await terminal.press('Enter');
     text = await terminal.waitFor((screen) => screen.includes(TEXT), WITHIN_MS, prompt);
@@ -358,8 +380,9 @@ async function testClient(t: Test, client: Client): Promise<void> {
     const shows = row.shows instanceof RegExp ? row.shows : row.shows[client.name];
     if (shows === undefined) continue;
     await t.test(row.name, async (t) => {
-      const { prompt } = model.task((await row.arrange(t, station)) ?? []);
-      const text = await send(station, prompt, shows, SHOWN_WITHIN_MS);
+      const { steps, hasBegun } = watchCauses((await row.arrange(t, station)) ?? []);
+      const { prompt } = model.task(steps);
+      const text = await send(station, prompt, shows, hasBegun);
       matches(t, text, shows);
       t.notMatch(text, MISLEADING);
       t.comment(text.slice(0, 600));
