@@ -11,7 +11,7 @@ import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { GatewayConfig, Model } from './config/config.js';
 import { offered } from './config/model.js';
 import type { ModelTable } from './config/model-table.js';
-import type { FailingProvider } from './models/provider-health.js';
+import type { FailingProvider } from './models/providers/provider-health.js';
 
 const CHECK_MS = 1_000;
 /** The server keeps a catalog for 20 minutes. */

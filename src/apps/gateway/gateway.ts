@@ -32,11 +32,11 @@ import type { Limits } from './limits.js';
 import { ConnectionClient } from './mcp/connection-client.js';
 import { McpRoutes } from './mcp/mcp-routes.js';
 import { GatewayMetrics } from './metrics.js';
-import { HookWatch, reporter } from './models/hook-watch.js';
+import { HookWatch, reporter } from './models/coding-agents/hook-watch.js';
 import { ModelRoutes } from './models/model-routes.js';
 import { ModelState } from './models/model-state.js';
-import type { FailingProvider } from './models/provider-health.js';
-import { ShadowQueue } from './models/shadow-queue.js';
+import type { FailingProvider } from './models/providers/provider-health.js';
+import { ShadowQueue } from './models/releases/shadow-queue.js';
 
 /**
  * After the grace period: time to send error events to aborted calls, then to deliver their usage.

@@ -4,7 +4,7 @@ import type { Labels, MetricFamily } from '#http/metrics/families.js';
 import { Histogram } from '#runtime/histogram.js';
 import type { Model } from './config/config.js';
 import { ERROR_STATUS, type ErrorCode } from './errors.js';
-import type { Charge } from './models/charge.js';
+import type { Charge } from './models/cost/charge.js';
 
 /** Covers everything from a local model to one that reasons for minutes. */
 const FIRST_BYTE_BOUNDS_MS = [50, 100, 250, 500, 1e3, 2.5e3, 5e3, 10e3, 30e3, 60e3, 180e3, 600e3];

@@ -1,7 +1,11 @@
 /** What applications send: many unstreamed calls without an output limit, and large batches. */
 import { once } from 'node:events';
 import t from 'tap';
-import { errorIn, FILE_UNKNOWN, failureOf } from '#apps/gateway/models/provider-errors.js';
+import {
+  errorIn,
+  FILE_UNKNOWN,
+  failureOf,
+} from '#apps/gateway/models/providers/provider-errors.js';
 import { open, PATHS, requestFor } from '#test/fixtures/gateway/client.js';
 import { COST } from '#test/fixtures/gateway/replies.js';
 import { PROVIDER_KEY, type TestGateway, WITHIN_MS } from '#test/fixtures/gateway/site.js';

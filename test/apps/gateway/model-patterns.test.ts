@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
 import { type ConfigUser, watchConfig } from '#apps/gateway/config/config-watch.js';
 import { GatewayMetrics } from '#apps/gateway/metrics.js';
-import { NO_CHARGE } from '#apps/gateway/models/charge.js';
+import { NO_CHARGE } from '#apps/gateway/models/cost/charge.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../../fixtures/match.js';

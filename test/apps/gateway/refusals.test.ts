@@ -1,8 +1,8 @@
 /** Anthropic's `fallbacks` and refusals: what is forwarded, held and charged, without a server. */
 import t from 'tap';
-import { finalCharge, maximumCharge } from '#apps/gateway/models/charge.js';
-import type { ModelRequest } from '#apps/gateway/models/model-request.js';
-import { ResponseReader } from '#apps/gateway/models/response-reader.js';
+import { finalCharge, maximumCharge } from '#apps/gateway/models/cost/charge.js';
+import type { ModelRequest } from '#apps/gateway/models/request/model-request.js';
+import { ResponseReader } from '#apps/gateway/models/response/response-reader.js';
 import { event } from '#test/fixtures/gateway/replies.js';
 import { matches, throwsWith } from '#test/fixtures/match.js';
 import { MODEL, prepared } from './fixtures/prepared.js';

@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ERROR_STATUS } from '#apps/gateway/errors.js';
-import { ShadowQueue } from '#apps/gateway/models/shadow-queue.js';
+import { ShadowQueue } from '#apps/gateway/models/releases/shadow-queue.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { fastClock } from '../../fixtures/fast-clock.js';

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import t from 'tap';
 import type { Grant } from '#apps/gateway/admission/admission.js';
-import { NO_CHARGE } from '#apps/gateway/models/charge.js';
-import { settlementsOf } from '#apps/gateway/models/spending.js';
+import { NO_CHARGE } from '#apps/gateway/models/cost/charge.js';
+import { settlementsOf } from '#apps/gateway/models/cost/spending.js';
 
 const holdOf = (amount: number, at: number) => ({
   id: `hold-${at}`,

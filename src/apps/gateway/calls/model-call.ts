@@ -4,8 +4,8 @@ import type { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
 import { requestIdOf } from '../http/request-id.js';
 import type { ModelCall } from '../models/call-stages.js';
-import { NO_CHARGE } from '../models/charge.js';
-import type { RelayResult } from '../models/relay-contract.js';
+import { NO_CHARGE } from '../models/cost/charge.js';
+import type { RelayResult } from '../models/response/relay-contract.js';
 import { originOf } from './call-origin.js';
 import type { CallRecorder } from './call-recorder.js';
 

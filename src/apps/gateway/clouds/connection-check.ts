@@ -6,8 +6,8 @@ import { isRecord, parseJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { GatewayConfig, McpServer, Provider } from '../config/config.js';
 import { Upstream, type UpstreamSettings } from '../http/upstream.js';
-import { errorIn, isOutOfCredit, type ProviderError } from '../models/provider-errors.js';
-import { ResponseReader } from '../models/response-reader.js';
+import { errorIn, isOutOfCredit, type ProviderError } from '../models/providers/provider-errors.js';
+import { ResponseReader } from '../models/response/response-reader.js';
 import { CredentialError } from './credential.js';
 import { emptyProbe, realProbe, type Target, targetOf } from './probes.js';
 

@@ -1,6 +1,6 @@
 /** Warns about what a configuration allows but the gateway cannot price or bound. */
 import { isRegional } from '../clouds/cloud.js';
-import { toolName } from '../models/request-content.js';
+import { toolName } from '../models/request/request-content.js';
 import { isPattern, type ModelTable } from './model-table.js';
 
 /** Provider-run tools whose only cost is tokens, which every response reports. */

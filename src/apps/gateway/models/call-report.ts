@@ -6,8 +6,8 @@ import type { Rejection } from '../errors.js';
 import { statusFor } from '../http/coding-agents.js';
 import { requestIdOf } from '../http/request-id.js';
 import type { ModelCall } from './call-stages.js';
-import { NO_CHARGE } from './charge.js';
-import type { RelayResult } from './relay-contract.js';
+import { NO_CHARGE } from './cost/charge.js';
+import type { RelayResult } from './response/relay-contract.js';
 import type { ModelRoutesOptions } from './route-options.js';
 
 export function storeCall(

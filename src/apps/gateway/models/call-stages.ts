@@ -4,12 +4,12 @@ import type { Grant } from '../admission/admission.js';
 import type { Pass } from '../admission/pass.js';
 import type { Model } from '../config/config.js';
 import type { ModelTable } from '../config/model-table.js';
-import type { Charge } from './charge.js';
+import type { Charge } from './cost/charge.js';
+import type { Meter } from './cost/meter.js';
 import type { Endpoint } from './endpoints.js';
-import type { Failover } from './failover.js';
-import type { Meter } from './meter.js';
-import type { RelayResult } from './relay-contract.js';
-import type { ReleaseCall } from './releases.js';
+import type { Failover } from './providers/failover.js';
+import type { ReleaseCall } from './releases/releases.js';
+import type { RelayResult } from './response/relay-contract.js';
 
 export interface ReceivedCall {
   readonly endpoint: Endpoint;

@@ -11,8 +11,8 @@ import { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
 import { sendJson } from '../http/respond.js';
 import { contextWindowOf, currentModels } from './current-models.js';
-import { providerTargets } from './failover.js';
 import { MODEL_ACTION, resourceOf } from './model-resource.js';
+import { providerTargets } from './providers/failover.js';
 import type { ModelRoutesOptions } from './route-options.js';
 
 const LOCAL_HOST = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i;

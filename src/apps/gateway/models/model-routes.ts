@@ -13,7 +13,6 @@ import { adapterOf } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import type { Handler } from '../http/listener.js';
 import { promptIdOf } from '../http/prompt-id.js';
-import { CallBody } from './call-body.js';
 import { reportCall } from './call-report.js';
 import type {
   AdmittedCall,
@@ -23,18 +22,19 @@ import type {
   RoutedCall,
   SessionCall,
 } from './call-stages.js';
-import { NO_CHARGE } from './charge.js';
+import { NO_CHARGE } from './cost/charge.js';
+import { Meter } from './cost/meter.js';
+import { firstHold, settle } from './cost/spending.js';
 import { ENDPOINTS } from './endpoints.js';
-import { Failover } from './failover.js';
-import { Forwarder } from './forwarder.js';
-import { Meter } from './meter.js';
 import { listModels } from './model-list.js';
-import { modelOf, prepareRequest } from './model-request.js';
 import { MODEL_ACTION, resourceOf } from './model-resource.js';
-import { ReleaseCall } from './releases.js';
+import { Failover } from './providers/failover.js';
+import { Forwarder } from './providers/forwarder.js';
+import { servesSearchRoute, withCapableProviders } from './providers/web-search.js';
+import { ReleaseCall } from './releases/releases.js';
+import { CallBody } from './request/call-body.js';
+import { modelOf, prepareRequest } from './request/model-request.js';
 import type { ModelRoutesOptions } from './route-options.js';
-import { firstHold, settle } from './spending.js';
-import { servesSearchRoute, withCapableProviders } from './web-search.js';
 
 export class ModelRoutes {
   private readonly forwarder: Forwarder;

@@ -1,12 +1,12 @@
 /** A gateway's state about running and earlier model calls. It outlives a configuration reload. */
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { LastCall } from './charge.js';
-import { ForeignReasoning } from './foreign-reasoning.js';
-import type { Meter } from './meter.js';
-import { PromptChains } from './prompt-chains.js';
-import { ProviderHealth } from './provider-health.js';
-import { StoredContext } from './stored-context.js';
+import { PromptChains } from './coding-agents/prompt-chains.js';
+import type { LastCall } from './cost/charge.js';
+import type { Meter } from './cost/meter.js';
+import { ForeignReasoning } from './providers/foreign-reasoning.js';
+import { ProviderHealth } from './providers/provider-health.js';
+import { StoredContext } from './request/stored-context.js';
 
 const SESSIONS_KEPT = 10_000;
 

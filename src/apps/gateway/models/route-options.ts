@@ -6,10 +6,10 @@ import type { CallRecorder } from '../calls/call-recorder.js';
 import type { GatewayConfig } from '../config/config.js';
 import type { SecretWatch } from '../findings/secret-watch.js';
 import type { GatewayMetrics } from '../metrics.js';
-import type { HookWatch } from './hook-watch.js';
+import type { HookWatch } from './coding-agents/hook-watch.js';
 import type { ModelState } from './model-state.js';
-import type { RelayHost } from './relay-contract.js';
-import type { ShadowQueue } from './shadow-queue.js';
+import type { ShadowQueue } from './releases/shadow-queue.js';
+import type { RelayHost } from './response/relay-contract.js';
 
 export interface ModelRoutesOptions extends RelayHost {
   readonly config: GatewayConfig;

@@ -1,0 +1,114 @@
+/**
+ * Detects coding agents that run tools, and has the server check that their hooks ran.
+ *
+ * The last tool result in a request is kept as a mark, with the current time. If a later request
+ * has results after that mark, the model called those tools after that time, so the session must
+ * have had a hook call since. This holds for resumed sessions, parallel sub-agents and several
+ * gateways. Bounds: `MARKS_MAX` marks, and `REPORTS_MAX` reports in flight.
+ */
+import type { Caller } from '#client/admissions/admission-types.js';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
+import { isCodingAgent } from '#coding-agents/names.js';
+import type { ConversationItem } from '#coding-agents/parts/gateway.js';
+import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
+import { isRecord } from '#runtime/json.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { JsonObject } from '../../http/json-object.js';
+
+/** Results needed for a report. A single one could be a quirk of the client. */
+const RESULTS_MIN = 3;
+/** About 3 MB. A conversation needs only its newest mark. */
+const MARKS_MAX = 10_000;
+/** The items at the end of a conversation that are searched for a mark. */
+const ITEMS_MAX = 128;
+const ID_LENGTH_MAX = 128;
+/** The longest `withinMs` that the server accepts. */
+const WITHIN_MS_MAX = 3_600_000;
+/** Within the margin that the server allows for a report's delay. */
+const REPORT_MS_MAX = 10_000;
+const REPORTS_MAX = 64;
+
+interface ToolResult {
+  readonly id: string;
+  /** It succeeded, and its tool runs the hook. */
+  readonly isHooked: boolean;
+}
+
+/** Never rejects. */
+export type Reporter = (results: object) => Promise<unknown>;
+
+export function reporter(access: ServerAccess, clock: Clock): Reporter {
+  const calls = new ServerCalls(access, clock);
+  return (results) =>
+    calls.post('/api/v1/hooks/checks', {
+      body: JSON.stringify(results),
+      withinMs: REPORT_MS_MAX,
+      isValidBody: () => true,
+    });
+}
+
+export class HookWatch {
+  /** When each mark was first seen, oldest first. */
+  private readonly marks = new Map<string, number>();
+  private reports = 0;
+
+  constructor(
+    private readonly send: Reporter,
+    private readonly outage: { readonly isUp: boolean },
+    private readonly clock: Clock,
+  ) {}
+
+  /** Call before the request is forwarded. */
+  observe({ device, user, agent }: Caller, session: string | undefined, body: JsonObject): void {
+    if (!device || !user || !session || !isCodingAgent(agent)) return;
+    // During an outage, hooks may allow calls that no server has seen.
+    if (!this.outage.isUp) this.marks.clear();
+    const results = this.outage.isUp ? resultsOf(body) : [];
+    const keyOf = ({ id }: ToolResult): string => `${device} ${session} ${id}`;
+    const last = results.at(-1);
+    if (last === undefined) return;
+    const nowMs = this.clock.monotonicMs();
+    const at = results.findLastIndex((result) => this.marks.has(keyOf(result)));
+    const mark = results[at];
+    const withinMs = Math.ceil(nowMs - ((mark && this.marks.get(keyOf(mark))) ?? -Infinity));
+    if (mark !== undefined && withinMs <= WITHIN_MS_MAX) {
+      if (results.slice(at + 1).filter(({ isHooked }) => isHooked).length < RESULTS_MIN) return;
+      void this.report({ device, user, agent, session, withinMs });
+    }
+    if (mark !== undefined) this.marks.delete(keyOf(mark));
+    this.marks.set(keyOf(last), nowMs);
+    if (this.marks.size > MARKS_MAX) this.marks.delete(this.marks.keys().next().value ?? '');
+  }
+
+  /** A lost report is not repeated: the next results cause another. */
+  private async report(results: object): Promise<void> {
+    if (this.reports >= REPORTS_MAX) return;
+    this.reports += 1;
+    await this.send(results);
+    this.reports -= 1;
+  }
+}
+
+/** From Anthropic's `messages` or OpenAI's `input`, in order. */
+function resultsOf(body: JsonObject): ToolResult[] {
+  const messages = lastItems(body.get('messages')).flatMap(({ content }) => lastItems(content));
+  const hooked = new Set<unknown>();
+  const results: ToolResult[] = [];
+  for (const item of [...messages, ...lastItems(body.get('input'))]) {
+    const { type, name, input } = item;
+    const id = item['tool_use_id'] ?? item['call_id'] ?? item['id'];
+    if (typeof id !== 'string' || id.length > ID_LENGTH_MAX || typeof type !== 'string') continue;
+    if (type === 'tool_result' || type.endsWith('_call_output')) {
+      const isHooked = hooked.has(id) && ALL_GATEWAY_PARTS.some((part) => part.hasSucceeded(item));
+      results.push({ id, isHooked });
+    } else if (typeof name === 'string') {
+      if (ALL_GATEWAY_PARTS.some((part) => part.runsHook(name, input))) hooked.add(id);
+    }
+  }
+  return results;
+}
+
+function lastItems(list: unknown): ConversationItem[] {
+  return Array.isArray(list) ? list.slice(-ITEMS_MAX).filter(isRecord) : [];
+}

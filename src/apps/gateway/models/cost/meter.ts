@@ -1,0 +1,206 @@
+/**
+ * Tracks one call's cost against its holds, from the first hold to settlement. With metered holds,
+ * it requests further holds during a streamed response, and ends the response if they are denied
+ * and the existing ones are used up.
+ */
+import type { Budgets, FullBudget, Hold, HoldItem } from '#client/gateway.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { Admission, Grant } from '../../admission/admission.js';
+import type { Pass } from '../../admission/pass.js';
+import { budgetExhausted } from '../../admission/rejections.js';
+import { BYTES_PER_TOKEN } from '../request/input-size.js';
+import type { ModelRequest } from '../request/model-request.js';
+import {
+  type Charge,
+  estimatedCharge,
+  finalCharge,
+  type LastCall,
+  meteredOutput,
+  type Progress,
+  withinLimit,
+} from './charge.js';
+import { HOLD_TTL_SECONDS, STEP_TOKENS } from './spending.js';
+
+/** A further hold is requested this many output tokens before it is needed. */
+const MARGIN_TOKENS = 512;
+/** The running cost is computed this often, not for every event. */
+const CHECK_TOKENS = 64;
+
+type Amounts = Record<'microusd' | 'tokens', number>;
+
+export interface MeterHost {
+  readonly budgets: Budgets;
+  readonly admission: Pick<Admission, 'outage'>;
+  readonly clock: Clock;
+  /** `meters`: the metered responses that are running in this gateway. */
+  readonly state: { readonly meters: Set<Meter> };
+}
+
+export interface MeteredCall {
+  readonly pass: Pass;
+  readonly grant: Grant;
+  /** What the first hold covers. */
+  readonly held: Charge;
+  readonly isMetered: boolean;
+  /** The share of the input that the session's previous call read from the cache. */
+  readonly cachedShare: number;
+  /** The previous call of the same conversation. */
+  readonly continued?: LastCall | undefined;
+}
+
+/** The response that is being relayed. */
+export interface Metered {
+  readonly request: ModelRequest;
+  progress(): Progress;
+  /** Called when `advance` would return true again. */
+  proceed(): void;
+}
+
+export class Meter {
+  private source: Metered | undefined;
+  private readonly held: Amounts;
+  /** The first hold's items that grow with the output. */
+  private readonly items: readonly HoldItem[];
+  /** The holds after the first. */
+  readonly further: Hold[] = [];
+  private readonly loans: [borrower: Meter, amounts: Amounts][] = [];
+  private checkAtTokens = Infinity;
+  private isRequesting = false;
+  private wasDenied = false;
+  private isClosed = false;
+
+  constructor(
+    private readonly host: MeterHost,
+    private readonly call: MeteredCall,
+  ) {
+    this.held = { microusd: call.held.microusd, tokens: call.held.tokens };
+    this.items = call.grant.hold?.items.filter(({ unit }) => unit !== 'requests') ?? [];
+  }
+
+  get continued(): LastCall | undefined {
+    return this.call.continued;
+  }
+
+  follow(source: Metered): void {
+    this.source = source;
+    const { isStream, isOutputLimited, bounds } = source.request;
+    if (!this.call.isMetered || !isStream || this.items.length === 0) return;
+    this.host.state.meters.add(this);
+    if (bounds.outputTokens > STEP_TOKENS) this.checkAtTokens = STEP_TOKENS - MARGIN_TOKENS;
+    else if (!isOutputLimited) this.checkAtTokens = bounds.outputTokens;
+  }
+
+  /** Call as the response proceeds. Returns false if it must pause until a further hold arrives. */
+  advance(): boolean {
+    if (this.checkAtTokens === Infinity || this.source === undefined) return true;
+    const output = meteredOutput(this.source.request, this.source.progress());
+    if (output < this.checkAtTokens) return true;
+    // After a denial, the response may still finish within the amount already held.
+    const isDue = this.lacks(this.wasDenied ? 0 : MARGIN_TOKENS);
+    if (!isDue) this.checkAtTokens = output + CHECK_TOKENS;
+    else if (!this.isRequesting) void this.extend();
+    return !(this.isRequesting && this.lacks(0));
+  }
+
+  /** The charge if the call ended with this progress and `aheadTokens` more output. */
+  charge(progress: Progress, aheadTokens: number): Charge {
+    const { request } = this.source as Metered;
+    if (aheadTokens === 0) return finalCharge(request, progress, this.call);
+    const generatedBytes = (meteredOutput(request, progress) + aheadTokens) * BYTES_PER_TOKEN;
+    return finalCharge(request, { ...progress, generatedBytes }, this.call);
+  }
+
+  /** Returns the further holds, which the caller must settle. */
+  close(): Hold[] {
+    this.isClosed = true;
+    this.checkAtTokens = Infinity;
+    this.host.state.meters.delete(this);
+    for (const [borrower, amounts] of this.loans.splice(0)) add(borrower.held, amounts, -1);
+    return this.further.splice(0);
+  }
+
+  private runningCharge(aheadTokens: number): Charge {
+    const { request } = this.source as Metered;
+    const progress = (this.source as Metered).progress();
+    const output = meteredOutput(request, progress) + aheadTokens;
+    const limited = withinLimit(request, output);
+    return estimatedCharge(request, limited, progress.usage, this.call.cachedShare);
+  }
+
+  /** The amounts not yet held for `aheadTokens` more output tokens; negative for a surplus. */
+  private shortfall(aheadTokens: number): Amounts {
+    const { microusd, tokens } = this.runningCharge(aheadTokens);
+    return { microusd: microusd - this.held.microusd, tokens: tokens - this.held.tokens };
+  }
+
+  private lacks(aheadTokens: number): boolean {
+    const amounts = this.shortfall(aheadTokens);
+    return this.items.some((item) => amounts[unitOf(item)] > 0);
+  }
+
+  private async extend(): Promise<void> {
+    const { budgets, admission, clock } = this.host;
+    const lacking = this.shortfall(STEP_TOKENS + (this.wasDenied ? 0 : MARGIN_TOKENS));
+    const amounts = {
+      microusd: Math.max(0, lacking.microusd),
+      tokens: Math.max(0, lacking.tokens),
+    };
+    const items = this.items
+      .map((item) => ({ ...item, amount: amounts[unitOf(item)] }))
+      .filter(({ amount }) => amount > 0);
+    let hold: Hold | undefined;
+    if (admission.outage.isUp) {
+      this.isRequesting = true;
+      hold = await budgets.hold(items, { metered: 'continue', ttlSeconds: HOLD_TTL_SECONDS });
+      this.isRequesting = false;
+      if (hold.isAway) admission.outage.suspect();
+    }
+    if (this.isClosed) {
+      if (hold?.allowed) budgets.release(hold);
+      return;
+    }
+    if (hold?.allowed) this.further.push(hold);
+    // Only a full budget ends the response. During an outage, it finishes and is charged later.
+    const refusedBy = hold?.refusedBy ?? [];
+    this.wasDenied = refusedBy.length > 0 && !this.borrow(amounts, refusedBy);
+    if (!this.wasDenied) add(this.held, amounts, 1);
+    if (this.wasDenied && this.lacks(0)) {
+      this.call.pass.end(
+        budgetExhausted({ refusedBy, items }, 'cut', clock.wallMs()).because({ refusedBy }),
+      );
+    } else if (hold !== undefined) {
+      this.source?.proceed();
+    }
+  }
+
+  /**
+   * Borrows `amounts` from another running call that holds a surplus on the same full budgets, as
+   * it does if its input was overestimated. Returns false if no call has enough.
+   */
+  private borrow(amounts: Amounts, full: readonly FullBudget[]): boolean {
+    const wanted = this.items.filter((item) => full.some(({ budget }) => budget === item.budget));
+    for (const lender of this.host.state.meters) {
+      const holdsThere = ({ budget, subject }: HoldItem): boolean =>
+        lender.items.some((item) => item.budget === budget && item.subject === subject);
+      if (lender === this || !wanted.every(holdsThere)) continue;
+      const lacking = lender.shortfall(STEP_TOKENS / 2);
+      if (wanted.some((item) => -lacking[unitOf(item)] < amounts[unitOf(item)])) continue;
+      const loan = { microusd: 0, tokens: 0 };
+      for (const item of wanted) loan[unitOf(item)] = amounts[unitOf(item)];
+      add(lender.held, loan, -1);
+      lender.loans.push([this, loan]);
+      lender.checkAtTokens = 0;
+      return true;
+    }
+    return false;
+  }
+}
+
+function unitOf({ unit }: HoldItem): keyof Amounts {
+  return unit === 'tokens' ? unit : 'microusd';
+}
+
+function add(sum: Amounts, amounts: Amounts, sign: 1 | -1): void {
+  sum.microusd += sign * amounts.microusd;
+  sum.tokens += sign * amounts.tokens;
+}

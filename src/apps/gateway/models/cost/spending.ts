@@ -1,0 +1,105 @@
+/** What a model call holds on its budgets, and how it is settled. */
+import type { Budgets, Hold, HoldItem } from '#client/gateway.js';
+import type { BudgetAmount } from '#client/usage/usage-batch.js';
+import type { Grant, Needs } from '../../admission/admission.js';
+import type { GatewayConfig, Model } from '../../config/config.js';
+import { LIMITS } from '../../limits.js';
+import type { ModelRequest } from '../request/model-request.js';
+import { type Charge, estimatedCharge, maximumCharge } from './charge.js';
+
+/** The longest call, plus time to deliver its usage. */
+export const HOLD_TTL_SECONDS = LIMITS.callMs / 1000 + 300;
+/** Output tokens per metered hold. Fixed, as growing steps would let runaway calls overspend. */
+export const STEP_TOKENS = 4_096;
+
+/** The output that is assumed for an unstreamed call: a page or two of text. */
+const LIKELY_OUTPUT_TOKENS = 1_024;
+
+/** Uses the most expensive provider's price. `hold` is undefined for a free endpoint. */
+export function firstHold(
+  request: ModelRequest,
+  candidates: readonly Model[] | undefined,
+  { holds, likelyHolds }: Pick<GatewayConfig, 'holds' | 'likelyHolds'>,
+): { readonly held: Charge; readonly hold: Needs['hold'] } {
+  const isMetered = holds === 'metered';
+  const { isStream, bounds } = request;
+  const priced = candidates?.map(({ price = request.price }) => ({ ...request, price })) ?? [
+    request,
+  ];
+  const estimate = (output: number) => highest(priced.map((one) => estimatedCharge(one, output)));
+  // Only a streamed response can be stopped, so only it holds one step at a time.
+  const output = Math.min(bounds.outputTokens, isStream ? STEP_TOKENS : Infinity);
+  const held = isMetered ? estimate(output) : highest(priced.map(maximumCharge));
+  const isFree = priced.every(({ price }) => price.isFree);
+  if (request.endpoint.isFree) return { held, hold: undefined };
+  const { microusd, tokens, requests } = held;
+  // Omit the cost of a free model: a subject above its limit is denied even a hold of zero.
+  const amounts = isFree ? { tokens, requests } : { microusd, tokens, requests };
+  const metered = isMetered || undefined;
+  const hold = {
+    model: request.model.name,
+    amounts,
+    ttlSeconds: HOLD_TTL_SECONDS,
+    metered,
+  } as const;
+  const likelyOutput = LIKELY_OUTPUT_TOKENS * request.choices;
+  if (!isMetered || !likelyHolds || isStream || output <= likelyOutput) return { held, hold };
+  const charge = estimate(likelyOutput);
+  const likely = { microusd: charge.microusd, tokens: charge.tokens, calls: likelyHolds };
+  return { held, hold: { likely, ...hold } };
+}
+
+function highest(charges: readonly Charge[]): Charge {
+  return charges.reduce((most, one) => (one.microusd > most.microusd ? one : most));
+}
+
+/** The usage that ends one of a call's holds, or that a call without a hold adds. */
+interface Settlement {
+  readonly hold: string | undefined;
+  readonly usage: readonly BudgetAmount[];
+}
+
+/** Saves the usage before returning or, inside `Admissions.record`, with the call's record. */
+export function settle(
+  budgets: Budgets,
+  grant: Grant,
+  charge: Charge,
+  further: readonly Hold[] = [],
+): void {
+  for (const { hold: id, usage } of settlementsOf(grant, charge, further)) {
+    if (id === undefined) budgets.report(usage);
+    else budgets.settle({ id }, usage);
+  }
+}
+
+/**
+ * Divides the charge among a call's holds. The first takes all of it, so that a call belongs to the
+ * calendar period in which it began. In a rolling period, what `further` holds covered stays with
+ * them: it has counted since they were taken, and as the first one's excess it would count again.
+ */
+export function settlementsOf(
+  { hold, unheld = [], budgets }: Grant,
+  charge: Charge,
+  further: readonly Hold[],
+): Settlement[] {
+  const chargedTo = ({ budget, subject, unit = 'microusd' }: HoldItem) => ({
+    budget,
+    subject,
+    amount: charge[unit],
+  });
+  if (hold === undefined) {
+    return [{ hold: undefined, usage: unheld.map(chargedTo).filter(({ amount }) => amount > 0) }];
+  }
+  const first = hold.items.map(chargedTo);
+  const takeShare = ({ budget, subject, amount: held }: BudgetAmount): BudgetAmount => {
+    const at = first.findIndex((use) => use.budget === budget && use.subject === subject);
+    const use = first[at];
+    const isRolling = budgets.some(({ name, rolling }) => rolling && name === budget);
+    if (use === undefined || !isRolling) return { budget, subject, amount: 0 };
+    const amount = Math.max(0, Math.min(held, use.amount - (hold.items[at]?.amount ?? 0)));
+    use.amount -= amount;
+    return { budget, subject, amount };
+  };
+  const others = further.map(({ id, items }) => ({ hold: id, usage: items.map(takeShare) }));
+  return [{ hold: hold.id, usage: first }, ...others];
+}

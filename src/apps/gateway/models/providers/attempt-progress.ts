@@ -1,0 +1,145 @@
+/** How far one provider has got with a call: whether it has stalled, and what it would bill. */
+import type { Clock } from '#runtime/time/clock.js';
+import { type Charge, continuedUsage, NO_CHARGE, type Progress } from '../cost/charge.js';
+import type { Meter } from '../cost/meter.js';
+import type { ModelRequest } from '../request/model-request.js';
+import { ResponseReader } from '../response/response-reader.js';
+import { areHeadersOverdue, isStall } from './stall.js';
+
+/** An intermediate proxy gave up on the provider, which may still have billed a response. */
+const MAYBE_BILLED = new Set([502, 504, 524]);
+/** Within this time, such a status or a closed connection means that no provider was reached. */
+const MAYBE_BILLED_AFTER_MS = 5_000;
+
+export class AttemptProgress {
+  readonly reader: ResponseReader;
+  /** The provider's HTTP status; 0 until it responds. */
+  status = 0;
+  /** From sending the request until the provider's headers. */
+  firstByteMs: number | undefined;
+  /** The provider failed after its first output. */
+  isBroken = false;
+  /** Undefined until the request is written to a connection. */
+  private sentAtMs: number | undefined;
+  /** When the provider last sent anything. */
+  private heardAtMs: number | undefined;
+  /** When the output last grew, plus the time since then in which the gateway was not reading. */
+  private waitingSinceMs: number | undefined;
+  private sweptAtMs = Number.NEGATIVE_INFINITY;
+  private generatedBytes = 0;
+  private isStalled = false;
+  private hasFirstByte = false;
+  /** The provider closed the connection without sending a byte. */
+  private isDropped = false;
+
+  constructor(
+    private readonly request: ModelRequest,
+    private readonly meter: Meter,
+    private readonly clock: Clock,
+  ) {
+    this.reader = new ResponseReader(request.endpoint, request.hidesUsage, request.choices);
+  }
+
+  get isSent(): boolean {
+    return this.sentAtMs !== undefined;
+  }
+
+  get elapsedMs(): number {
+    return this.sentAtMs === undefined ? 0 : this.clock.monotonicMs() - this.sentAtMs;
+  }
+
+  get lacksHeaders(): boolean {
+    return this.status === 0 && areHeadersOverdue(this.request, this.elapsedMs);
+  }
+
+  /** Since the provider's headers; 0 until then. */
+  get respondingMs(): number {
+    return this.firstByteMs === undefined ? 0 : this.elapsedMs - this.firstByteMs;
+  }
+
+  onSent(): void {
+    this.sentAtMs = this.clock.monotonicMs();
+    this.heardAtMs = this.sentAtMs;
+    this.waitingSinceMs = this.sentAtMs;
+  }
+
+  onFirstByte(): void {
+    this.hasFirstByte = true;
+  }
+
+  onStatus(status: number): void {
+    this.status = status;
+    this.firstByteMs = this.elapsedMs;
+  }
+
+  onConnectionLost(): void {
+    this.isDropped = this.status === 0 && !this.hasFirstByte;
+  }
+
+  onData(): void {
+    this.heardAtMs = this.clock.monotonicMs();
+  }
+
+  /** Call after the reader has taken events. Keep-alives are not output. */
+  onEvents(): void {
+    const { generatedBytes } = this.reader;
+    if (generatedBytes > this.generatedBytes) this.waitingSinceMs = this.heardAtMs;
+    this.generatedBytes = generatedBytes;
+  }
+
+  /**
+   * Call about once a second. Time in which the gateway is not reading is not the provider's
+   * silence. It does not restart the count, because a silent call also waits for further holds.
+   */
+  onSweep(isBlocked: boolean): void {
+    const nowMs = this.clock.monotonicMs();
+    if (isBlocked && this.waitingSinceMs !== undefined) {
+      this.waitingSinceMs = Math.min(nowMs, this.waitingSinceMs + nowMs - this.sweptAtMs);
+    }
+    this.sweptAtMs = nowMs;
+  }
+
+  /** Call when the client or a time limit ends the wait. Returns true for a new stall. */
+  giveUp(): boolean {
+    const { waitingSinceMs } = this;
+    if (this.isStalled || waitingSinceMs === undefined || this.reader.isComplete) return false;
+    this.isStalled = isStall(this.request, this.clock.monotonicMs() - waitingSinceMs);
+    return this.isStalled;
+  }
+
+  current(): Progress {
+    const { usage, generatedBytes } = this.reader;
+    const { elapsedMs } = this;
+    return { usage: usage.usage, isFinal: usage.isFinal, generatedBytes, elapsedMs };
+  }
+
+  /**
+   * What the call costs if it ends now, with up to `aheadTokens` more output. A call that a budget
+   * has ended is charged as it was metered even if it is idle, or its retry would find room again.
+   */
+  cost(aheadTokens: number, isEndedByBudget: boolean): Charge {
+    const isIdle = !isEndedByBudget && this.isIdle;
+    if (!this.isBilled(isIdle)) return NO_CHARGE;
+    const { meter } = this;
+    const progress = this.current();
+    const workedMs = (this.heardAtMs ?? 0) - (this.sentAtMs ?? 0);
+    const elapsedMs = isIdle ? workedMs : progress.elapsedMs;
+    const assumed = this.isBroken ? continuedUsage(this.request, meter.continued) : undefined;
+    return meter.charge({ ...progress, usage: progress.usage ?? assumed, elapsedMs }, aheadTokens);
+  }
+
+  /** An unstreamed call shows nothing while its model works, so only a stream counts as idle. */
+  private get isIdle(): boolean {
+    return this.isStalled && this.request.isStream && !this.reader.isComplete;
+  }
+
+  private isBilled(isIdle: boolean): boolean {
+    const { status, reader } = this;
+    if (!this.isSent || this.request.endpoint.isFree) return false;
+    const { usage, generatedBytes, elapsedMs } = this.current();
+    if (isIdle && status === 0) return false;
+    if (this.isDropped) return elapsedMs >= MAYBE_BILLED_AFTER_MS;
+    if (status >= 300) return MAYBE_BILLED.has(status) && elapsedMs >= MAYBE_BILLED_AFTER_MS;
+    return reader.error === undefined || usage !== undefined || generatedBytes > 0;
+  }
+}

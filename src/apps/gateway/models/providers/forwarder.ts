@@ -1,0 +1,124 @@
+/** Sends an admitted call to one provider after another, until one serves it, and settles it. */
+
+import { GATEWAY_AUDIENCE } from '../../admission/credentials.js';
+import { draftModelCall } from '../../calls/model-call.js';
+import { requestIdOf } from '../../http/request-id.js';
+import { Upstream } from '../../http/upstream.js';
+import { outcomeOf, storeCall } from '../call-report.js';
+import type { AdmittedCall, SettledCall } from '../call-stages.js';
+import { type Charge, NO_CHARGE } from '../cost/charge.js';
+import { Checkpoint, CRASHED } from '../cost/checkpoint.js';
+import { settle } from '../cost/spending.js';
+import type { ModelRequest } from '../request/model-request.js';
+import { Relay } from '../response/relay.js';
+import type { RelayOptions, RelayResult } from '../response/relay-contract.js';
+import type { ResponseReader } from '../response/response-reader.js';
+import type { ModelRoutesOptions } from '../route-options.js';
+
+export class Forwarder {
+  private readonly upstreams: ReadonlyMap<string, Upstream>;
+
+  constructor(private readonly options: ModelRoutesOptions) {
+    const { providers } = options.config;
+    this.upstreams = new Map(providers.map((provider) => [provider.name, new Upstream(provider)]));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.upstreams.values()].map((upstream) => upstream.close()));
+  }
+
+  async forward(call: AdmittedCall): Promise<SettledCall> {
+    const { shadow, metrics, log, clock } = this.options;
+    const { failover } = call;
+    const sample = shadow?.sample(failover.request);
+    const sentAtMs = clock.monotonicMs();
+    const onText = call.release?.watch(sample?.add) ?? sample?.add;
+    for (;;) {
+      const { model } = failover.request;
+      const settled = await this.attempt({ ...call, model }, onText);
+      if (settled !== undefined) {
+        if (outcomeOf(settled.result) === 'ok') sample?.submit(clock.monotonicMs() - sentAtMs);
+        return settled;
+      }
+      metrics.failedOver(model.provider.name);
+      const providers = { from: model.provider.name, to: failover.request.model.provider.name };
+      const requestId = requestIdOf(call.response);
+      log.warn(
+        { requestId, model: model.name, ...providers, cause: failover.cause },
+        'Failing over.',
+      );
+    }
+  }
+
+  /** Resolves with undefined if the call moves to another provider. */
+  private attempt(
+    call: AdmittedCall,
+    onText: RelayOptions['onText'],
+  ): Promise<SettledCall | undefined> {
+    const { admission, budgets } = this.options;
+    const { pass, failover, meter, grant } = call;
+    const { request } = failover;
+    const upstream = this.upstreams.get(request.model.provider.name) as Upstream;
+    pass.providerTargets = failover.targets;
+    return new Promise((resolve) => {
+      let checkpoint: Checkpoint | undefined;
+      let charged = NO_CHARGE;
+      const onEnd = (result: RelayResult | undefined): void => {
+        checkpoint?.end();
+        resolve(result && { charge: charged, result, ...call });
+      };
+      const onCharge = (charge: Charge, reader: ResponseReader): void => {
+        const settled = { charge, result: relay.result, ...call };
+        charged = charge;
+        checkpoint?.end();
+        storeCall(this.options, settled, settled.result.rejection, () => {
+          settle(budgets, grant, charge, meter.close());
+        });
+        for (const claim of pass.claims) claim.end(charge);
+        admission.waiting.onSettled(grant.hold?.items ?? []);
+        this.learn(settled, request, reader);
+      };
+      const relay = new Relay(this.options, {
+        request,
+        response: call.response,
+        pass,
+        mask: upstream.mask,
+        meter,
+        failover,
+        onText,
+        onProgress: () => checkpoint?.update(),
+        onCharge,
+        onEnd,
+      });
+      if (!request.endpoint.isFree) checkpoint = this.checkpointOf(call, relay);
+      const { credential } = pass.presented;
+      const { endpoint, body } = request;
+      upstream.forward(call.request, { path: endpoint.path, body, credential }, relay);
+    });
+  }
+
+  private checkpointOf(call: AdmittedCall, relay: Relay): Checkpoint {
+    const { journal, recorder } = this.options;
+    const recordOf = (charge: Charge) => {
+      const end = { outcome: CRASHED, audience: GATEWAY_AUDIENCE, ...relay.result };
+      return draftModelCall(recorder, { charge, ...call }, end);
+    };
+    return new Checkpoint({ journal, grant: call.grant, meter: call.meter, relay, recordOf });
+  }
+
+  /** Keeps the session's cached share and stored context sizes, to estimate later calls' input. */
+  private learn(call: SettledCall, request: ModelRequest, reader: ResponseReader): void {
+    const { inputTokens, cachedTokens, outputTokens, isEstimated } = call.charge;
+    if (isEstimated || inputTokens === 0) return;
+    const { likelyInputTokens, model } = request;
+    const last = { provider: model.provider.name, inputTokens, cachedTokens, likelyInputTokens };
+    this.options.state.lastCalls.set(call.session, last);
+    if (!request.isStored) return;
+    this.options.state.stored.add(
+      reader.storedIds,
+      request.model.provider.name,
+      inputTokens,
+      outputTokens,
+    );
+  }
+}

@@ -1,0 +1,21 @@
+import { JsonObject } from '../../http/json-object.js';
+
+/** A call's request body. Its parsed form is large, so it is not kept while the call runs. */
+export class CallBody {
+  private cached: JsonObject | undefined;
+
+  constructor(private readonly bytes: Buffer) {}
+
+  /** Throws a `Rejection` for invalid JSON. */
+  get parsed(): JsonObject {
+    this.cached ??= new JsonObject(this.bytes);
+    return this.cached;
+  }
+
+  /** Hands the parsed body over to be edited for one provider. A failover parses it again. */
+  take(): JsonObject {
+    const { parsed } = this;
+    this.cached = undefined;
+    return parsed;
+  }
+}

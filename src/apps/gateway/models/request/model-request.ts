@@ -1,0 +1,256 @@
+/** Validates a model request, makes the gateway's few edits, and bounds what it can cost. Pure. */
+
+import type { CallBounds, Price } from '#pricing/price.js';
+import type { Usage } from '#pricing/usage.js';
+import { isRecord } from '#runtime/json.js';
+import type { Model } from '../../config/config.js';
+import { forApi } from '../../config/model.js';
+import type { ModelTable } from '../../config/model-table.js';
+import { quoted, Rejection } from '../../errors.js';
+import { invalid, type JsonObject } from '../../http/json-object.js';
+import { unpriced } from '../cost/unpriced.js';
+import type { Endpoint } from '../endpoints.js';
+import { inputSize } from './input-size.js';
+import { type FallbackAttempt, NO_FALLBACKS, prepareFallbacks } from './refusal-fallbacks.js';
+import { type Content, inspectContent, toolName } from './request-content.js';
+import type { StoredContext } from './stored-context.js';
+
+/** OpenAI's own limit. */
+const CHOICES_MAX = 128;
+/** Beyond any model, and small enough to keep costs exact. */
+const OUTPUT_TOKENS_MAX = 10_000_000;
+/** With these, a provider may run another model, whose kills, policy and price were not checked. */
+const FALLBACK_FIELDS = { openai: ['fallbacks', 'models'], anthropic: ['models'] };
+/** A route that only runs a tool is billed per call. Its result is input to the next call. */
+const NO_INPUT = { likely: 0, most: 0 };
+/** Each other model needs its own policy decision. */
+const OTHER_MODELS_MAX = 8;
+/** These search on every chat completion, also without `web_search_options`. */
+const SEARCH_MODEL = /-search-(preview|api)/;
+const SPELLING_ADVICE =
+  'matches only lowercase letters, digits, dots, hyphens and underscores. Any other name needs ' +
+  'its own entry in gateway.yaml.';
+const UNLISTED_ADVICE =
+  'If Bedrock has one, an administrator can run `halo prices update`, or set the model’s ' +
+  'providerModel to its ID.';
+
+/** A request that is ready to be held and forwarded. */
+export interface ModelRequest {
+  readonly endpoint: Endpoint;
+  readonly model: Model;
+  readonly price: Price;
+  /** What the provider receives. */
+  readonly body: Buffer;
+  readonly isStream: boolean;
+  /** The gateway asked for the usage event, and the client did not. */
+  readonly hidesUsage: boolean;
+  /** How many completions were requested. */
+  readonly choices: number;
+  readonly bounds: CallBounds;
+  /** False if only `maxOutputTokens` bounds the output, which nothing enforces. */
+  readonly isOutputLimited: boolean;
+  readonly likelyInputTokens: number;
+  /** The provider keeps the response, so that later requests can refer to it. */
+  readonly isStored: boolean;
+  /** The provider that has the stored context to which the request refers. */
+  readonly storedAt: string | undefined;
+  /** Set if it has encrypted reasoning that `ForeignReasoning` could omit. */
+  readonly reasoningMark?: string | undefined;
+  readonly providerTools: ReadonlySet<string>;
+  /** Fees that the response does not report. */
+  readonly impliedTools: Usage['tools'];
+  /** Other models that the provider may run. `otherPrices` has those of advisors and fallbacks. */
+  readonly otherModels: readonly string[];
+  readonly otherPrices: ReadonlyMap<string, Price>;
+  readonly fallbacks: readonly FallbackAttempt[];
+}
+
+export interface RequestContext {
+  readonly stored: Pick<StoredContext, 'find'>;
+  /** Throws a `Rejection` for a model that is not configured. */
+  readonly modelNamed: (name: string) => Model;
+}
+
+export function modelOf(
+  name: unknown,
+  { dialect }: Endpoint,
+  models: Pick<ModelTable, 'get' | 'nearPattern'>,
+): Model {
+  if (typeof name !== 'string') throw invalid('"model" must be a string.');
+  const notFound = (why: string, advice = '') =>
+    new Rejection('model_not_found', `The model ${quoted(name)} ${why} at this gateway.${advice}`);
+  const found = models.get(name);
+  if (found === undefined) {
+    const pattern = models.nearPattern(name);
+    throw notFound('is not configured', pattern && ` The pattern ${pattern} ${SPELLING_ADVICE}`);
+  }
+  const model = forApi(found, dialect);
+  if (model.provider.dialect !== dialect) {
+    const otherApi = model.provider.dialect;
+    throw Object.assign(notFound(`uses the ${otherApi} API`), { otherApi });
+  }
+  if (model.unavailable === undefined) return model;
+  throw notFound('is not available', ` ${model.unavailable} ${UNLISTED_ADVICE}`);
+}
+
+export function prepareRequest(
+  body: JsonObject,
+  endpoint: Endpoint,
+  model: Model,
+  { stored, modelNamed }: RequestContext,
+): ModelRequest {
+  const { price } = model;
+  if (price === undefined) throw unpriced(`The model ${quoted(model.name)}`);
+  if (body.get('background')) throw invalid('"background" is not supported: it cannot be killed.');
+  for (const key of FALLBACK_FIELDS[endpoint.dialect]) {
+    if (body.get(key) !== undefined) throw invalid(`"${key}" is not supported: name one model.`);
+  }
+  const content = inspectContent(body);
+  const { hasAudio, providerTools, otherModels } = content;
+  if (endpoint.tool !== undefined) providerTools.add(endpoint.tool);
+  if (hasAudio && !price.isFree) throw unpriced('Audio');
+  for (const tool of providerTools) {
+    if (model.providerTools.some((listed) => toolName(listed) === tool)) continue;
+    const message = `The provider-run tool ${quoted(tool)} is not in this model's providerTools.`;
+    throw new Rejection('provider_tool_denied', message);
+  }
+  const isStream = body.get('stream') ?? false;
+  if (typeof isStream !== 'boolean') throw invalid('"stream" must be true or false.');
+  const hidesUsage = isStream && endpoint.name === 'chat' && requestUsage(body);
+  const sentName = model.cloudId ?? model.providerModel;
+  if (sentName !== undefined) body.set('model', sentName);
+  const inputMax = model.maxInputTokens * (endpoint.name === 'embeddings' ? inputCount(body) : 1);
+  const choices = endpoint.outputLimits.length === 0 ? 1 : choicesOf(body);
+  const input = endpoint.tool ? NO_INPUT : inputSize(body.bytes, content, endpoint.dialect, stored);
+  const bounds = {
+    inputTokens: Math.min(input.most, inputMax),
+    outputTokens: limitOutput(body, endpoint, model) * choices,
+    tier: tierOf(body, price),
+    region: textIn(body, 'inference_geo'),
+  };
+  const searches =
+    endpoint.name === 'chat' &&
+    (providerTools.has('web_search') || SEARCH_MODEL.test(model.providerModel ?? model.name));
+  const impliedTool = searches ? 'web_search' : endpoint.tool;
+  const fallbacks =
+    endpoint.dialect === 'anthropic'
+      ? prepareFallbacks(body, { provider: model.provider, ...bounds }, modelNamed)
+      : NO_FALLBACKS;
+  const otherPrices = advisorPrices(otherModels, modelNamed);
+  for (const attempt of fallbacks.attempts) otherPrices.set(attempt.name, attempt.price);
+  return {
+    endpoint,
+    model,
+    price,
+    body: body.edited(),
+    isStream,
+    hidesUsage,
+    choices,
+    bounds,
+    isOutputLimited: hasOutputLimit(body, endpoint, model),
+    likelyInputTokens: Math.min(input.likely, inputMax),
+    isStored: endpoint.name === 'responses' ? body.get('store') !== false : !!body.get('thread'),
+    storedAt: stored.find(content.storedContexts[0] ?? content.storedItems.at(-1))?.provider,
+    providerTools,
+    impliedTools: impliedTool === undefined ? undefined : { [impliedTool]: 1 },
+    otherModels: [...otherModels.keys(), ...fallbacks.named],
+    otherPrices,
+    fallbacks: fallbacks.attempts,
+  };
+}
+
+/** An advisor's tokens are billed at its own model's prices. */
+function advisorPrices(
+  otherModels: Content['otherModels'],
+  modelNamed: RequestContext['modelNamed'],
+): Map<string, Price> {
+  if (otherModels.size > OTHER_MODELS_MAX) {
+    throw invalid(`The request names more than ${OTHER_MODELS_MAX} other models.`);
+  }
+  const prices = new Map<string, Price>();
+  for (const [name, tool] of otherModels) {
+    if (tool !== 'advisor') continue;
+    const { price, providerModel = name } = modelNamed(name);
+    if (price === undefined) throw unpriced(`The advisor ${quoted(name)}`);
+    if (providerModel !== name) throw invalid(`The advisor ${quoted(name)} must not be an alias.`);
+    prices.set(name, price);
+  }
+  return prices;
+}
+
+/** Enables the usage event. Returns true if the client had not requested it itself. */
+function requestUsage(body: JsonObject): boolean {
+  const given = body.decoded('stream_options') ?? {};
+  if (!isRecord(given)) throw invalid('"stream_options" must be an object.');
+  if (given['include_usage'] === true) return false;
+  const others = Object.entries(given).filter(([key]) => key.toLowerCase() !== 'include_usage');
+  body.set('stream_options', { ...Object.fromEntries(others), include_usage: true });
+  return true;
+}
+
+/** `maxInputTokens` applies to each input of a batch of embeddings. */
+function inputCount(body: JsonObject): number {
+  const input = body.get('input');
+  return Array.isArray(input) && typeof input[0] !== 'number' ? Math.max(1, input.length) : 1;
+}
+
+/** Applies `outputCap`, and returns the most output tokens of one choice. */
+function limitOutput(body: JsonObject, endpoint: Endpoint, model: Model): number {
+  const [usualKey] = endpoint.outputLimits;
+  if (usualKey === undefined) return endpoint.name === 'compact' ? model.maxOutputTokens : 0;
+  const { outputCap: cap, maxOutputTokens } = model;
+  let limit: number | undefined;
+  for (const key of endpoint.outputLimits) {
+    const given = integerIn(body, key);
+    if (given === undefined) continue;
+    const isUnlimited = !isLimit(given, endpoint);
+    const isCapped = cap !== undefined && (given > cap || isUnlimited);
+    if (isCapped) body.set(key, cap);
+    limit = Math.max(limit ?? 0, isCapped ? cap : isUnlimited ? maxOutputTokens : given);
+  }
+  if (limit === undefined && cap !== undefined) {
+    body.set(endpoint.name === 'chat' ? model.provider.outputLimit : usualKey, cap);
+  }
+  return Math.min(limit ?? cap ?? maxOutputTokens, OUTPUT_TOKENS_MAX);
+}
+
+function hasOutputLimit(body: JsonObject, endpoint: Endpoint, { outputCap }: Model): boolean {
+  const keys = endpoint.outputLimits;
+  if (keys.length === 0 || outputCap !== undefined) return true;
+  return keys.some((key) => isLimit(integerIn(body, key) ?? -1, endpoint));
+}
+
+/** Some servers take zero or less as no limit. To Anthropic, zero means only warming the cache. */
+function isLimit(tokens: number, { dialect }: Endpoint): boolean {
+  return tokens >= (dialect === 'anthropic' ? 0 : 1);
+}
+
+function choicesOf(body: JsonObject): number {
+  const choices = integerIn(body, 'n') ?? 1;
+  if (choices < 1 || choices > CHOICES_MAX) throw invalid(`"n" must be 1 to ${CHOICES_MAX}.`);
+  return choices;
+}
+
+/** Rejects a string: some servers would convert it to a number that the hold does not cover. */
+function integerIn(body: JsonObject, key: string): number | undefined {
+  const value = body.get(key);
+  if (value === undefined || Number.isInteger(value)) return value as number | undefined;
+  throw invalid(`"${key}" must be an integer.`);
+}
+
+function textIn(body: JsonObject, key: string): string | undefined {
+  const value = body.get(key);
+  if (value === undefined || typeof value === 'string') return value;
+  throw invalid(`"${key}" must be a string.`);
+}
+
+function tierOf(body: JsonObject, price: Price): string | undefined {
+  const tier = body.get('speed') === 'fast' ? 'fast' : textIn(body, 'service_tier');
+  if (price.isFree || price.hasTier(tier)) return tier;
+  throw unpriced(`The service tier ${quoted(tier ?? '')}`);
+}
+
+/** The request asks for spare capacity, so it can wait or be rejected at a healthy provider. */
+export function isQueued({ bounds }: ModelRequest): boolean {
+  return bounds.tier === 'flex';
+}

@@ -1,0 +1,188 @@
+/**
+ * Ends one provider's attempt: it completes, is cut off, or fails over. The call is charged once,
+ * before the client learns that it has ended. An attempt that fails over is free.
+ */
+import type { Timer } from '#runtime/time/clock.js';
+import type { Rejection } from '../../errors.js';
+import { streamError } from '../../http/respond.js';
+import type { Charge } from '../cost/charge.js';
+import type { AttemptProgress } from '../providers/attempt-progress.js';
+import { AttemptReport, type Delivery } from '../providers/attempt-report.js';
+import type { NextStep } from '../providers/failover.js';
+import { failureAfter, failureOf, type ProviderError } from '../providers/provider-errors.js';
+import type { ClientStream } from './client-stream.js';
+import type { RelayHost, RelayOptions, RelayResult } from './relay-contract.js';
+import type { RelayState } from './relay-state.js';
+
+/** What the parts of one relay share. */
+export interface RelayParts {
+  readonly host: RelayHost;
+  readonly call: RelayOptions;
+  readonly state: RelayState;
+  readonly attempt: AttemptProgress;
+  readonly client: ClientStream;
+}
+
+export interface RelayResources {
+  /** Frees what the relay holds of the response. */
+  release(): void;
+  /** Closes the request to the provider. */
+  abort(): void;
+  /** Leaves the client's connection to the next attempt. */
+  detach(): void;
+}
+
+/** After any method that reports a failure, check `isFinished` before writing to the client. */
+export class RelayEnd {
+  isClientGone = false;
+  private readonly report: AttemptReport;
+  private rejection: Rejection | undefined;
+  private draining: Timer | undefined;
+
+  constructor(
+    private readonly parts: RelayParts,
+    private readonly resources: RelayResources,
+  ) {
+    this.report = new AttemptReport(parts.call.failover);
+  }
+
+  get isFinished(): boolean {
+    return this.parts.state.phase === 'finished';
+  }
+
+  get isUnstreamed(): boolean {
+    const { transfer } = this.parts.state;
+    return transfer === 'passed' || (transfer !== 'streamed' && !this.parts.call.request.isStream);
+  }
+
+  get hasStreamHeaders(): boolean {
+    return this.parts.call.response.headersSent && !this.isUnstreamed;
+  }
+
+  /** Complete as soon as the call is charged. */
+  get result(): RelayResult {
+    const { rejection, isClientGone } = this;
+    const { status, firstByteMs, reader } = this.parts.attempt;
+    const hasFailed = status >= 300 || reader.hasFailed;
+    return { status, rejection, hasFailed, isClientGone, firstByteMs };
+  }
+
+  /** What the call costs if it ends now, with up to `aheadTokens` more output. */
+  cost(aheadTokens: number): Charge {
+    return this.parts.attempt.cost(aheadTokens, this.rejection?.facts.refusedBy !== undefined);
+  }
+
+  onOutput(): void {
+    this.report.output();
+  }
+
+  /** Reports the end of the provider's response. After an error, the call may fail over. */
+  onResponseEnded(error: ProviderError | undefined): void {
+    const { report } = this;
+    const { attempt, state, host } = this.parts;
+    if (report.hasEnded) return;
+    const failure = error && failureOf(attempt.status, error, state.headers, host.clock.wallMs());
+    if (failure !== undefined) this.takeStep(report.failed(failure, this.delivery));
+    else if (error === undefined) report.completed();
+    else report.rejected();
+  }
+
+  /** Fails over if the provider's headers are overdue and another provider is available. */
+  failOverIfStalled(): void {
+    const { attempt, call } = this.parts;
+    if (!attempt.lacksHeaders || !this.delivery.canMove || !call.failover.hasAlternative) return;
+    this.takeStep(this.report.stalled(true));
+  }
+
+  /** The provider failed. The call fails over if it can, and is otherwise cut off. */
+  fail(reason: Rejection): void {
+    const { report } = this;
+    if (this.isFinished) return;
+    if (!report.hasEnded) this.takeStep(report.failed(failureAfter(reason), this.delivery));
+    this.cut(reason);
+  }
+
+  /** A kill, a budget or a time limit has ended the call. */
+  onPassEnded(reason: Rejection): void {
+    if (reason.code === 'call_timeout' && !this.isFinished) this.giveUp();
+    this.cut(reason);
+  }
+
+  /** The provider bills the call anyway, so it may finish and report its usage. */
+  onClientClosed(): void {
+    const { attempt, call, host } = this.parts;
+    if (this.isFinished) return;
+    this.isClientGone = true;
+    this.giveUp();
+    if (!attempt.isSent) {
+      this.cut(undefined);
+    } else if (call.request.isStream) {
+      this.draining = host.clock.schedule(() => this.cut(undefined), host.drainMs);
+    }
+  }
+
+  /** Ends the call early. A stream whose last event has arrived still ends without an error. */
+  cut(reason: Rejection | undefined): void {
+    this.cutWith(this.parts.attempt.reader.hasEnded ? undefined : reason);
+  }
+
+  charge(): void {
+    const { state, call, attempt } = this.parts;
+    if (state.phase !== 'open') return;
+    state.phase = 'charged';
+    call.onCharge(this.cost(0), attempt.reader);
+  }
+
+  /** Call once the call is charged, and the client has the whole response. */
+  complete(): void {
+    this.finish();
+    this.parts.call.onEnd({ ...this.result, rejection: undefined });
+  }
+
+  private get delivery(): Delivery {
+    const { state, attempt, client } = this.parts;
+    const hasOutput = state.transfer === 'streamed' && attempt.reader.generatedBytes > 0;
+    const isWithheld = client.canMove && state.transfer !== 'passed';
+    return { hasOutput, canMove: isWithheld && !hasOutput && !this.isClientGone };
+  }
+
+  private takeStep(next: NextStep): void {
+    this.parts.attempt.isBroken = this.delivery.hasOutput;
+    if (next === 'fail-over') this.failOver();
+    else if (next !== 'stay') this.cutWith(next);
+  }
+
+  private failOver(): void {
+    this.finish();
+    this.resources.detach();
+    this.parts.call.onEnd(undefined);
+    this.resources.abort();
+  }
+
+  /** Nothing more of the provider's response is forwarded. */
+  private cutWith(rejection: Rejection | undefined): void {
+    if (this.isFinished) return;
+    const { call, attempt } = this.parts;
+    const { response } = call;
+    this.rejection = rejection;
+    this.charge();
+    // A body cannot take an error event, so the listener closes its connection instead.
+    if (this.hasStreamHeaders) {
+      response.end(rejection ? attempt.reader.errorEvents(streamError(rejection, response)) : '');
+    }
+    this.finish();
+    call.onEnd(this.result);
+    this.resources.abort();
+  }
+
+  /** After a long wait for output, the client's retry is to go to another provider. */
+  private giveUp(): void {
+    if (!this.report.hasEnded && this.parts.attempt.giveUp()) this.report.stalled(false);
+  }
+
+  private finish(): void {
+    this.parts.state.phase = 'finished';
+    this.draining?.cancel();
+    this.resources.release();
+  }
+}
