@@ -9,6 +9,7 @@
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { closeFinding, documentsOf, listFindings, noteFinding } from '../findings/state.js';
 import { rosterKey } from '../gateways/processes/roster.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
 import {
@@ -21,7 +22,6 @@ import {
   recordedPolicy,
 } from './config-changes.js';
 import { catalogs } from './contract.js';
-import { closeFinding, documentsOf, listFindings, noteFinding } from './findings/documents.js';
 import { listCatalogs } from './list.js';
 import { KIND, publish } from './state.js';
 

@@ -4,7 +4,7 @@ import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
-import { FINDING_CALLS } from './findings/contract.js';
+import { FINDING_CALLS } from '../findings/contract.js';
 import type { catalog, publication } from './schemas.js';
 
 /** The problems of one process, or without `host` those of a gateway's last anonymous process. */

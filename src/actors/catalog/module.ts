@@ -1,7 +1,7 @@
 import { defineModule } from '#storage/writes/module.js';
+import { findingAuditEvents } from '../findings/audit-events.js';
 import { configAuditEvents } from './audit-events.js';
 import { catalogs } from './contract.js';
-import { findingAuditEvents } from './findings/audit-events.js';
 
 export const catalogModule = defineModule({
   contract: catalogs,

@@ -11,12 +11,12 @@ import {
 import { ACCEPT_MOVED_COMMAND, ARCHIVES_COMMAND } from '#actors/audit-retention/commands.js';
 import { BUDGET_COMMANDS } from '#actors/budgets/admin/commands.js';
 import { CALL_COMMANDS } from '#actors/calls/commands.js';
-import { FINDING_COMMANDS } from '#actors/catalog/findings/commands.js';
 import { CONNECTION_COMMANDS } from '#actors/connections/commands.js';
 import { decisionCommands, type WithDecisions } from '#actors/decisions/commands.js';
 import { mandateCommands } from '#actors/decisions/mandates/commands.js';
 import { DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND } from '#actors/devices/commands.js';
 import { USER_COMMANDS } from '#actors/directory/commands.js';
+import { FINDING_COMMANDS } from '#actors/findings/commands.js';
 import { FLEET_COMMANDS } from '#actors/fleet/commands.js';
 import { PROFILE_COMMANDS } from '#actors/fleet/profiles/commands.js';
 import { GATEWAY_COMMANDS } from '#actors/gateways/commands.js';

@@ -3,9 +3,9 @@
 import { createAgentServices } from '#actors/agents/services.js';
 import { createRetentionServices } from '#actors/audit-retention/services.js';
 import { createCallServices } from '#actors/calls/services.js';
-import { createFindingServices } from '#actors/catalog/findings/services.js';
 import { createConnectionServices } from '#actors/connections/services.js';
 import { createDeviceServices } from '#actors/devices/services.js';
+import { createFindingServices } from '#actors/findings/services.js';
 import { createFleetServices } from '#actors/fleet/services.js';
 import { createSessionServices } from '#actors/sessions/services.js';
 import type { RouteContext } from '#http/routes/route.js';

@@ -6,8 +6,8 @@ import { asAdmin, defineRoute, onlyUser, type Route } from '#http/routes/route.j
 import { fields, userName, yesOrNo } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
-import { requesterOf } from '../../devices/requester.js';
-import { catalogs } from '../contract.js';
+import { catalogs } from '../catalog/contract.js';
+import { requesterOf } from '../devices/requester.js';
 import { isFindingId } from './ids.js';
 import { findingProblems } from './problems.js';
 import { finding, findingId, findingReport, resolution } from './schemas.js';

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { catalogs } from '#actors/catalog/contract.js';
-import { findingIdOf } from '#actors/catalog/findings/ids.js';
+import { findingIdOf } from '#actors/findings/ids.js';
 import type { FindingReport } from '#client/secret-findings.js';
 import { openPage, signIn } from '../../fixtures/identity/signed-in.js';
 import { matches } from '../../fixtures/match.js';
