@@ -3,13 +3,11 @@
  *
  * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
  * that no client is sent to a removed one. Also owns the last recorded configuration of the
- * gateways, the policy and the server (`config-changes.ts`), and the secrets that gateways have
- * seen in tool results (`findings/`). Keeps nothing else in memory.
+ * gateways, the policy and the server (`config-changes.ts`). Keeps nothing else in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { closeFinding, documentsOf, listFindings, noteFinding } from '../findings/state.js';
 import { rosterKey } from '../gateways/processes/roster.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
 import {
@@ -36,7 +34,6 @@ export function catalogActor(
     apply: followGateways,
     reads: {
       recordedPolicy: (_state, digest) => recordedPolicy(environment.store, history, digest),
-      findings: (_state, page) => listFindings(environment.store, page),
       list: (state, _input, view) => listCatalogs(environment.store, state, view.storeTimeMs),
     },
     draft: (gateways: GatewaysState, unit: OpenUnitOfWork): ConfigDraft => ({
@@ -53,14 +50,6 @@ export function catalogActor(
       noteSettings: {
         rows: ({ gateway = 'server' }) => [configKey(gateway)],
         decide: noteSettings,
-      },
-      noteFinding: {
-        rows: ({ ids: [id] }) => documentsOf(id),
-        decide: ({ unit }, input) => noteFinding(unit, input),
-      },
-      closeFinding: {
-        rows: ({ id }) => documentsOf(id),
-        decide: ({ unit }, input) => closeFinding(unit, input),
       },
     },
     inspect: () => ({}),

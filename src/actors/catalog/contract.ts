@@ -4,7 +4,6 @@ import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
-import { FINDING_CALLS } from '../findings/contract.js';
 import type { catalog, publication } from './schemas.js';
 
 /** The problems of one process, or without `host` those of a gateway's last anonymous process. */
@@ -61,6 +60,5 @@ export const catalogs = actor(
     /** False if another policy has been recorded since `recordedPolicy`. */
     notePolicy: write<NotePolicy, boolean>(),
     noteSettings: write<NoteSettings, null>(),
-    ...FINDING_CALLS,
   },
 );

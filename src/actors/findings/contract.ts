@@ -1,9 +1,9 @@
-/** The catalog actor's calls for secrets that gateways have seen in tool results. */
+/** The findings actor's calls for secrets that gateways have seen in tool results. */
 import type { Party } from '#audit/format/event.js';
 import type { FindingReport } from '#client/secret-findings.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { View } from '#http/schema/view.js';
-import { read, write } from '#runtime/actors/contract.js';
+import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { finding, RESOLUTIONS } from './schemas.js';
 
@@ -22,10 +22,14 @@ export interface CloseFinding extends ByAdmin {
   readonly ofUser?: string | undefined;
 }
 
-export const FINDING_CALLS = {
-  /** The open findings of all users, or of one. Sorted by ID, which keeps a user's together. */
-  findings: read<KeyPage & { readonly user?: string | undefined }, readonly Finding[]>(),
-  /** False if the user has had this finding before, or has too many open ones. */
-  noteFinding: write<NoteFinding, boolean>(),
-  closeFinding: write<CloseFinding, Finding>(),
-};
+export const secretFindings = actor(
+  'findings',
+  { threadIndex: 3 },
+  {
+    /** The open findings of all users, or of one. Sorted by ID, which keeps a user's together. */
+    list: read<KeyPage & { readonly user?: string | undefined }, readonly Finding[]>(),
+    /** False if the user has had this finding before, or has too many open ones. */
+    note: write<NoteFinding, boolean>(),
+    close: write<CloseFinding, Finding>(),
+  },
+);

@@ -6,8 +6,8 @@ import { asAdmin, defineRoute, onlyUser, type Route } from '#http/routes/route.j
 import { fields, userName, yesOrNo } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
-import { catalogs } from '../catalog/contract.js';
 import { requesterOf } from '../devices/requester.js';
+import { secretFindings } from './contract.js';
 import { isFindingId } from './ids.js';
 import { findingProblems } from './problems.js';
 import { finding, findingId, findingReport, resolution } from './schemas.js';
@@ -37,7 +37,7 @@ const reportFinding = defineRoute({
     const report = { ...body, user: body.user && canonicalUser(body.user) };
     const { digest: _, ...kept } = report;
     const noted = { ...kept, ids: findingIds(report), by: { type: 'gateway', id } };
-    return { status: 200, body: { isNew: await ask(catalogs).noteFinding(noted) } };
+    return { status: 200, body: { isNew: await ask(secretFindings).note(noted) } };
   },
 });
 
@@ -62,7 +62,7 @@ const listFindings = defineRoute({
     const own = onlyUser(caller);
     const user = query.user === undefined ? own : canonicalUser(query.user);
     if (own !== undefined && user !== own) throw problemError(httpProblems.role_missing);
-    const found = await ask(catalogs).findings({ user, after, limit: limit + 1 });
+    const found = await ask(secretFindings).list({ user, after, limit: limit + 1 });
     return { status: 200, view: pages.pageOf(found, limit, ({ id }) => id) };
   },
 });
@@ -82,7 +82,7 @@ const closeFinding = defineRoute({
     const closing = { ...call.path, ...call.body, ofUser: onlyUser(call.caller) };
     return {
       status: 200,
-      view: await ask(catalogs).closeFinding({ ...closing, ...asAdmin(call) }),
+      view: await ask(secretFindings).close({ ...closing, ...asAdmin(call) }),
     };
   },
 });

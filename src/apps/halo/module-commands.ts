@@ -71,7 +71,8 @@ export const MODULE_COMMANDS: Readonly<
   // `halo audit sinks` and `halo audit archives` are in the audit group.
   'audit-export': [],
   retention: [],
-  catalog: [FINDING_COMMANDS],
+  findings: [FINDING_COMMANDS],
+  catalog: [],
   limiter: [],
   reports: [],
 };

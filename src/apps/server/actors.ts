@@ -16,6 +16,7 @@ import { decisionsActor } from '#actors/decisions/actor.js';
 import { packedPolicy, replacedPolicy } from '#actors/decisions/policy-history.js';
 import { devicesActor } from '#actors/devices/actor.js';
 import { directoryActor } from '#actors/directory/actor.js';
+import { findingsActor } from '#actors/findings/actor.js';
 import { fleetActor } from '#actors/fleet/actor.js';
 import { profileVerdict } from '#actors/fleet/profiles/staging.js';
 import { gatewaysActor } from '#actors/gateways/actor.js';
@@ -53,6 +54,7 @@ const DEFINITIONS = {
   fleet: fleetActor,
   calls: callsActor,
   catalog: (given: StreamEnvironment) => catalogActor(given, { packedPolicy, replacedPolicy }),
+  findings: findingsActor,
   'api-keys': apiKeysActor,
   connections: connectionsActor,
 } satisfies Readonly<Record<ActorName, (given: never) => ActorDefinition>>;

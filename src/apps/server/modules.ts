@@ -15,6 +15,7 @@ import { connectionsModule } from '#actors/connections/module.js';
 import { decisionsModule } from '#actors/decisions/module.js';
 import { devicesModule } from '#actors/devices/module.js';
 import { directoryModule } from '#actors/directory/module.js';
+import { findingsModule } from '#actors/findings/module.js';
 import { fleetModule } from '#actors/fleet/module.js';
 import { gatewaysModule } from '#actors/gateways/module.js';
 import { killListModule } from '#actors/kill-list/module.js';
@@ -48,6 +49,7 @@ export const MODULES = [
   fleetModule,
   callsModule,
   catalogModule,
+  findingsModule,
   apiKeysModule,
   connectionsModule,
 ] as const;

@@ -124,7 +124,8 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   reports: { routes: reportRoutes },
   fleet: { routes: fleetRoutes },
   calls: { routes: [...callRoutes, ...usageRoutes] },
-  catalog: { routes: [...catalogRoutes, ...findingRoutes] },
+  catalog: { routes: catalogRoutes },
+  findings: { routes: findingRoutes },
   'api-keys': {
     routes: apiKeyRoutes(withUsage),
     credential: apiKeyCredential,

@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
-import { catalogs } from '#actors/catalog/contract.js';
+import { secretFindings } from '#actors/findings/contract.js';
 import { findingIdOf } from '#actors/findings/ids.js';
 import type { FindingReport } from '#client/secret-findings.js';
 import { openPage, signIn } from '../../fixtures/identity/signed-in.js';
 import { matches } from '../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
 
-const ACTORS = ['catalog', 'sessions'] as const;
+const ACTORS = ['findings', 'sessions'] as const;
 const WANTED = { actors: ACTORS };
 const OLD_KEY = Buffer.from('old');
 const NEW_KEY = Buffer.from('new');
@@ -15,11 +15,11 @@ function note({ ask }: BackendReplica, user: string, secret: string, keys = [OLD
   const kept = { kind: 'npm token', user, provider: 'anthropic' };
   const report: FindingReport = { ...kept, digest: hash('sha256', secret) };
   const ids = keys.map((key) => findingIdOf(report, key)) as [string];
-  return ask(catalogs).noteFinding({ ...kept, ids, by: { type: 'gateway', id: 'gw_1' } });
+  return ask(secretFindings).note({ ...kept, ids, by: { type: 'gateway', id: 'gw_1' } });
 }
 
 function list({ ask }: BackendReplica, user?: string, after = '', limit = 100) {
-  return ask(catalogs).findings({ user, after, limit });
+  return ask(secretFindings).list({ user, after, limit });
 }
 
 onEachBackend(

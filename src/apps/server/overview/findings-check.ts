@@ -1,5 +1,5 @@
 /** The overview problem about secrets that have reached a model provider. */
-import { catalogs } from '#actors/catalog/contract.js';
+import { secretFindings } from '#actors/findings/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
@@ -9,7 +9,7 @@ type Problem = View<typeof overviewProblem>;
 const COUNTED_MAX = 50;
 
 export async function checkFindings({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
-  const { length } = await ask(catalogs).findings({ after: '', limit: COUNTED_MAX + 1 });
+  const { length } = await ask(secretFindings).list({ after: '', limit: COUNTED_MAX + 1 });
   if (length === 0) return { problems: [] };
   const count = length > COUNTED_MAX ? `More than ${COUNTED_MAX}` : length;
   const problem: Problem = {

@@ -6,8 +6,7 @@
 import { agents } from '#actors/agents/contract.js';
 import { roundedText } from '#actors/budgets/dollars.js';
 import { rollingMs } from '#actors/budgets/periods.js';
-import { catalogs } from '#actors/catalog/contract.js';
-import type { Finding } from '#actors/findings/contract.js';
+import { type Finding, secretFindings } from '#actors/findings/contract.js';
 import { OPEN_MAX } from '#actors/findings/state.js';
 import { type RequestView, requests } from '#actors/requests/contract.js';
 import type { View } from '#http/schema/view.js';
@@ -41,7 +40,7 @@ export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Pro
     ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
     waitingFor(ask, user),
     ask(agents).signInDue(user),
-    ask(catalogs).findings({ user, after: '', limit: OPEN_MAX }),
+    ask(secretFindings).list({ user, after: '', limit: OPEN_MAX }),
   ]);
   return [
     ...findings.map(findingNotice),

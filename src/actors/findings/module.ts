@@ -1,0 +1,11 @@
+import { defineModule } from '#storage/writes/module.js';
+import { findingAuditEvents } from './audit-events.js';
+import { secretFindings } from './contract.js';
+
+export const findingsModule = defineModule({
+  contract: secretFindings,
+  settings: [],
+  stored: { documents: ['open-findings', 'closed-findings'] },
+  auditEvents: findingAuditEvents,
+  writes: { note: ['finding.opened'], close: ['finding.closed'] },
+});
