@@ -254,9 +254,9 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/actors/audit-retention/reading/cpu-tasks.ts',
       'src/actors/audit-retention/archiver.ts',
       'src/actors/audit-retention/disk-watch.ts',
-      'src/actors/calls/block-file.ts',
-      'src/actors/calls/block-import.ts',
-      'src/actors/calls/call-blocks.ts',
+      'src/actors/calls/records/block-file.ts',
+      'src/actors/calls/records/block-import.ts',
+      'src/actors/calls/records/call-blocks.ts',
     ],
   ],
 ];

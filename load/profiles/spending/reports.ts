@@ -5,10 +5,10 @@
  */
 
 import { openCallStore } from '#actors/calls/actor.js';
-import { DAY_MS, TOTALS_DAYS } from '#actors/calls/call-store.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
-import { Days } from '#actors/calls/days.js';
+import { DAY_MS, TOTALS_DAYS } from '#actors/calls/records/call-store.js';
 import { dailyTotals } from '#actors/calls/state.js';
+import { Days } from '#actors/calls/totals/days.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Store } from '#storage/store.js';
 import { postJson } from '../../data/devices.js';

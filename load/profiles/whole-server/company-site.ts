@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
-import { TOTALS_DAYS } from '#actors/calls/call-store.js';
+import { TOTALS_DAYS } from '#actors/calls/records/call-store.js';
 import { policyFiles } from '#apps/halo/init/policy-files.js';
 import { NumberedIds } from '#runtime/numbered-id.js';
 import { systemRandom } from '#runtime/random.js';

@@ -24,22 +24,6 @@ import type { Clock } from '#runtime/time/clock.js';
 import type { Store } from '#storage/store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
-import { CallDocuments } from './call-documents.js';
-import { CallOrigins } from './call-origins.js';
-import {
-  BLOCK_WEIGHT,
-  type CallFilter,
-  type CallQuery,
-  type CallStore,
-  DAY_MS,
-  REPORT_DEADLINE_MS,
-  type Reach,
-  type SpendQuery,
-  type SpendRow,
-  type StoredCall,
-  weightOf,
-} from './call-store.js';
-import { CallTables } from './call-tables.js';
 import {
   type AddCalls,
   calls,
@@ -52,24 +36,40 @@ import {
   type SessionRepository,
   type SpendReport,
 } from './contract.js';
-import { Days } from './days.js';
-import { KeyUsageReader } from './key-usage.js';
+import { KeyUsageReader } from './keys/key-usage.js';
+import { UnbilledKeyUse } from './keys/unbilled-key-use.js';
 import type { CallRetention } from './options.js';
-import { PastSums } from './past-sums.js';
+import { CallOrigins } from './origins/call-origins.js';
+import { SessionRepositories } from './origins/session-repositories.js';
 import { callProblems } from './problems.js';
-import { type ReadSummaries, readSummaries } from './recorded-summaries.js';
-import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
+import { CallDocuments } from './records/call-documents.js';
+import {
+  BLOCK_WEIGHT,
+  type CallFilter,
+  type CallQuery,
+  type CallStore,
+  DAY_MS,
+  REPORT_DEADLINE_MS,
+  type Reach,
+  type SpendQuery,
+  type SpendRow,
+  type StoredCall,
+  weightOf,
+} from './records/call-store.js';
+import { CallTables } from './records/call-tables.js';
+import { type ReadSummaries, readSummaries } from './records/recorded-summaries.js';
+import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rules/rule-counts.js';
+import { type CountTrial, TrialDocuments } from './rules/trial-counts.js';
 import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
 import { addSeatCalls, lastReportAtMs } from './seats/documents.js';
 import { reportSeats, type SeatRow } from './seats/report.js';
 import { seatsFile } from './seats/settings.js';
 import { UsageTokens } from './seats/tokens.js';
-import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
 import { StorageQueue } from './storage-queue.js';
-import { type CountTrial, TrialDocuments } from './trial-counts.js';
-import { UnbilledKeyUse } from './unbilled-key-use.js';
+import { Days } from './totals/days.js';
+import { PastSums } from './totals/past-sums.js';
 
 const DAYS_DEFAULT = 7;
 /** A hundred engineers make about 1,100,000 model and hook calls in seven days. */

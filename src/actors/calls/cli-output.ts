@@ -15,7 +15,7 @@ import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText } from '../budgets/dollars.js';
 import { summaryText } from '../decisions/summaries/summary-text.js';
-import { BILLING_MEASURES, CALL_MEASURES } from './call-store.js';
+import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof listedCall>;

@@ -8,7 +8,6 @@ import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
-import { DIMENSIONS, TOTALS_DAYS } from './call-store.js';
 import {
   callLine,
   callsCsv,
@@ -18,11 +17,12 @@ import {
   spendCsv,
   spendText,
 } from './cli-output.js';
-import { isDay } from './days.js';
-import { TOP_MAX } from './report-scope.js';
+import { DIMENSIONS, TOTALS_DAYS } from './records/call-store.js';
 import { callReach, listedCall, spendReport } from './schemas.js';
 import { seatsCsv, seatsText } from './seats/cli-output.js';
 import { SEAT_GROUPINGS, seatReport } from './seats/schemas.js';
+import { isDay } from './totals/days.js';
+import { TOP_MAX } from './totals/report-scope.js';
 
 type Query = Readonly<Record<string, string | undefined>>;
 

@@ -7,12 +7,12 @@ import {
   type Reach,
   type SessionRow,
   type SpendQuery,
-} from './call-store.js';
-import type { FoundSummary, ReadSummaries } from './recorded-summaries.js';
-import type { RuleCount, Stop } from './rule-counts.js';
+} from './records/call-store.js';
+import type { FoundSummary, ReadSummaries } from './records/recorded-summaries.js';
+import type { RuleCount, Stop } from './rules/rule-counts.js';
+import type { CountTrial, TrialCounts } from './rules/trial-counts.js';
 import type { call, spendReport } from './schemas.js';
 import { seatCalls } from './seats/contract.js';
-import type { CountTrial, TrialCounts } from './trial-counts.js';
 
 export type RecordedCall = View<typeof call>;
 export type SpendReport = View<typeof spendReport>;

@@ -23,18 +23,11 @@ import {
 import type { Ask } from '#runtime/actors/contract.js';
 import { apiKeys } from '../api-keys/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
-import { type CallPosition, DIMENSIONS, type Grouping } from './call-store.js';
 import { calls, type SpendReport } from './contract.js';
 import { callProblems } from './problems.js';
-import {
-  ledScope,
-  period,
-  type RequireLead,
-  type Scope,
-  scopeOf,
-  TOP_MAX,
-} from './report-scope.js';
-import { searchCalls, withSummaries } from './review.js';
+import { type CallPosition, DIMENSIONS, type Grouping } from './records/call-store.js';
+import { searchCalls, withSummaries } from './records/review.js';
+import { callFault, parseCall } from './records/sent-calls.js';
 import {
   callReach,
   callSession,
@@ -45,7 +38,14 @@ import {
   spendReport,
 } from './schemas.js';
 import { seatRoutes } from './seats/routes.js';
-import { callFault, parseCall } from './sent-calls.js';
+import {
+  ledScope,
+  period,
+  type RequireLead,
+  type Scope,
+  scopeOf,
+  TOP_MAX,
+} from './totals/report-scope.js';
 
 /** Holds a full batch whose records have a long reason. Typical records are a tenth of that. */
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;

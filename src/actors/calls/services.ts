@@ -3,7 +3,7 @@ import { rulesOf } from '#client/calls/call-rules.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Timer } from '#runtime/time/clock.js';
 import { calls } from './contract.js';
-import type { Stop } from './rule-counts.js';
+import type { Stop } from './rules/rule-counts.js';
 
 declare module '#http/routes/route.js' {
   interface RouteContext {

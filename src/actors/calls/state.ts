@@ -1,6 +1,8 @@
 /** Sums calls into daily totals, and daily totals into reports. */
 import { isBilled } from '#client/calls/call-record.js';
 import { problemError } from '#runtime/problem.js';
+import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
+import { callProblems } from './problems.js';
 import {
   addMeasures,
   type CallStore,
@@ -15,10 +17,8 @@ import {
   type SpendQuery,
   type SpendRow,
   TOTALS_DAYS,
-} from './call-store.js';
-import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
-import { addDays, type Days, earlier, firstOfMonth, isDay } from './days.js';
-import { callProblems } from './problems.js';
+} from './records/call-store.js';
+import { addDays, type Days, earlier, firstOfMonth, isDay } from './totals/days.js';
 
 const DAYS_DEFAULT = 30;
 /** Serializing more would block an HTTP thread for too long. */

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { BLOCK_WEIGHT } from '#actors/calls/call-store.js';
+import { BLOCK_WEIGHT } from '#actors/calls/records/call-store.js';
 import { runHalo } from '#apps/halo/program.js';
 import { openAdmissions } from '#client/gateway.js';
 import { portalOptions, signIn } from '../../apps/server/fixtures/portal.js';

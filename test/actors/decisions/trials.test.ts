@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { calls } from '#actors/calls/contract.js';
-import type { CountTrial } from '#actors/calls/trial-counts.js';
+import type { CountTrial } from '#actors/calls/rules/trial-counts.js';
 import type { Decided } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { DecisionsState } from '#actors/decisions/state.js';

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { Days } from '#actors/calls/days.js';
+import { Days } from '#actors/calls/totals/days.js';
 import { spanProtocol } from '#apps/gateway/calls/span-settings.js';
 import { runHalo } from '#apps/halo/program.js';
 import { systemClock } from '#runtime/time/clock.js';

@@ -1,6 +1,6 @@
 /** A team's lead reaches every figure of that team, and none of another. */
 import t from 'tap';
-import { DIMENSIONS } from '#actors/calls/call-store.js';
+import { DIMENSIONS } from '#actors/calls/records/call-store.js';
 import { signIn } from './fixtures/portal.js';
 import { MEMBERS, startTwoTeams } from './fixtures/two-teams.js';
 

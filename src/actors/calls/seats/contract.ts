@@ -2,7 +2,7 @@
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
 import type { View } from '#http/schema/view.js';
 import { read, write } from '#runtime/actors/contract.js';
-import { REPORT_DEADLINE_MS } from '../call-store.js';
+import { REPORT_DEADLINE_MS } from '../records/call-store.js';
 import type { SEAT_DIMENSIONS, SEAT_GROUPINGS, seatReport, usageToken } from './schemas.js';
 
 export type SeatReport = View<typeof seatReport>;

@@ -12,10 +12,10 @@ import {
   type Locked,
   type Store,
 } from '#storage/store.js';
-import { DAY_MS, digestOf, TOTALS_DAYS } from '../call-store.js';
-import type { Days } from '../days.js';
-import { HOUR_MS } from '../rule-counts.js';
+import { DAY_MS, digestOf, TOTALS_DAYS } from '../records/call-store.js';
+import { HOUR_MS } from '../rules/rule-counts.js';
 import { OTHER } from '../settings.js';
+import type { Days } from '../totals/days.js';
 import type { AddSeatCalls } from './contract.js';
 import { SEAT_MEASURES } from './schemas.js';
 

@@ -2,10 +2,10 @@
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { Store, StoredDocument } from '#storage/store.js';
-import { addDays, earlier, lastOfMonth } from '../days.js';
-import { firstOpenDay, type PastSums } from '../past-sums.js';
 import { callProblems } from '../problems.js';
 import { keptPart, RANKED_MAX, ROWS_MAX, rangeOf } from '../state.js';
+import { addDays, earlier, lastOfMonth } from '../totals/days.js';
+import { firstOpenDay, type PastSums } from '../totals/past-sums.js';
 import type { SeatQuery, SeatReport } from './contract.js';
 import { SESSIONS, TOTALS, type UserDay, userDayKey } from './documents.js';
 import { SEAT_DIMENSIONS, SEAT_MEASURES } from './schemas.js';

@@ -12,7 +12,7 @@ import {
   type Scope,
   scopeOf,
   TOP_MAX,
-} from '../report-scope.js';
+} from '../totals/report-scope.js';
 import type { SeatQuery } from './contract.js';
 import { SEAT_GROUPINGS, seatFilters, seatReport } from './schemas.js';
 

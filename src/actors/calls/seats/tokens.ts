@@ -3,8 +3,8 @@ import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { failure, toError } from '#runtime/failure.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
-import { DAY_MS } from '../call-store.js';
 import { callProblems } from '../problems.js';
+import { DAY_MS } from '../records/call-store.js';
 
 const LABEL = 'usage-token';
 const TOKEN = /^(halo_usage_([\w-]{1,64})\.(\d{1,15}))\.([\da-f.]{1,128})$/;

@@ -8,7 +8,7 @@
  */
 import { rm, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { activityFolder } from '#actors/calls/block-summary.js';
+import { activityFolder } from '#actors/calls/records/block-summary.js';
 import {
   ARCHIVE_FOLDER,
   ARCHIVE_NAME_PATTERN,

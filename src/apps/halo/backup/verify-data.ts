@@ -2,8 +2,12 @@
 import { join } from 'node:path';
 import { parseFields } from '#actors/audit-chain/cli/source.js';
 import { ARCHIVE_KIND, archiveName, type StoredArchive } from '#actors/audit-retention/state.js';
-import { BlockFile } from '#actors/calls/block-file.js';
-import { activityFolder, BLOCK_KIND, type BlockSummary } from '#actors/calls/block-summary.js';
+import { BlockFile } from '#actors/calls/records/block-file.js';
+import {
+  activityFolder,
+  BLOCK_KIND,
+  type BlockSummary,
+} from '#actors/calls/records/block-summary.js';
 import { requireSignedChain } from '#apps/server/commands/import/source-chain.js';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
 import { parseKeyring } from '#audit/format/keyring.js';

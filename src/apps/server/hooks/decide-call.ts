@@ -6,7 +6,7 @@
 import type { Infer } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
-import { recordCall } from '#actors/calls/record-call.js';
+import { recordCall } from '#actors/calls/records/record-call.js';
 import { killMessage } from '#actors/catalog/kill-reasons.js';
 import { type Decided, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';

@@ -1,7 +1,7 @@
 /** What users see and do in the console when one of their own calls was stopped. */
 
 import { array } from 'superstruct';
-import { summariesOf } from '#actors/calls/review.js';
+import { summariesOf } from '#actors/calls/records/review.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { approvalPages, waitingBodies } from '#actors/decisions/routes.js';

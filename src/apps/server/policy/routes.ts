@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { calls } from '#actors/calls/contract.js';
-import { ANY_RULE, RULE_OUTCOMES, type RuleCount } from '#actors/calls/rule-counts.js';
+import { ANY_RULE, RULE_OUTCOMES, type RuleCount } from '#actors/calls/rules/rule-counts.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route } from '#http/routes/route.js';

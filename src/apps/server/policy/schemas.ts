@@ -1,7 +1,7 @@
 /** Response schemas of the active policy. */
 
 import { array, optional, string } from 'superstruct';
-import { RULE_OUTCOMES } from '#actors/calls/rule-counts.js';
+import { RULE_OUTCOMES } from '#actors/calls/rules/rule-counts.js';
 import { callSummary } from '#actors/decisions/summaries/schemas.js';
 import { RESULTS } from '#coding-agents/hooks/requests.js';
 import { count, fields, name, time, word, yesOrNo } from '#http/schema/schema.js';

@@ -1,7 +1,7 @@
 /** Shows with a request for an exception the call that the rule had stopped. */
 
 import { calls } from '#actors/calls/contract.js';
-import { summariesOf } from '#actors/calls/review.js';
+import { summariesOf } from '#actors/calls/records/review.js';
 import type { CallSummary } from '#actors/decisions/summaries/summary.js';
 import type { RequestView } from '#actors/requests/contract.js';
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';

@@ -1,6 +1,6 @@
 /** Evaluates a call under the active and the proposed policy. It can change nothing. */
 
-import type { Difference } from '#actors/calls/trial-counts.js';
+import type { Difference } from '#actors/calls/rules/trial-counts.js';
 import { Evaluation, normalizeCall } from '#actors/decisions/evaluation.js';
 import { evaluateActions } from '#actors/decisions/hooks/evaluation.js';
 import type { DecidedCall } from '#actors/decisions/trials.js';

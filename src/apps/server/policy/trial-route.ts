@@ -1,8 +1,8 @@
 /** What the proposed policy would have changed. */
 import { optional } from 'superstruct';
 import { calls } from '#actors/calls/contract.js';
-import { ANY_RULE } from '#actors/calls/rule-counts.js';
-import type { Example, Tally, TrialCounts } from '#actors/calls/trial-counts.js';
+import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
+import type { Example, Tally, TrialCounts } from '#actors/calls/rules/trial-counts.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { shortText } from '#actors/decisions/summaries/summary.js';
 import { httpProblems } from '#http/problems/problems.js';

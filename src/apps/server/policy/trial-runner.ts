@@ -4,7 +4,7 @@
  */
 
 import { calls } from '#actors/calls/contract.js';
-import type { Example, TriedCall, TriedKind } from '#actors/calls/trial-counts.js';
+import type { Example, TriedCall, TriedKind } from '#actors/calls/rules/trial-counts.js';
 import type { Decide } from '#actors/decisions/contract.js';
 import { RecordedHookCall } from '#actors/decisions/hooks/recorded-call.js';
 import { agentOf } from '#actors/decisions/owners.js';

@@ -1,6 +1,6 @@
 /** The route that `halod prompt` calls when a user sends a prompt to a coding agent. */
 import { array, optional } from 'superstruct';
-import { recordRepository } from '#actors/calls/record-call.js';
+import { recordRepository } from '#actors/calls/records/record-call.js';
 import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/requester.js';
 import { defineRoute, type Route } from '#http/routes/route.js';

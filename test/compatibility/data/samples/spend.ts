@@ -1,6 +1,6 @@
 /** Budgets, call records and the usage of subscription seats. */
 import { existsSync } from 'node:fs';
-import { activityFolder } from '#actors/calls/block-summary.js';
+import { activityFolder } from '#actors/calls/records/block-summary.js';
 import { NumberedIds } from '#runtime/numbered-id.js';
 import { systemRandom } from '#runtime/random.js';
 import {

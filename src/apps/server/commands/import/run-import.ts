@@ -4,8 +4,8 @@
 
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { withBlockRecords } from '#actors/calls/block-import.js';
-import { MOVE_CALL_DOCUMENTS } from '#actors/calls/call-tables.js';
+import { withBlockRecords } from '#actors/calls/records/block-import.js';
+import { MOVE_CALL_DOCUMENTS } from '#actors/calls/records/call-tables.js';
 import { alteredHistories } from '#actors/releases/history.js';
 import type { Progress } from '#apps/verify/verify-chain.js';
 import { readDatabaseUrl } from '#cli/files/private-file.js';

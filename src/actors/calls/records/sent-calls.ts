@@ -2,8 +2,8 @@
 import type { Infer, Struct } from 'superstruct';
 import { quickCheck } from '#http/schema/quick-check.js';
 import { firstFault } from '#http/schema/validation.js';
-import type { RecordedCall } from './contract.js';
-import { sentCall } from './schemas.js';
+import type { RecordedCall } from '../contract.js';
+import { sentCall } from '../schemas.js';
 
 type SentCall = Infer<typeof sentCall>;
 

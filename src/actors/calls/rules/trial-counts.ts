@@ -5,7 +5,7 @@
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
 import { fromJson } from '#runtime/json.js';
 import { documentName, type Store } from '#storage/store.js';
-import { type CallFilter, DAY_MS } from './call-store.js';
+import { type CallFilter, DAY_MS } from '../records/call-store.js';
 import { ANY_RULE } from './rule-counts.js';
 
 const TRIAL_KIND = 'call-trial';

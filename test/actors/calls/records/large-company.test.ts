@@ -1,23 +1,23 @@
 /** Long reports, idle keys, pruning and bursts do not cost a large company its call records. */
 import root from 'tap';
-import { DAY_MS, noMeasures, type SpendQuery } from '#actors/calls/call-store.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
-import { addDays, Days } from '#actors/calls/days.js';
-import { TableEviction } from '#actors/calls/eviction-tables.js';
-import { KeyUsageReader } from '#actors/calls/key-usage.js';
-import { PastSums } from '#actors/calls/past-sums.js';
-import { recordCall } from '#actors/calls/record-call.js';
+import { KeyUsageReader } from '#actors/calls/keys/key-usage.js';
+import { DAY_MS, noMeasures, type SpendQuery } from '#actors/calls/records/call-store.js';
+import { TableEviction } from '#actors/calls/records/eviction-tables.js';
+import { recordCall } from '#actors/calls/records/record-call.js';
 import { TOTALS, userDayKey } from '#actors/calls/seats/documents.js';
 import { StorageQueue } from '#actors/calls/storage-queue.js';
+import { addDays, Days } from '#actors/calls/totals/days.js';
+import { PastSums } from '#actors/calls/totals/past-sums.js';
 import { ActorChannel } from '#runtime/actors/actor-channel.js';
 import { actorClients, clientOf } from '#runtime/actors/contract.js';
 import { failure } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Sql } from '#storage/sql.js';
-import { matches, rejectsWith } from '../../fixtures/match.js';
-import { onEachBackend, onPostgres } from '../../fixtures/replicas/each-backend.js';
-import { SimulatedClock } from '../../simulation/simulated-clock.js';
+import { matches, rejectsWith } from '#test/fixtures/match.js';
+import { onEachBackend, onPostgres } from '#test/fixtures/replicas/each-backend.js';
+import { SimulatedClock } from '#test/simulation/simulated-clock.js';
 
 const WANTED = { actors: ['calls'] } as const;
 const NOW_MS = systemClock.wallMs();

@@ -15,7 +15,15 @@ import {
   type Store,
   type StoredDocument,
 } from '#storage/store.js';
-import { budgetProblems } from '../budgets/problems.js';
+import { budgetProblems } from '../../budgets/problems.js';
+import {
+  countIdOf,
+  countsSince,
+  type HourlyCount,
+  RULE_COUNT_KIND,
+  type RuleCount,
+  sumOf,
+} from '../rules/rule-counts.js';
 import { activityFolder, BLOCK_KIND, type BlockSummary } from './block-summary.js';
 import { CallBlocks } from './call-blocks.js';
 import { CallIndex, sessionsOf, withoutCommand } from './call-index.js';
@@ -46,14 +54,6 @@ import {
   type StoredCall,
   TOTALS_DAYS,
 } from './call-store.js';
-import {
-  countIdOf,
-  countsSince,
-  type HourlyCount,
-  RULE_COUNT_KIND,
-  type RuleCount,
-  sumOf,
-} from './rule-counts.js';
 import { SessionCosts } from './session-costs.js';
 
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };

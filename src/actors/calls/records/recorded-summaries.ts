@@ -4,7 +4,7 @@ import {
   type RecordedSummary,
   shortened,
   summaryOfRecord,
-} from '../decisions/summaries/summary.js';
+} from '../../decisions/summaries/summary.js';
 
 export interface ReadSummaries {
   readonly refs: readonly string[];

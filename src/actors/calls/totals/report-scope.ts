@@ -4,10 +4,10 @@ import { optional } from 'superstruct';
 import type { RouteCaller } from '#http/routes/route.js';
 import { integerBetween, userName, word } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { shortText } from '../decisions/summaries/summary.js';
-import { TOTALS_DAYS } from './call-store.js';
-import type { RecordedCall } from './contract.js';
-import { date, dimensions } from './schemas.js';
+import { shortText } from '../../decisions/summaries/summary.js';
+import type { RecordedCall } from '../contract.js';
+import { TOTALS_DAYS } from '../records/call-store.js';
+import { date, dimensions } from '../schemas.js';
 
 export const TOP_MAX = 100;
 

@@ -1,9 +1,9 @@
 /** The last use and the recent spend of API keys. */
 import { RecentMap } from '#runtime/collections/recent-map.js';
-import { type CallStore, TOTALS_DAYS } from './call-store.js';
-import type { KeyUsage, KeyUsageQuery } from './contract.js';
-import { addDays } from './days.js';
-import { firstKeptDay } from './state.js';
+import type { KeyUsage, KeyUsageQuery } from '../contract.js';
+import { type CallStore, TOTALS_DAYS } from '../records/call-store.js';
+import { firstKeptDay } from '../state.js';
+import { addDays } from '../totals/days.js';
 
 /** Twenty pages of the list, in about 2 MB. */
 const IDLE_KEYS_CACHED = 10_000;

@@ -1,7 +1,7 @@
 /** Lets a route add a call that it decided itself, such as a hook's, to the activity log. */
 import { REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
 import type { RouteContext } from '#http/routes/route.js';
-import { calls, type RecordedCall, type SessionRepository } from './contract.js';
+import { calls, type RecordedCall, type SessionRepository } from '../contract.js';
 
 /**
  * Returns immediately, so the response does not wait for storage. The record is lost if storage is

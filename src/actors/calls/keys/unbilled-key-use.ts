@@ -6,9 +6,9 @@ import { isBilled } from '#client/calls/call-record.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { fromJson } from '#runtime/json.js';
 import { documentName, type Store } from '#storage/store.js';
-import { DAY_MS, TOTALS_DAYS } from './call-store.js';
-import type { RecordedCall } from './contract.js';
-import type { Days } from './days.js';
+import type { RecordedCall } from '../contract.js';
+import { DAY_MS, TOTALS_DAYS } from '../records/call-store.js';
+import type { Days } from '../totals/days.js';
 
 const KIND = 'call-key-use';
 /** The keys that are used on one day. Further ones only cost more commits. */

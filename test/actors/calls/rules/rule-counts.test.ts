@@ -1,17 +1,17 @@
 /** The counts of policy rules, and the searches that lead from a number to its calls. */
 import root from 'tap';
 import { openCallStore } from '#actors/calls/actor.js';
-import { DAY_MS } from '#actors/calls/call-store.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
-import { HOUR_MS, hourlyCounts } from '#actors/calls/rule-counts.js';
+import { DAY_MS } from '#actors/calls/records/call-store.js';
+import { HOUR_MS, hourlyCounts } from '#actors/calls/rules/rule-counts.js';
 import { rulesOf } from '#client/calls/call-rules.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { matches } from '../../fixtures/match.js';
+import { matches } from '#test/fixtures/match.js';
 import {
   type BackendReplica,
   onEachBackend,
   onPostgres,
-} from '../../fixtures/replicas/each-backend.js';
+} from '#test/fixtures/replicas/each-backend.js';
 
 const WANTED = { actors: ['calls'] } as const;
 const START_MS = systemClock.wallMs() - 3 * HOUR_MS;

@@ -1,11 +1,11 @@
 /** Decides the repository and client that each call is recorded with. Callers choose both. */
 import { isBilled } from '#client/calls/call-record.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
-import { type CallStore, ORIGINS, type Origin } from './call-store.js';
-import type { RecordedCall } from './contract.js';
-import type { Days } from './days.js';
+import type { RecordedCall } from '../contract.js';
+import { type CallStore, ORIGINS, type Origin } from '../records/call-store.js';
+import { OTHER, type RepositorySettings, recordedRepository } from '../settings.js';
+import type { Days } from '../totals/days.js';
 import type { SessionRepositories } from './session-repositories.js';
-import { OTHER, type RepositorySettings, recordedRepository } from './settings.js';
 
 /** Distinct values per day. The limit per caller keeps one of them from using up the other. */
 const VALUES_MAX = { repository: 1_000, client: 100 };

@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import { isBilled } from '#client/calls/call-record.js';
 import { parseNumberedId } from '#runtime/numbered-id.js';
-import type { HourlyCount, RuleCount } from './rule-counts.js';
+import type { HourlyCount, RuleCount } from '../rules/rule-counts.js';
 
 /** The dimensions that a client reports about itself. */
 export const ORIGINS = ['repository', 'client'] as const;

@@ -1,12 +1,12 @@
 /** Seat usage is counted once, within limits, and apart from spend, on both backends. */
 import root from 'tap';
-import { DAY_MS } from '#actors/calls/call-store.js';
 import { calls } from '#actors/calls/contract.js';
+import { DAY_MS } from '#actors/calls/records/call-store.js';
 import { EXPORTS_PER_MINUTE_MAX, UsageTokens } from '#actors/calls/seats/tokens.js';
 import { readExport } from '#coding-agents/claude-code/usage-events.js';
-import { matches, rejectsWith, throwsWith } from '../../fixtures/match.js';
-import { apiRequest, logExport, MARKER } from '../../fixtures/otlp-export.js';
-import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
+import { matches, rejectsWith, throwsWith } from '#test/fixtures/match.js';
+import { apiRequest, logExport, MARKER } from '#test/fixtures/otlp-export.js';
+import { type BackendReplica, onEachBackend } from '#test/fixtures/replicas/each-backend.js';
 
 const WANTED = { actors: ['calls'], policy: { 'seats.yaml': 'reportUsage: true' } } as const;
 

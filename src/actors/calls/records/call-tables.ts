@@ -6,6 +6,13 @@
 import { fromJson } from '#runtime/json.js';
 import { integer, integerOrNull, type Row, type Sql, type Statement, text } from '#storage/sql.js';
 import {
+  addRuleCounts,
+  pruneRuleCounts,
+  ruleCountOf,
+  SUM_RULE_COUNTS,
+} from '../rules/rule-count-table.js';
+import { RULE_COUNT_KIND, type RuleCount } from '../rules/rule-counts.js';
+import {
   BATCH_KEPT_MS,
   batchBit,
   bitsText,
@@ -31,13 +38,6 @@ import {
   totalField,
 } from './call-store.js';
 import { TableEviction } from './eviction-tables.js';
-import {
-  addRuleCounts,
-  pruneRuleCounts,
-  ruleCountOf,
-  SUM_RULE_COUNTS,
-} from './rule-count-table.js';
-import { RULE_COUNT_KIND, type RuleCount } from './rule-counts.js';
 
 /** Rows per table in one deletion: tens of milliseconds. */
 const PRUNE_MAX = 5_000;

@@ -3,7 +3,7 @@
  * and its chart, and again at each poll, and a year of 1,000 engineers takes seconds to sum.
  */
 import type { Clock } from '#runtime/time/clock.js';
-import type { DailyTotal } from './call-store.js';
+import type { DailyTotal } from '../records/call-store.js';
 import { addDays } from './days.js';
 
 /** Gateways retry records for a week, so earlier days almost never change. */
