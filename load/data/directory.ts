@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type KnownPerson, SCIM_STREAM, scimRecord } from '#actors/directory/scim/records.js';
-import { DIRECTORY_STREAM, userIn, userRecord } from '#actors/directory/state.js';
+import { DIRECTORY_STREAM, userIn, userRecord } from '#actors/directory/views/state.js';
 import { BINDINGS_STREAM, bindingRecord } from '#identity/bindings/record.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Format } from '#storage/envelope.js';

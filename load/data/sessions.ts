@@ -1,5 +1,5 @@
 /** Seeds user sessions before a server starts, and checks each one's forward-auth response. */
-import { SESSIONS_STREAM, type Session, sessionRecord } from '#actors/sessions/state.js';
+import { SESSIONS_STREAM, type Session, sessionRecord } from '#actors/sessions/views/state.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';

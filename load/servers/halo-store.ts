@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEVICES_STREAM, type Device, toAppend } from '#actors/devices/state.js';
+import { DEVICES_STREAM, type Device, toAppend } from '#actors/devices/views/state.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';

@@ -5,7 +5,7 @@ import { OFREPProvider } from '@openfeature/ofrep-provider';
 import { OpenFeature } from '@openfeature/server-sdk';
 import t from 'tap';
 import type { Release } from '#actors/releases/contract.js';
-import { RELEASES_STREAM, releaseRecord } from '#actors/releases/state.js';
+import { RELEASES_STREAM, releaseRecord } from '#actors/releases/views/state.js';
 import { openReleases } from '#client/gateway.js';
 import { matches } from '../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';

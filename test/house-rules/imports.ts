@@ -67,6 +67,7 @@ const FOUNDATION = ['runtime', 'audit', 'storage', 'policy'];
 const FOR_ACTORS = [
   ...FOUNDATION,
   'storage/writes',
+  'audit/summaries',
   'audit/verifier',
   'cli',
   'client',
@@ -86,6 +87,7 @@ const FOR_COMMANDS = [...FOR_SERVERS, 'pricing', 'apps'];
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   audit: ['runtime'],
+  'audit/summaries': ['runtime', 'policy', 'cli', 'client', 'coding-agents', 'http'],
   'audit/verifier': ['audit'],
   policy: ['runtime', 'audit'],
   storage: ['runtime', 'audit'],
@@ -465,7 +467,9 @@ const actorFolders: TreeRule = {
     }));
     const incomplete = [...folders].flatMap((folder) => {
       const needed = OUTSIDE_SERVER.test(folder) ? ACTOR_FILES : ['module.ts', ...ACTOR_FILES];
-      const missing = needed.filter((file) => !paths.has(`${folder}/${file}`));
+      const missing = needed.filter(
+        (file) => !paths.has(`${folder}/${file}`) && !paths.has(`${folder}/views/${file}`),
+      );
       if (missing.length === 0) return [];
       return [{ path: folder, line: 1, message: `an actor's folder lacks ${missing.join(', ')}` }];
     });

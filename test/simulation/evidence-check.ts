@@ -5,9 +5,13 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { AgentsState, applyAgentsRecord, REVOCATIONS_STREAM } from '#actors/agents/state.js';
-import { applyRecord, DEVICES_STREAM, DevicesState } from '#actors/devices/state.js';
-import { applyGatewaysRecord, GATEWAYS_STREAM, GatewaysState } from '#actors/gateways/state.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '#actors/kill-list/state.js';
+import { applyRecord, DEVICES_STREAM, DevicesState } from '#actors/devices/views/state.js';
+import {
+  applyGatewaysRecord,
+  GATEWAYS_STREAM,
+  GatewaysState,
+} from '#actors/gateways/views/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '#actors/kill-list/views/state.js';
 import { parseKeyring, signingKeyPem } from '#audit/format/keyring.js';
 import { DEFAULT_MASKING } from '#audit/masking/default-masking.js';
 import { MASKING_LABEL, prepareMasking } from '#audit/masking/masking.js';

@@ -7,7 +7,7 @@ import { auditChainer } from '#actors/audit-chain/contract.js';
 import { auditExport } from '#actors/audit-export/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { devices } from '#actors/devices/contract.js';
-import { DevicesState } from '#actors/devices/state.js';
+import { DevicesState } from '#actors/devices/views/state.js';
 import { leader } from '#actors/leader/contract.js';
 import { releases } from '#actors/releases/contract.js';
 import { reports } from '#actors/reports/contract.js';

@@ -3,8 +3,8 @@
  * disconnected before or after a commit. The model still holds the data.
  */
 
-import { DEVICES_STREAM } from '#actors/devices/state.js';
-import { GATEWAYS_STREAM } from '#actors/gateways/state.js';
+import { DEVICES_STREAM } from '#actors/devices/views/state.js';
+import { GATEWAYS_STREAM } from '#actors/gateways/views/state.js';
 import type { Random } from '#runtime/random.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import type {

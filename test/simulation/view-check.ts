@@ -2,7 +2,7 @@
  * Checks that a replica's device view equals the stored state at the view's own cursor. Runs on
  * every response, because an incorrect view may correct itself a moment later.
  */
-import { applyRecord, DEVICES_STREAM, DevicesState } from '#actors/devices/state.js';
+import { applyRecord, DEVICES_STREAM, DevicesState } from '#actors/devices/views/state.js';
 import type { StoredRecord } from '#storage/store.js';
 
 /** The private fields of a stream actor that this check inspects. */

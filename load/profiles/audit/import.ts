@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEVICES_STREAM, toAppend } from '#actors/devices/state.js';
+import { DEVICES_STREAM, toAppend } from '#actors/devices/views/state.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';

@@ -25,8 +25,8 @@ import {
   teamsLedBy,
   teamsOf,
   unconfirmedTeamsOf,
-} from '../directory/teams.js';
-import { KILL_LIST_STREAM } from '../kill-list/state.js';
+} from '../directory/views/teams.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
 import { identify } from './identify.js';
 import { exchange, type Issuing, isListed, issuePersonal, isWorkload } from './issue.js';

@@ -11,12 +11,12 @@ import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#stora
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { type DeviceRecords, devicesView } from '../devices/state.js';
-import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
-import { type SessionRecords, sessionsView } from '../sessions/state.js';
+import { type DeviceRecords, devicesView } from '../devices/views/state.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import type { DirectoryState } from '../directory/views/state.js';
+import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/views/state.js';
+import { type SessionRecords, sessionsView } from '../sessions/views/state.js';
 import type { Revocation } from './contract.js';
 
 export const REVOCATIONS_STREAM = 'revocations';

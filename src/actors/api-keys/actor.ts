@@ -14,9 +14,9 @@ import { superseded } from '#storage/writes/idempotency.js';
 import { type Reads, type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryProblems } from '../directory/problems.js';
-import { directoryView } from '../directory/shared-view.js';
-import { userIn } from '../directory/state.js';
-import { isDeprovisioned, wasDeprovisionedSince } from '../directory/user-block.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { userIn } from '../directory/views/state.js';
+import { isDeprovisioned, wasDeprovisionedSince } from '../directory/views/user-block.js';
 import { type ApiKey, apiKeys, type CreateKey, type RevokeKey } from './contract.js';
 import { apiKeyProblems } from './problems.js';
 import {

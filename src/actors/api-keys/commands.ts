@@ -7,7 +7,7 @@ import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { type Column, printable, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
-import { roundedText } from '../budgets/dollars.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import { apiKey, createdApiKey, listedApiKey, TTL_SECONDS_MAX, USAGE_DAYS } from './schemas.js';
 
 const PATH = '/api/v1/api-keys';

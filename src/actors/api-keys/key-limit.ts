@@ -3,9 +3,9 @@ import { httpProblems } from '#http/problems/problems.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import { type BudgetView, budgets } from '../budgets/contract.js';
-import { roundedText } from '../budgets/dollars.js';
 import { apiKeyProblems } from './problems.js';
 import type { keyBudget } from './schemas.js';
 

@@ -9,8 +9,8 @@ import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#stora
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import type { DirectoryState } from '../directory/views/state.js';
 import type { KnownKey } from './contract.js';
 
 export const API_KEYS_STREAM = 'api-keys';

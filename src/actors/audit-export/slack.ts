@@ -4,10 +4,10 @@
  * neither mention a channel nor add a link.
  */
 
+import { type DecisionData, summaryOf } from '#audit/summaries/summary.js';
 import { fromJson } from '#runtime/json.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { visibleJson } from '#runtime/text/invisible.js';
-import { type DecisionData, summaryOf } from '../decisions/summaries/summary.js';
 import { EXCEPTION_KIND } from '../requests/exception-kind.js';
 
 /** Older records are skipped, because a new sink starts at the beginning of the audit log. */

@@ -4,7 +4,7 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { type GatewaysState, requireLiveGateway } from '../gateways/state.js';
+import { type GatewaysState, requireLiveGateway } from '../gateways/views/state.js';
 import { alertOnce } from './alerts.js';
 import type { BudgetUsage } from './budget-usage.js';
 import type { BudgetCaller, BudgetSubject } from './contract.js';

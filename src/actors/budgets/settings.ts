@@ -5,9 +5,9 @@ import type { SettingsFile } from '#policy/files/settings-file.js';
 import { type Teams, teamsFile } from '#policy/files/teams-file.js';
 import { referencesIn } from '#policy/names/references.js';
 import { parseDollars } from '#runtime/text/amount.js';
+import { unitWarning } from '#runtime/text/dollars.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
-import { unitWarning } from './dollars.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';
 

@@ -10,7 +10,7 @@ import {
   teamsLedBy,
   teamsOf,
   unconfirmedTeamsOf,
-} from '../directory/teams.js';
+} from '../directory/views/teams.js';
 import type { KnownBudgets } from './draft.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
 

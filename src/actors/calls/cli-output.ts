@@ -1,5 +1,6 @@
 /** The tables and CSV of `halo spend` and `halo calls`. */
 
+import { summaryText } from '#audit/summaries/summary-text.js';
 import type { Received } from '#cli/api/read-response.js';
 import {
   type Column,
@@ -13,9 +14,8 @@ import { numberText } from '#cli/program/progress-line.js';
 import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
-import { dollarsText } from '../budgets/dollars.js';
-import { summaryText } from '../decisions/summaries/summary-text.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
+import { dollarsText } from '#runtime/text/dollars.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof listedCall>;

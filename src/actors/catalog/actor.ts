@@ -9,7 +9,7 @@ import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { rosterKey } from '../gateways/processes/roster.js';
-import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
+import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
 import {
   type ConfigDraft,
   configKey,

@@ -15,7 +15,7 @@ import type { DocumentKey, Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { GatewaysState } from '../gateways/state.js';
+import type { GatewaysState } from '../gateways/views/state.js';
 import type { NotePolicy, NoteSettings, RecordedPolicy } from './contract.js';
 
 export interface ConfigDraft {

@@ -3,7 +3,7 @@ import { CATALOG_LIMITS } from '#client/catalog.js';
 import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import { type Roster, readRosters } from '../gateways/processes/roster.js';
-import type { GatewaysState } from '../gateways/state.js';
+import type { GatewaysState } from '../gateways/views/state.js';
 import type { Catalog, HealthReport } from './contract.js';
 import { KEPT_MS, KIND, merged, type Stored } from './state.js';
 

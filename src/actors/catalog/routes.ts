@@ -6,7 +6,7 @@ import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
-import { requesterOf } from '../devices/requester.js';
+import { requesterOf } from '../devices/views/requester.js';
 import { catalogs, type Publish } from './contract.js';
 import { catalog, publication, reportedSettings } from './schemas.js';
 

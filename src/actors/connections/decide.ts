@@ -6,7 +6,7 @@ import { SERVER, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { Writes } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryProblems } from '../directory/problems.js';
-import { userIn } from '../directory/state.js';
+import { userIn } from '../directory/views/state.js';
 import type {
   AtRevision,
   Attempt,

@@ -11,7 +11,7 @@ import {
 import { fields, textLike, userName } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
-import { requesterOf } from '../devices/requester.js';
+import { requesterOf } from '../devices/views/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import { CALLBACK_PATH, PAGE_PATH } from './connect-flow.js';
 import { connectionProblems } from './problems.js';

@@ -6,9 +6,9 @@ import { hash } from 'node:crypto';
 import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
-import { wasDeprovisionedSince } from '../directory/user-block.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import type { DirectoryState } from '../directory/views/state.js';
+import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { ConnectionKey, StoredConnection } from './contract.js';
 
 /** One document per user, with all of their connections. */

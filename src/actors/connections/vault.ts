@@ -1,6 +1,7 @@
 /** Encrypts what connections store. Each value can be read only for the purpose that it names. */
+
+import { Seal } from '#identity/seal.js';
 import type { Random } from '#runtime/random.js';
-import { Seal } from '../sessions/sign-in/seal.js';
 import type { StoredConnection } from './contract.js';
 import type { Grant } from './oauth/types.js';
 

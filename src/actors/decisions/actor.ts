@@ -30,11 +30,11 @@ import {
   type Writes,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { groupsView } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
-import { followGateways, GATEWAYS_STREAM } from '../gateways/state.js';
-import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/state.js';
-import { REQUESTS_STREAM } from '../requests/record.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { groupsView } from '../directory/views/user-groups.js';
+import { followGateways, GATEWAYS_STREAM } from '../gateways/views/state.js';
+import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/views/state.js';
+import { REQUESTS_STREAM } from '../requests/views/record.js';
 import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
 import {

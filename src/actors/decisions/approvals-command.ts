@@ -1,3 +1,4 @@
+import { summaryText } from '#audit/summaries/summary-text.js';
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -5,7 +6,6 @@ import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, tableText } from '#cli/program/console.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { exactRequest, pendingApproval } from './schemas.js';
-import { summaryText } from './summaries/summary-text.js';
 
 const PAGE_LIMIT_MAX = 100;
 

@@ -5,7 +5,7 @@ import { denied } from '#policy/verdict.js';
 import { problemError } from '#runtime/problem.js';
 import type { Writes } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { requireLiveGateway } from '../gateways/state.js';
+import { requireLiveGateway } from '../gateways/views/state.js';
 import { ApprovalsDraft } from './approvals.js';
 import { allowedRoundKey, CallRounds } from './call-rounds.js';
 import type {

@@ -5,10 +5,10 @@ import { AliasIndex, aliasKey, hasAliases, toolSplits } from '#policy/names/alia
 import type { PolicyRequest } from '#policy/request/request.js';
 import { namesOf } from '#policy/request/resource-aliases.js';
 import { resourceGroups, serverTypeOf } from '#policy/request/resource-groups.js';
-import type { DirectoryState } from '../directory/state.js';
-import { isDeprovisioned } from '../directory/user-block.js';
+import type { DirectoryState } from '../directory/views/state.js';
+import { isDeprovisioned } from '../directory/views/user-block.js';
 import type { KillEntry, KillTarget } from '../kill-list/contract.js';
-import type { KillListState } from '../kill-list/state.js';
+import type { KillListState } from '../kill-list/views/state.js';
 
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
   // Kill kinds contain no underscores.

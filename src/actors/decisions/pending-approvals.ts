@@ -1,5 +1,6 @@
 /** Pending approvals: found through their documents and described from their audit records. */
 
+import { shortened, summaryOfRecord } from '#audit/summaries/summary.js';
 import { problemError } from '#runtime/problem.js';
 import type { FoundEvidence } from '#storage/evidence-store.js';
 import type { Store, StoredDocument } from '#storage/store.js';
@@ -7,7 +8,6 @@ import type { ListWaiting, WaitingApproval, WaitingPage } from './contract.js';
 import { type DecodedDecision, decodedDecision } from './decision-events.js';
 import { decisionProblems } from './problems.js';
 import { APPROVAL_KINDS, type Approval, approvalKeys, approvalOf } from './state.js';
-import { shortened, summaryOfRecord } from './summaries/summary.js';
 
 /** Limits per read and per page. Settled approvals stay for months and must be skipped. */
 const DOCUMENTS_PER_READ = 500;

@@ -14,12 +14,12 @@ import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { DocumentKey } from '#storage/store.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
-import { GatewaysState } from '../gateways/state.js';
-import { Grants } from '../requests/grants.js';
-import { ROLE_KIND } from '../requests/record.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import type { DirectoryState } from '../directory/views/state.js';
+import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
+import { GatewaysState } from '../gateways/views/state.js';
+import { Grants } from '../requests/views/grants.js';
+import { ROLE_KIND } from '../requests/views/record.js';
 import type { ApprovalView, DecisionCaller, PolicyFacts } from './contract.js';
 import { KillHistory } from './kill-history.js';
 

@@ -31,11 +31,11 @@ import {
   streamActor,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { groupsView } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
-import { userIn } from '../directory/state.js';
-import { signInDueAtMs, type TeamViews } from '../directory/teams.js';
-import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { userIn } from '../directory/views/state.js';
+import { signInDueAtMs, type TeamViews } from '../directory/views/teams.js';
+import { groupsView } from '../directory/views/user-groups.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { listByLastSeen } from './by-last-seen.js';
 import {
   type ConfirmFirstUse,
@@ -61,6 +61,7 @@ import { LastSeenTracker } from './last-seen-tracker.js';
 import { deviceProblems } from './problems.js';
 import { selfEnrollmentOf } from './self-enrollment.js';
 import { portalFile } from './settings.js';
+import { mayRotate, TokenRows } from './token-rows.js';
 import {
   applyRecord,
   DEVICES_STREAM,
@@ -68,8 +69,7 @@ import {
   devicesView,
   isKilled,
   type KnownDevice,
-} from './state.js';
-import { mayRotate, TokenRows } from './token-rows.js';
+} from './views/state.js';
 
 export interface DevicesEnvironment extends StreamEnvironment {
   readonly clock: Clock;

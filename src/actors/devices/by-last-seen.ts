@@ -7,7 +7,7 @@ import type { ListDevices } from './contract.js';
 import type { DeviceFinder } from './finder.js';
 import type { LastSeenTracker } from './last-seen-tracker.js';
 import { deviceProblems } from './problems.js';
-import type { KnownDevice } from './state.js';
+import type { KnownDevice } from './views/state.js';
 
 /** Sorting runs on the thread that authenticates devices, and takes milliseconds at this size. */
 const SORTED_MAX = 10_000;

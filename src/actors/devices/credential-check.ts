@@ -4,7 +4,7 @@ import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import { isEnded } from './generations.js';
 import { deviceProblems } from './problems.js';
-import { type DevicesState, isKilled, type KnownDevice } from './state.js';
+import { type DevicesState, isKilled, type KnownDevice } from './views/state.js';
 
 const UNKNOWN = problemFailure(deviceProblems.device_unknown);
 const REVOKED = problemFailure(deviceProblems.device_revoked);

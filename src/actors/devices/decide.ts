@@ -38,7 +38,7 @@ import type { DevicesDraft } from './draft.js';
 import type { IssuedToken } from './generations.js';
 import { deviceProblems } from './problems.js';
 import { revokeEnded } from './revoke-ended.js';
-import type { Device, Revocation } from './state.js';
+import type { Device, Revocation } from './views/state.js';
 
 /** An enrollment token's row, stored under its digest until it expires. */
 export interface TokenRow extends IssuedToken {

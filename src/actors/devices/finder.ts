@@ -3,12 +3,12 @@
 import { countWhile, KeyIndex, type PrefixPage } from '#runtime/collections/key-index.js';
 import { TEXT_END as END, hasPart } from '#runtime/collections/part-index.js';
 import type { Clock } from '#runtime/time/clock.js';
-import { userIn } from '../directory/state.js';
-import { userBlockOf } from '../directory/user-block.js';
+import { userIn } from '../directory/views/state.js';
+import { userBlockOf } from '../directory/views/user-block.js';
 import type { DeviceStatus, FoundDevice, ListDevices, UserDeviceStatus } from './contract.js';
 import { countUnrevoked, revocationOf } from './generations.js';
-import { type DevicesState, isKilled, type KnownDevice } from './state.js';
 import { ID_PREFIX, matchesText } from './text-match.js';
+import { type DevicesState, isKilled, type KnownDevice } from './views/state.js';
 
 /** With more matches than this, scanning in enrollment order fills a page faster than sorting. */
 const CANDIDATES_MAX = 1_000;

@@ -12,9 +12,9 @@
 
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import type { DirectoryState } from '../directory/state.js';
-import { isDeprovisioned, isIdentityKilled } from '../directory/user-block.js';
-import type { Device, DevicesState, EndedTokens, Revocation } from './state.js';
+import type { DirectoryState } from '../directory/views/state.js';
+import { isDeprovisioned, isIdentityKilled } from '../directory/views/user-block.js';
+import type { Device, DevicesState, EndedTokens, Revocation } from './views/state.js';
 
 /** The state that determines generations: the view, or a write batch's overlay of it. */
 export interface Generations {

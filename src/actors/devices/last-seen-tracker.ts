@@ -4,7 +4,7 @@
  */
 import type { Clock } from '#runtime/time/clock.js';
 import type { Store } from '#storage/store.js';
-import type { KnownDevice } from './state.js';
+import type { KnownDevice } from './views/state.js';
 
 const LAST_SEEN_FLUSH_MS = 5_000;
 /**

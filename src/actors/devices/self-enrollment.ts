@@ -1,7 +1,7 @@
 import type { SelfEnrollment } from './contract.js';
 import { countUnrevoked } from './generations.js';
 import type { PortalSettings } from './settings.js';
-import type { DevicesState } from './state.js';
+import type { DevicesState } from './views/state.js';
 
 /** The device limit is checked again when a token is redeemed. */
 export function selfEnrollmentOf(

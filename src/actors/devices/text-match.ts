@@ -1,6 +1,6 @@
 import { hasPart } from '#runtime/collections/part-index.js';
 import type { ListDevices } from './contract.js';
-import type { Device } from './state.js';
+import type { Device } from './views/state.js';
 
 export const ID_PREFIX = 'dev_';
 

@@ -12,7 +12,7 @@ import type { Enroll, MayRotate } from './contract.js';
 import { enrollmentTokenKvKey, isTokenLive, type TokenRow } from './decide.js';
 import { type IssuedToken, isTokenEnded, isTokenSuspended, revocationOf } from './generations.js';
 import { deviceProblems } from './problems.js';
-import type { DevicesState } from './state.js';
+import type { DevicesState } from './views/state.js';
 
 const TOKEN_INVALID = problemFailure(deviceProblems.enrollment_token_invalid);
 const TOKEN_SUSPENDED = problemFailure(deviceProblems.enrollment_token_suspended);

@@ -14,7 +14,7 @@ import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
-import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/state.js';
+import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { CombinedDraft, DirectoryView } from './combined-draft.js';
 import { directory } from './contract.js';
 import { decideUsers } from './decide.js';
@@ -24,9 +24,9 @@ import { hasUnseededPeople } from './scim/identity-binding.js';
 import { scimProblems } from './scim/problems.js';
 import { SCIM_STREAM } from './scim/records.js';
 import { viewOfGroup, viewOfPerson } from './scim/views.js';
-import { directoryView } from './shared-view.js';
-import { DIRECTORY_STREAM, userIn } from './state.js';
-import { isIdentityKilled } from './user-block.js';
+import { directoryView } from './views/shared-view.js';
+import { DIRECTORY_STREAM, userIn } from './views/state.js';
+import { isIdentityKilled } from './views/user-block.js';
 
 const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
 

@@ -6,12 +6,12 @@ import type { Bindings } from '#identity/bindings/state.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { KillListState } from '../kill-list/state.js';
+import { KillListState } from '../kill-list/views/state.js';
 import { DirectoryDraft } from './draft.js';
 import { ScimDraft } from './scim/draft.js';
 import { ScimState } from './scim/state.js';
-import { directoryView } from './shared-view.js';
-import type { DirectoryState } from './state.js';
+import { directoryView } from './views/shared-view.js';
+import type { DirectoryState } from './views/state.js';
 
 export class DirectoryView {
   readonly users: DirectoryState;

@@ -5,7 +5,7 @@ import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { DirectoryUser, RequiredDirectory, SignedOutUser } from './contract.js';
 import { directoryProblems } from './problems.js';
-import { type DirectoryState, requiredRecord, userIn, userRecord } from './state.js';
+import { type DirectoryState, requiredRecord, userIn, userRecord } from './views/state.js';
 
 export class DirectoryDraft {
   private readonly users;

@@ -11,7 +11,7 @@ import type {
   UserIdentity,
 } from './contract.js';
 import { isByAdministrator } from './draft.js';
-import { type DirectoryState, userIn } from './state.js';
+import { type DirectoryState, userIn } from './views/state.js';
 
 /**
  * The deprovisioned names that block the whole identity. A SCIM rename also deprovisions the old

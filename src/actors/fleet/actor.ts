@@ -32,7 +32,7 @@ import { devices, packAllowed } from '../devices/contract.js';
 import { checkCredential } from '../devices/credential-check.js';
 import { LastSeenTracker } from '../devices/last-seen-tracker.js';
 import { deviceProblems } from '../devices/problems.js';
-import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { Census } from './census.js';
 import { fleet, type ListReports, type Report } from './contract.js';
 import { FleetDraft } from './decide.js';

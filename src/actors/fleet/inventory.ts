@@ -5,8 +5,8 @@
 
 import type { Clock } from '#runtime/time/clock.js';
 import { revocationOf } from '../devices/generations.js';
-import type { Device } from '../devices/state.js';
 import { matchesText } from '../devices/text-match.js';
+import type { Device } from '../devices/views/state.js';
 import type {
   FleetDevice,
   FleetDevicePage,

@@ -1,6 +1,6 @@
 /** Evaluates a device's posture. Anything unknown or expired keeps it from being `compliant`. */
 import { revocationOf } from '../devices/generations.js';
-import { type Device, isKilled } from '../devices/state.js';
+import { type Device, isKilled } from '../devices/views/state.js';
 import type { DevicePosture, Posture, Reason, Report, UserPosture } from './contract.js';
 import { validPointer } from './pointer/record.js';
 import { checkRules, factOf, isMasked } from './rules.js';

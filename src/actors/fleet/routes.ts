@@ -11,8 +11,8 @@ import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { withKillReason } from '../catalog/kill-reasons.js';
 import { DEVICE_REJECTIONS, deviceProblems } from '../devices/problems.js';
-import { requesterOf } from '../devices/requester.js';
 import { deviceSearch } from '../devices/schemas.js';
+import { requesterOf } from '../devices/views/requester.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';
 import { fleetReportRoutes } from './report-routes.js';
 import {

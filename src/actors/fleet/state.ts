@@ -11,9 +11,9 @@ import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#stora
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { applyRecord, DevicesState, devicesView } from '../devices/state.js';
-import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
+import { applyRecord, DevicesState, devicesView } from '../devices/views/state.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { DEVICE_KIND, DEVICE_REPORTER, type Report, reportKey } from './contract.js';
 import {
   decodePointer,

@@ -28,8 +28,8 @@ import {
   streamActor,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { directoryView } from '../directory/shared-view.js';
-import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import {
   type GatewayList,
   type GatewayPosition,
@@ -46,7 +46,7 @@ import { parseProcessLines } from './processes/process-lines.js';
 import { readRosters } from './processes/roster.js';
 import { RosterWriter } from './processes/roster-writer.js';
 import { processViews } from './processes/views.js';
-import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway } from './state.js';
+import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway } from './views/state.js';
 
 export interface GatewaysEnvironment extends StreamEnvironment {
   readonly clock: Clock;

@@ -6,11 +6,11 @@
 
 import type { Views } from '#storage/writes/storage-types.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import { directoryView } from '../directory/shared-view.js';
-import { type DirectoryState, userIn } from '../directory/state.js';
-import { wasDeprovisionedSince } from '../directory/user-block.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { type DirectoryState, userIn } from '../directory/views/state.js';
+import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { CreateGateway } from './contract.js';
-import { type Gateway, GatewaysState, type TokenCreator } from './state.js';
+import { type Gateway, GatewaysState, type TokenCreator } from './views/state.js';
 
 export class GatewaysWithCreators extends GatewaysState {
   readonly directory: DirectoryState;

@@ -22,7 +22,7 @@ import type { GatewaysWithCreators } from './creators.js';
 import { gatewayProblems } from './problems.js';
 import { forgetProcess, reportProcess } from './processes/decide.js';
 import { rosterKey } from './processes/roster.js';
-import { type Gateway, type GatewaysRecord, type Removal, toGatewayAppend } from './state.js';
+import { type Gateway, type GatewaysRecord, type Removal, toGatewayAppend } from './views/state.js';
 
 /** Far more than a real fleet, yet a full listing stays within a few megabytes. */
 export const GATEWAYS_MAX = 10_000;

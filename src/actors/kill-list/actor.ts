@@ -26,7 +26,12 @@ import {
 import { decideKills, KillListDraft, missingKills } from './decide.js';
 import { KilledMembers } from './killed-members.js';
 import { KnownKills, liftNoteKey } from './lost-kills.js';
-import { isKillActive, KILL_LIST_STREAM, type KillListState, LinkedKillList } from './state.js';
+import {
+  isKillActive,
+  KILL_LIST_STREAM,
+  type KillListState,
+  LinkedKillList,
+} from './views/state.js';
 
 /** Bounds how late another replica's change is seen if no NOTIFY arrives. */
 const POLL_MS = 200;

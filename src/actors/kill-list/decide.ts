@@ -29,7 +29,7 @@ import {
   type LinkedKillList,
   targetKey,
   toKillAppend,
-} from './state.js';
+} from './views/state.js';
 
 /** Keeps a snapshot within a few megabytes. */
 export const KILL_LIST_ENTRIES_MAX = 10_000;

@@ -2,7 +2,7 @@
 import { type Members, type Team, teamsFile } from '#policy/files/teams-file.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import type { KillEntry, KillTarget } from './contract.js';
-import type { KillListState } from './state.js';
+import type { KillListState } from './views/state.js';
 
 export class KilledMembers {
   /**

@@ -9,7 +9,7 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { KillEntry, KillTarget, KnownKill } from './contract.js';
 import { storedMembers } from './killed-members.js';
 import { LIFTED_KEPT_MS } from './slots.js';
-import { endOf, type KillListState, targetKey } from './state.js';
+import { endOf, type KillListState, targetKey } from './views/state.js';
 
 const LIFT_NOTE_KIND = 'kill-lift';
 /** Kills per commit. The rest follow on the next poll. */

@@ -5,7 +5,7 @@
 import type { StoredRecord } from '#storage/store.js';
 import type { SupersededRecords } from '#storage/superseded.js';
 import { LIFTED_KEPT_MS } from './slots.js';
-import { decodeKillRecord, KILL_LIST_STREAM, targetKey } from './state.js';
+import { decodeKillRecord, KILL_LIST_STREAM, targetKey } from './views/state.js';
 
 /** Reads every record of the stream to find those that `migrate --finish` deletes. */
 export class SupersededKills implements SupersededRecords {

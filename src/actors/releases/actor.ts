@@ -10,8 +10,8 @@
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
 import { type StreamEnvironment, type StreamParts, streamActor } from '#storage/writes/stream.js';
-import { GATEWAYS_STREAM } from '../gateways/state.js';
-import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import { GATEWAYS_STREAM } from '../gateways/views/state.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { releases } from './contract.js';
 import { Controller, type ControllerEnvironment, receiversOf } from './controller.js';
 import { decideReleases, ReleasesDraft } from './decide.js';
@@ -19,7 +19,7 @@ import { ReleaseEffects } from './effects.js';
 import type { ReleaseFacts } from './metrics.js';
 import { evaluate, getTrial, listTrials, sortedReleases, stagingOf } from './reading.js';
 import { releasesFile } from './settings.js';
-import { applyRecord, RELEASES_STREAM, ReleasesState } from './state.js';
+import { applyRecord, RELEASES_STREAM, ReleasesState } from './views/state.js';
 
 export interface ReleasesEnvironment extends StreamEnvironment, ControllerEnvironment {}
 

@@ -13,8 +13,8 @@ import { Transition } from './lifecycle.js';
 import { CONTROLLER_DEFAULTS, type ControllerTiming } from './options.js';
 import { deleteExpiredReports, readObserved, readTotals } from './report-rows.js';
 import { type ReleaseSpec, releasesFile } from './settings.js';
-import { activeTrial } from './state.js';
 import { verdictOf } from './verdict.js';
+import { activeTrial } from './views/state.js';
 
 export interface ControllerEnvironment extends EffectsEnvironment {
   readonly controller?: ControllerTiming | undefined;

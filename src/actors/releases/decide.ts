@@ -23,7 +23,7 @@ import { newRelease, Transition, type TrialEvent } from './lifecycle.js';
 import { releaseProblems } from './problems.js';
 import { finishedKey } from './report-rows.js';
 import { TRIAL_KINDS } from './schemas.js';
-import { activeTrial, type ReleasesState, releaseRecord } from './state.js';
+import { activeTrial, type ReleasesState, releaseRecord } from './views/state.js';
 
 /** The latest verdict on a release's experiment or rollout, with the `run` that it is for. */
 export function verdictKey(kind: TrialKind, release: string): DocumentKey {

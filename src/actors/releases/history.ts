@@ -4,7 +4,7 @@ import { fromJson } from '#runtime/json.js';
 import type { CopyStep } from '#storage/copied-rows.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { HistoryEntry, TrialKind } from './contract.js';
-import { decodeRelease, RELEASES_STREAM } from './state.js';
+import { decodeRelease, RELEASES_STREAM } from './views/state.js';
 
 const HISTORY_KIND = 'release-history';
 /** Older entries remain in the audit log. */

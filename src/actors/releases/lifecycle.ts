@@ -7,7 +7,7 @@ import { problemError } from '#runtime/problem.js';
 import type { Command, HistoryEntry, Release, Trial, TrialKind, Verdict } from './contract.js';
 import { releaseProblems } from './problems.js';
 import type { ReleaseSpec } from './settings.js';
-import { activeTrial, isActive } from './state.js';
+import { activeTrial, isActive } from './views/state.js';
 
 /** An event, with the trial's state immediately after it. */
 export interface TrialEvent {

@@ -3,7 +3,7 @@ import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { documentName, type Store } from '#storage/store.js';
-import { requireLiveGateway } from '../gateways/state.js';
+import { requireLiveGateway } from '../gateways/views/state.js';
 import type {
   Evaluate,
   HistoryEntry,
@@ -19,7 +19,7 @@ import { verdictKey } from './decide.js';
 import { historyKey } from './history.js';
 import { proposalKeyOf, releaseProposals } from './jobs.js';
 import { releaseProblems } from './problems.js';
-import { activeTrial, type ReleasesState } from './state.js';
+import { activeTrial, type ReleasesState } from './views/state.js';
 
 /** Sorted by ID, so that every replica returns the same ETag. */
 export function sortedReleases(state: ReleasesState): Release[] {

@@ -11,9 +11,9 @@
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { GATEWAYS_STREAM } from '../gateways/state.js';
+import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { observedKey } from '../releases/report-rows.js';
-import { applyRecord, RELEASES_STREAM, ReleasesState } from '../releases/state.js';
+import { applyRecord, RELEASES_STREAM, ReleasesState } from '../releases/views/state.js';
 import { type Observe, type Report, reports } from './contract.js';
 import { ReportsDraft, rowsOf } from './state.js';
 

@@ -8,7 +8,7 @@ import { problemError } from '#runtime/problem.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { budgetProblems } from '../budgets/problems.js';
-import { requireLiveGateway } from '../gateways/state.js';
+import { requireLiveGateway } from '../gateways/views/state.js';
 import type { AsGateway, Trial } from '../releases/contract.js';
 import { merged, NOTHING_OBSERVED, type Observed } from '../releases/observed.js';
 import {
@@ -19,8 +19,8 @@ import {
   totalsKey,
 } from '../releases/report-rows.js';
 import type { MetricSpec } from '../releases/settings.js';
-import type { ReleasesState } from '../releases/state.js';
 import type { Arm, Totals } from '../releases/verdict.js';
+import type { ReleasesState } from '../releases/views/state.js';
 import type { Observe, Report, ReportedArm } from './contract.js';
 import { reportProblems } from './problems.js';
 import { NO_SHARED_ROWS, placeOf, type Row, type SharedRows, withRow } from './shared-rows.js';

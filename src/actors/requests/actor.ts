@@ -23,8 +23,8 @@ import { problemFailure } from '#runtime/problem.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { type SettingsEnvironment, type StreamParts, streamActor } from '#storage/writes/stream.js';
 import { TeamBudgets } from '../budgets/team-budgets.js';
-import { groupsView } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { groupsView } from '../directory/views/user-groups.js';
 import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
 import { decideRequests } from './decide.js';
 import { type DeliveryEnvironment, notificationOutbox } from './delivery.js';
@@ -34,9 +34,9 @@ import { EXCEPTION_KIND } from './exception-kind.js';
 import { requestProblems } from './problems.js';
 import { accessProposals, withProposals } from './proposal.js';
 import { isForLead } from './raises.js';
-import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
 import { allowsException, type Offer, type RequestSettings, requestsFile } from './settings.js';
 import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
+import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './views/record.js';
 
 export interface RequestsEnvironment
   extends SettingsEnvironment,

@@ -3,7 +3,7 @@ import { formatDuration } from '#cli/options/option-values.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
 import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
-import { roundedText } from '../budgets/dollars.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import { accessRequest } from './schemas.js';
 
 type Request = Received<typeof accessRequest>;

@@ -6,7 +6,7 @@ import { uuidV7 } from '#runtime/random.js';
 import { eventTime, isAdministrator, SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { Writes } from '#storage/writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
-import { wasDeprovisionedSince } from '../directory/user-block.js';
+import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import { backingOf, dependencyOn, requireHeld, requireOther } from './approver-checks.js';
 import type {
   CreatedRequest,
@@ -19,7 +19,6 @@ import type {
 } from './contract.js';
 import type { RequestsDraft } from './draft.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
-import { cappedBy } from './grants.js';
 import type { NotificationEvent } from './notifications.js';
 import { requestProblems } from './problems.js';
 import {
@@ -32,8 +31,9 @@ import {
   raiseEndsAtMs,
   revertRaise,
 } from './raises.js';
-import { type AccessRequest, ROLE_KIND } from './record.js';
 import { SECONDS_DEFAULT } from './settings.js';
+import { cappedBy } from './views/grants.js';
+import { type AccessRequest, ROLE_KIND } from './views/record.js';
 
 /** The most items that an error message lists. */
 const ITEMS_NAMED_MAX = 20;

@@ -11,7 +11,7 @@ import { SCHEMA_FILE } from '#policy/validation/cedar-source.js';
 import { checkPolicy } from '#policy/validation/check-policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import type { AccessChange } from './proposal.js';
-import { ROLE_KIND } from './record.js';
+import { ROLE_KIND } from './views/record.js';
 
 /** A policy needs a Cedar file to be valid, but the real ones do not affect this edit. */
 const NO_RULES = { name: 'none.cedar', text: '@id("none") forbid (principal, action, resource);' };

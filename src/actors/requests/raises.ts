@@ -6,21 +6,21 @@ import type { Party } from '#audit/format/event.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { mayActAs } from '#identity/roles.js';
 import { problemError } from '#runtime/problem.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import type { RowKey } from '#storage/store.js';
 import { removeLimit, setLimit } from '../budgets/admin/limits.js';
-import { roundedText } from '../budgets/dollars.js';
 import { BudgetsDraft } from '../budgets/draft.js';
 import { slotsAt } from '../budgets/periods.js';
 import { AMOUNT_MAX } from '../budgets/schemas.js';
 import { type Budget, defaultLimit } from '../budgets/settings.js';
 import { usageKey } from '../budgets/state.js';
 import type { TeamBudgets } from '../budgets/team-budgets.js';
-import { GatewaysState } from '../gateways/state.js';
+import { GatewaysState } from '../gateways/views/state.js';
 import type { DecideRequest, WithRaisedRow } from './contract.js';
 import type { RequestsDraft } from './draft.js';
 import { requestProblems } from './problems.js';
-import type { AccessRequest, Raise } from './record.js';
 import { SECONDS_MAX } from './settings.js';
+import type { AccessRequest, Raise } from './views/record.js';
 
 export type RaiseRequest = AccessRequest & { readonly raise: Raise };
 

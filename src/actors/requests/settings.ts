@@ -6,7 +6,7 @@ import { ROLES } from '#identity/roles.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
-import { ROLE_KIND } from './record.js';
+import { ROLE_KIND } from './views/record.js';
 
 /** One hour, which covers most work that needs elevated access. */
 export const SECONDS_DEFAULT = 3_600;

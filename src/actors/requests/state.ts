@@ -11,8 +11,8 @@ import { MultiMap } from '#runtime/collections/multi-map.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { StoredRecord } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import type { DirectoryState } from '../directory/views/state.js';
 import type { RequestView } from './contract.js';
 import {
   type AccessRequest,
@@ -20,7 +20,7 @@ import {
   isGranted,
   requestStateOf,
   UNDECIDED_MAX_MS,
-} from './record.js';
+} from './views/record.js';
 
 /** Only `applyRecord` and the shared views change it. */
 export class RequestsState {

@@ -30,13 +30,13 @@ import {
   streamActor,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { groupsView } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
-import { SIGN_INS_STREAM } from '../directory/sign-ins.js';
-import { isUserKilled } from '../directory/user-block.js';
-import { KILL_LIST_STREAM } from '../kill-list/state.js';
-import type { TimedRoles } from '../requests/grants.js';
-import { REQUESTS_STREAM } from '../requests/record.js';
+import { directoryView } from '../directory/views/shared-view.js';
+import { SIGN_INS_STREAM } from '../directory/views/sign-ins.js';
+import { isUserKilled } from '../directory/views/user-block.js';
+import { groupsView } from '../directory/views/user-groups.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
+import type { TimedRoles } from '../requests/views/grants.js';
+import { REQUESTS_STREAM } from '../requests/views/record.js';
 import {
   type ListSessions,
   packPerson,
@@ -62,7 +62,7 @@ import {
   SessionsState,
   sessionsView,
   unprovisionedUsers,
-} from './state.js';
+} from './views/state.js';
 
 export interface SessionsEnvironment extends SettingsEnvironment {
   readonly random: Random;

@@ -24,7 +24,7 @@ import { bindIdentity, seedBindings } from './identity-binding.js';
 import { beginGrace, extendSignIns, recordSignIn } from './last-sign-in.js';
 import { useKvKey } from './last-use.js';
 import { sessionProblems } from './problems.js';
-import { providerSessionKey, providerUserKey, type Session } from './state.js';
+import { providerSessionKey, providerUserKey, type Session } from './views/state.js';
 
 /** Active sessions per user, far more than a user has browsers. Beyond it, the oldest ends. */
 const USER_SESSIONS_MAX = 100;

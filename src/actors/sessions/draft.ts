@@ -3,9 +3,9 @@ import type { Random } from '#runtime/random.js';
 import { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { DirectoryUser } from '../directory/contract.js';
-import type { LastSignIn } from '../directory/sign-ins.js';
-import { userIn } from '../directory/state.js';
-import { hasEnded, type Session, type SessionsState, sessionRecord } from './state.js';
+import type { LastSignIn } from '../directory/views/sign-ins.js';
+import { userIn } from '../directory/views/state.js';
+import { hasEnded, type Session, type SessionsState, sessionRecord } from './views/state.js';
 
 /**
  * How long an ended session keeps its slot, so that a deprovisioning receipt can count it and a

@@ -2,10 +2,10 @@
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
-import { afterSignIn, extensionRecord, signInRecord } from '../directory/sign-ins.js';
+import { afterSignIn, extensionRecord, signInRecord } from '../directory/views/sign-ins.js';
 import type { ExtendSignIns, SignIn } from './contract.js';
 import type { SessionsDraft } from './draft.js';
-import type { SessionsState } from './state.js';
+import type { SessionsState } from './views/state.js';
 
 /** When a maximum age is first set, users get at most this long to notice the warnings. */
 const GRACE_MS = 7 * 86_400_000;

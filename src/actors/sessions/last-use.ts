@@ -6,7 +6,7 @@
 import type { KeyValue } from '#storage/store.js';
 import { RowReader } from '#storage/writes/row-reader.js';
 import type { NoteUse } from './contract.js';
-import type { KnownSession } from './state.js';
+import type { KnownSession } from './views/state.js';
 
 const WRITE_INTERVAL_MS = 5_000;
 /**

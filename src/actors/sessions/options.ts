@@ -10,8 +10,8 @@ import {
 } from '#cli/options/option-values.js';
 import { parseHttpsUrl, SIGN_IN_GROUP } from '#cli/options/public-url.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { SIGN_IN_KEY_LABEL } from '#identity/seal.js';
 import { readClientSecret } from './sign-in/client-secret.js';
-import { SIGN_IN_KEY_LABEL } from './sign-in/seal.js';
 
 export interface ProviderOptions {
   /** Exactly as the provider reports it. */

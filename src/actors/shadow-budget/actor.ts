@@ -20,7 +20,7 @@ import { requireRoom } from '../budgets/capacity.js';
 import { BudgetsDraft, type KnownBudgets } from '../budgets/draft.js';
 import { makeHold, settleHold } from '../budgets/holds.js';
 import { BudgetReader } from '../budgets/reading.js';
-import { GatewaysState } from '../gateways/state.js';
+import { GatewaysState } from '../gateways/views/state.js';
 import {
   type JobPair,
   type Reserve,

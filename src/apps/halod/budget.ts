@@ -1,10 +1,11 @@
 /** `halod budget`: shows the user's budgets, asks for more, and changes the cap per prompt. */
-import { roundedText } from '#actors/budgets/dollars.js';
+
 import type { ownBudget } from '#apps/server/self-service/schemas.js';
 import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import type { Device } from './device.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';

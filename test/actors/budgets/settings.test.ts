@@ -1,9 +1,9 @@
 /** `budgets.yaml` is validated as it is used, and its amounts are not misread. */
 import t from 'tap';
-import { dollarsText } from '#actors/budgets/dollars.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { parseDollars } from '#runtime/text/amount.js';
+import { dollarsText } from '#runtime/text/dollars.js';
 import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { matches } from '../../fixtures/match.js';
 

@@ -3,7 +3,7 @@ import t from 'tap';
 import { listByLastSeen } from '#actors/devices/by-last-seen.js';
 import type { ListDevices } from '#actors/devices/contract.js';
 import { DeviceFinder } from '#actors/devices/finder.js';
-import type { DevicesState } from '#actors/devices/state.js';
+import type { DevicesState } from '#actors/devices/views/state.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { rejectsWith } from '#test/fixtures/match.js';
 

@@ -3,7 +3,7 @@ import t from 'tap';
 import type { ListDevices } from '#actors/devices/contract.js';
 import { DeviceFinder } from '#actors/devices/finder.js';
 import { DEVICE_SORTS } from '#actors/devices/schemas.js';
-import type { DevicesState } from '#actors/devices/state.js';
+import type { DevicesState } from '#actors/devices/views/state.js';
 import { systemClock } from '#runtime/time/clock.js';
 
 /** Enough that a common text has more matches than the finder sorts. */

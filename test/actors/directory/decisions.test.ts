@@ -1,7 +1,7 @@
 /** The directory's decisions and records, without actors. */
 import t from 'tap';
 import { DirectoryDraft } from '#actors/directory/draft.js';
-import { applyDirectory, DirectoryState, userRecord } from '#actors/directory/state.js';
+import { applyDirectory, DirectoryState, userRecord } from '#actors/directory/views/state.js';
 import type { Append, Locked } from '#storage/store.js';
 import { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { testRecorder } from '../../fixtures/audit/test-recorder.js';

@@ -5,7 +5,7 @@ import {
   type Gateway,
   GatewaysState,
   toGatewayAppend,
-} from '#actors/gateways/state.js';
+} from '#actors/gateways/views/state.js';
 import { digestOf } from '#identity/secrets.js';
 import { BACKGROUND_PERIOD_MS } from '#runtime/actors/actor.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';

@@ -10,7 +10,7 @@ import {
   type KillListRecord,
   KillListState,
   toKillAppend,
-} from '#actors/kill-list/state.js';
+} from '#actors/kill-list/views/state.js';
 import { digestOf } from '#identity/secrets.js';
 import { ActorHost } from '#runtime/actors/actor-host.js';
 import { clientOf } from '#runtime/actors/contract.js';

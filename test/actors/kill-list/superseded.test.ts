@@ -1,13 +1,13 @@
 /** Finalizing an upgrade deletes superseded kill records without changing the list. */
 import { join } from 'node:path';
 import t from 'tap';
+import { SupersededKills } from '#actors/kill-list/superseded.js';
 import {
   applyKillRecord,
   type KillListRecord,
   KillListState,
   toKillAppend,
-} from '#actors/kill-list/state.js';
-import { SupersededKills } from '#actors/kill-list/superseded.js';
+} from '#actors/kill-list/views/state.js';
 import { type Random, seededRandom, systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { FORMAT_NEWEST } from '#storage/envelope.js';

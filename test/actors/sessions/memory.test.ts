@@ -1,7 +1,12 @@
 /** The memory use of sessions. */
 import { randomUUID } from 'node:crypto';
 import t from 'tap';
-import { applyRecord, type Session, SessionsState, sessionRecord } from '#actors/sessions/state.js';
+import {
+  applyRecord,
+  type Session,
+  SessionsState,
+  sessionRecord,
+} from '#actors/sessions/views/state.js';
 import { heapBytes } from '../../fixtures/heap.js';
 
 const PEOPLE = 1_000;

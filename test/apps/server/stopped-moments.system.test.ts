@@ -1,6 +1,6 @@
 /** A replica is paused at the worst moments: just before it responds, and while it holds a lock. */
 import t, { type Test } from 'tap';
-import { DEVICES_STREAM } from '#actors/devices/state.js';
+import { DEVICES_STREAM } from '#actors/devices/views/state.js';
 import { lockNumber } from '#storage/postgres/unit-of-work.js';
 import { agentSite } from '../../fixtures/agents/site.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';

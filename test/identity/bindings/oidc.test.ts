@@ -4,7 +4,7 @@ import t from 'tap';
 import { devices } from '#actors/devices/contract.js';
 import { directory } from '#actors/directory/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
-import { SESSIONS_STREAM, sessionRecord } from '#actors/sessions/state.js';
+import { SESSIONS_STREAM, sessionRecord } from '#actors/sessions/views/state.js';
 import { digestOf } from '#identity/secrets.js';
 import {
   ACTORS,

@@ -6,7 +6,7 @@ import type { View } from '#http/schema/view.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
 import { decisionProblems } from '../../decisions/problems.js';
 import { DEVICE_REJECTIONS } from '../../devices/problems.js';
-import { requesterOf } from '../../devices/requester.js';
+import { requesterOf } from '../../devices/views/requester.js';
 import { type Claims, userOf, words } from '../claims.js';
 import { agents } from '../contract.js';
 import { agentProblems } from '../problems.js';

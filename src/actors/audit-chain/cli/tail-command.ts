@@ -1,3 +1,4 @@
+import { summaryText } from '#audit/summaries/summary-text.js';
 import { ApiError, textOf } from '#cli/api/api.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
@@ -6,7 +7,6 @@ import { CodedError } from '#runtime/failure.js';
 import { isRecord } from '#runtime/json.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
-import { summaryText } from '../../decisions/summaries/summary-text.js';
 import { joinOmissions, type OmissionBody, omissionText } from '../reading/omissions.js';
 import { CALL_FILTERS, type RecordFilter } from './filter-options.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';

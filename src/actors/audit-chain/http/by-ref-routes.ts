@@ -7,7 +7,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { isRecord, parseJson, parseObject } from '#runtime/json.js';
 import type { ChainedRecord, FoundEvidence } from '#storage/evidence-store.js';
 import { DEVICE_REJECTIONS } from '../../devices/problems.js';
-import { type Requester, requesterOf } from '../../devices/requester.js';
+import { type Requester, requesterOf } from '../../devices/views/requester.js';
 import { auditChainer, type CheckedEvidence, type EvidenceName } from '../contract.js';
 import { auditProblems } from '../problems.js';
 import { unavailable } from '../reading/period-export.js';

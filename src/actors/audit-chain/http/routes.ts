@@ -1,6 +1,7 @@
 import { optional } from 'superstruct';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { shortened, summaryOfRecord } from '#audit/summaries/summary.js';
 import { RULE_ID } from '#client/calls/call-rules.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
@@ -21,7 +22,6 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import { explain } from '../../decisions/summaries/explain.js';
-import { shortened, summaryOfRecord } from '../../decisions/summaries/summary.js';
 import { devices } from '../../devices/contract.js';
 import { type AuditPage, auditChainer } from '../contract.js';
 import { auditProblems } from '../problems.js';

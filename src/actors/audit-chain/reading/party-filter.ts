@@ -1,9 +1,9 @@
 /** The filters that no index of the live log covers, so that records are scanned. */
 
+import { type DecisionData, reasonsOf } from '#audit/summaries/summary.js';
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
-import { type DecisionData, reasonsOf } from '../../decisions/summaries/summary.js';
 import { ProgramFilter } from './program-filter.js';
 
 /** A record must match every field that is set. */

@@ -4,7 +4,7 @@ import { fetchItems } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
 import { type Column, factsText, tableText } from '#cli/program/console.js';
-import { dollarsText } from '../dollars.js';
+import { dollarsText } from '#runtime/text/dollars.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
 
 type Row = Readonly<Record<string, unknown>>;

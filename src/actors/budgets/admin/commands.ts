@@ -15,9 +15,9 @@ import type {
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
+import { dollarsText, unitWarning } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { instantMs, isInstant } from '#runtime/time/instant.js';
-import { dollarsText, unitWarning } from '../dollars.js';
 import { withBudget } from '../schemas.js';
 import { CLEANUP_COMMANDS, REASON } from './cleanup-commands.js';
 import {

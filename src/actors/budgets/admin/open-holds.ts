@@ -3,7 +3,7 @@
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { Store } from '#storage/store.js';
-import type { GatewaysState } from '../../gateways/state.js';
+import type { GatewaysState } from '../../gateways/views/state.js';
 import type { HoldPage, ListHolds, OpenHold, ReleaseAsAdmin } from '../contract.js';
 import { type BudgetsDraft, chargedSubjects, type KnownBudgets } from '../draft.js';
 import { HOLDERS, holdKey, type StoredHold } from '../hold-rows.js';

@@ -5,7 +5,7 @@ import type { PolicyRequest } from '#policy/request/request.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { userIn } from '../../directory/state.js';
+import { userIn } from '../../directory/views/state.js';
 import type { MandateCaller, MandateView, RegisterMandate, RevokeMandate } from './contract.js';
 import { mandateProblems } from './problems.js';
 import type { registeredMandate } from './schemas.js';

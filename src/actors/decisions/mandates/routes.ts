@@ -5,7 +5,7 @@ import { fields, name, opaque, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { DEVICE_REJECTIONS } from '../../devices/problems.js';
-import { requesterOf } from '../../devices/requester.js';
+import { requesterOf } from '../../devices/views/requester.js';
 import { decisions } from '../contract.js';
 import type { MandateCaller } from './contract.js';
 import { mandateProblems } from './problems.js';

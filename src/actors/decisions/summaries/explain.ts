@@ -1,8 +1,9 @@
 /** Completes the summaries of one response. */
+
+import type { CallSummary, RecordedSummary } from '#audit/summaries/summary.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { requests } from '../../requests/contract.js';
 import { decisions } from '../contract.js';
-import type { CallSummary, RecordedSummary } from './summary.js';
 
 /** By the same keys. Never rejects: a list is more useful without messages than not at all. */
 export async function explain(

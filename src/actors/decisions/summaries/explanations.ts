@@ -1,11 +1,12 @@
 /** Adds to summaries what their audit records lack: the rules' messages, and who approved. */
+
+import type { CallSummary, RecordedSummary } from '#audit/summaries/summary.js';
 import type { Policy } from '#policy/policy.js';
 import { messagesIn } from '#policy/rule-messages.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Store } from '#storage/store.js';
 import { archivedPolicy } from '../policy-history.js';
 import { approvalKeys, approvalOf, type PolicyHolder } from '../state.js';
-import type { CallSummary, RecordedSummary } from './summary.js';
 
 /** More versions of the policy than one page of calls usually spans. */
 const POLICIES_CACHED_MAX = 32;

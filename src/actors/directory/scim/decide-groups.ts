@@ -2,12 +2,12 @@ import type { Party } from '#audit/format/event.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import type { CombinedDraft } from '../combined-draft.js';
+import { formerNames } from '../views/user-groups.js';
 import type { ChangeGroup, CreateGroup, DeleteEntry, GroupView } from './calls.js';
 import type { GroupChange, MembersEdit } from './http/parse-group.js';
 import { valueInvalid } from './http/values.js';
 import { scimProblems } from './problems.js';
 import type { KnownGroup, KnownPerson } from './records.js';
-import { formerNames } from './user-groups.js';
 import { viewOfGroup } from './views.js';
 
 /** Users per audit record. One record for a whole company would take megabytes. */

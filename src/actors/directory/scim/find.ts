@@ -2,7 +2,7 @@
 import { canonicalUser } from '#policy/request/user-name.js';
 import { fromJson } from '#runtime/json.js';
 import type { DirectoryView } from '../combined-draft.js';
-import { userIn } from '../state.js';
+import { userIn } from '../views/state.js';
 import { attributeOf, PERSON_ATTRIBUTES } from './attributes.js';
 import type { FindEntries, FindGroups, Found, GroupView, PersonView } from './calls.js';
 import { isSame } from './edits.js';

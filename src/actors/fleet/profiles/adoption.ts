@@ -4,7 +4,7 @@ import { CODING_AGENTS, isProfileAgent, PROFILE_AGENTS, perAgent } from '#coding
 import { boundsOf, exclusionOf } from '#coding-agents/profiles/client-version.js';
 import { PROFILE_REPORT_KIND, type ProfileReport } from '#coding-agents/profiles/delivery.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { Device } from '../../devices/state.js';
+import type { Device } from '../../devices/views/state.js';
 import type { Staging } from '../../releases/contract.js';
 import { DEVICE_REPORTER, reportKey } from '../contract.js';
 import { addTo, scan, topCounts } from '../inventory.js';

@@ -2,7 +2,7 @@ import { problemError } from '#runtime/problem.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { ForgetProcess, ForgottenProcess, ReportProcess } from '../contract.js';
 import { gatewayProblems } from '../problems.js';
-import type { Gateway } from '../state.js';
+import type { Gateway } from '../views/state.js';
 import { changeRoster } from './roster.js';
 
 export function reportProcess(

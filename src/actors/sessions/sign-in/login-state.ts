@@ -3,11 +3,11 @@
  * encrypted, as `state`, so that anonymous visits write nothing to storage.
  */
 
+import type { Seal } from '#identity/seal.js';
 import { digestOf } from '#identity/secrets.js';
 import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { browserCookie, type CookieScope, hostCookie } from './cookies.js';
-import type { Seal } from './seal.js';
 
 /** Long enough to complete multi-factor authentication. */
 const STATE_MS = 10 * 60_000;

@@ -4,6 +4,7 @@
  */
 
 import type { OutboundClient } from '#http/outbound/client.js';
+import { Seal } from '#identity/seal.js';
 import { digestOf } from '#identity/secrets.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
@@ -28,7 +29,6 @@ import { signInProblems } from './problems.js';
 import { Provider, type ProviderResponse } from './provider.js';
 import { callbackError } from './provider-failure.js';
 import { returnAddress } from './return-address.js';
-import { Seal } from './seal.js';
 
 export interface SignInParts {
   readonly outbound: OutboundClient;

@@ -11,7 +11,6 @@ import type { catalog } from '#actors/catalog/schemas.js';
 import type { connection } from '#actors/connections/schemas.js';
 import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
-import type { callSummary } from '#actors/decisions/summaries/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
 import type { adminTokens, apiKeys } from '#actors/directory/schemas.js';
 import type { finding } from '#actors/findings/schemas.js';
@@ -28,6 +27,7 @@ import type { overview } from '#apps/server/overview/schemas.js';
 import type { policyRules, policySummary, policyTrial } from '#apps/server/policy/schemas.js';
 import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
 import type { me } from '#apps/server/self-service/schemas.js';
+import type { callSummary } from '#audit/summaries/schemas.js';
 
 export type AccessRequest = typeof accessRequest.TYPE & { readonly stoppedCall?: CallSummary };
 export type ExportPlan = typeof exportPlan.TYPE;

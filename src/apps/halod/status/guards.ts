@@ -1,5 +1,5 @@
 /** Checks that budgets and the profile let a client's next call pass, and that they take effect. */
-import { roundedText } from '#actors/budgets/dollars.js';
+
 import { matches } from '#client/admissions/hold-plan.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
@@ -7,6 +7,7 @@ import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/c
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import type { OwnBudget } from '../budget.js';
 import type { Device } from '../device.js';
 import { type Cache, readCache, usesProfile } from '../profile/cache.js';

@@ -2,8 +2,8 @@ import { array, optional, string } from 'superstruct';
 import { damagedFiles } from '#actors/calls/schemas.js';
 import { APPROVERS_MAX } from '#actors/decisions/hooks/approvers.js';
 import { madeDecision } from '#actors/decisions/schemas.js';
-import { callSummary } from '#actors/decisions/summaries/schemas.js';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
+import { callSummary } from '#audit/summaries/schemas.js';
 import {
   ACTIONS_MAX,
   ARGS_MAX,

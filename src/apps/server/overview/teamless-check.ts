@@ -1,10 +1,10 @@
 /** The overview's problem about users whose calls no team's budget limits. */
 import { agents } from '#actors/agents/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
-import { roundedText } from '#actors/budgets/dollars.js';
 import { calls } from '#actors/calls/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 

@@ -2,7 +2,7 @@
 
 import { array, optional, string } from 'superstruct';
 import { RULE_OUTCOMES } from '#actors/calls/rules/rule-counts.js';
-import { callSummary } from '#actors/decisions/summaries/schemas.js';
+import { callSummary } from '#audit/summaries/schemas.js';
 import { RESULTS } from '#coding-agents/hooks/requests.js';
 import { count, fields, name, time, word, yesOrNo } from '#http/schema/schema.js';
 import { RULE_CHANGES, RULE_EFFECTS } from '#policy/rules.js';

@@ -2,10 +2,10 @@
 
 import { calls } from '#actors/calls/contract.js';
 import { summariesOf } from '#actors/calls/records/review.js';
-import type { CallSummary } from '#actors/decisions/summaries/summary.js';
 import type { RequestView } from '#actors/requests/contract.js';
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
 import type { RequestDetails, RequestReader } from '#actors/requests/routes.js';
+import type { CallSummary } from '#audit/summaries/summary.js';
 import { mayActAs } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { stoppedCallField } from './schemas.js';

@@ -4,7 +4,7 @@ import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
 import type { Example, Tally, TrialCounts } from '#actors/calls/rules/trial-counts.js';
 import { decisions } from '#actors/decisions/contract.js';
-import { shortText } from '#actors/decisions/summaries/summary.js';
+import { shortText } from '#audit/summaries/summary.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';

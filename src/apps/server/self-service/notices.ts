@@ -4,13 +4,13 @@
  * because a client may pass the text to its model.
  */
 import { agents } from '#actors/agents/contract.js';
-import { roundedText } from '#actors/budgets/dollars.js';
 import { rollingMs } from '#actors/budgets/periods.js';
 import { type Finding, secretFindings } from '#actors/findings/contract.js';
 import { OPEN_MAX } from '#actors/findings/state.js';
 import { type RequestView, requests } from '#actors/requests/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { roundedText } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { type OwnBudget, ownBudgets, type Spender } from './own-budgets.js';
 import type { notice } from './schemas.js';

@@ -2,7 +2,7 @@
 import { array, optional } from 'superstruct';
 import { recordRepository } from '#actors/calls/records/record-call.js';
 import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
-import { requesterOf } from '#actors/devices/requester.js';
+import { requesterOf } from '#actors/devices/views/requester.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name, opaque } from '#http/schema/schema.js';
 import { client, session } from '../hooks/schemas.js';

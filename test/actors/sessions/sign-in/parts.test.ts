@@ -8,10 +8,10 @@ import { type SignInOptions, signInOptions } from '#actors/sessions/options.js';
 import { personIn } from '#actors/sessions/sign-in/claims.js';
 import { readClientSecret } from '#actors/sessions/sign-in/client-secret.js';
 import { returnAddress } from '#actors/sessions/sign-in/return-address.js';
-import { Seal } from '#actors/sessions/sign-in/seal.js';
 import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
 import { PUBLIC_URL_OPTION, readPublicUrl } from '#cli/options/public-url.js';
 import { isSameOrigin } from '#http/request/same-origin.js';
+import { Seal } from '#identity/seal.js';
 import { systemRandom } from '#runtime/random.js';
 import { matches, throwsWith } from '#test/fixtures/match.js';
 

@@ -3,9 +3,9 @@ import type { ReleaseConfig } from '#client/releases/assignment.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
-import type { Release, Trial } from './contract.js';
+import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../../gateways/views/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import type { Release, Trial } from '../contract.js';
 
 export const RELEASES_STREAM = 'releases';
 

@@ -13,11 +13,11 @@ import { decodeEnvelope, encodeEnvelope, type Format } from '#storage/envelope.j
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
-import { isUserKilled } from '../directory/user-block.js';
-import type { KillTarget } from '../kill-list/contract.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
+import { directoryView } from '../../directory/views/shared-view.js';
+import type { DirectoryState } from '../../directory/views/state.js';
+import { isUserKilled } from '../../directory/views/user-block.js';
+import type { KillTarget } from '../../kill-list/contract.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 
 export const DEVICES_STREAM = 'devices';
 

@@ -1,8 +1,8 @@
 /** Determines a caller's teams, using SCIM groups, sign-in groups and linked names. */
 
 import { type Teams, teamsWith } from '#policy/files/teams-file.js';
-import type { KillListState } from '../kill-list/state.js';
-import type { UserGroups } from './scim/user-groups.js';
+import type { KillListState } from '../../kill-list/views/state.js';
+import type { UserGroups } from './user-groups.js';
 
 export interface TeamViews {
   readonly groups: UserGroups;

@@ -1,6 +1,6 @@
 /** Whether a user is blocked: deprovisioned in the user directory, or on the kill list. */
-import type { KillListState } from '../kill-list/state.js';
-import type { DirectoryUser } from './contract.js';
+import type { KillListState } from '../../kill-list/views/state.js';
+import type { DirectoryUser } from '../contract.js';
 import type { DirectoryState } from './state.js';
 
 export interface UserBlock {

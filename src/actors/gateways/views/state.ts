@@ -9,7 +9,7 @@ import { problemError } from '#runtime/problem.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 
 export const GATEWAYS_STREAM = 'gateways';
 

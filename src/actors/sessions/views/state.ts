@@ -16,14 +16,14 @@ import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#stora
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
-import { directoryView } from '../directory/shared-view.js';
-import type { DirectoryState } from '../directory/state.js';
-import { isDeprovisioned } from '../directory/user-block.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
-import { Grants } from '../requests/grants.js';
-import { REQUESTS_STREAM } from '../requests/record.js';
-import { SharedNames } from './shared-names.js';
+import { directoryView } from '../../directory/views/shared-view.js';
+import type { DirectoryState } from '../../directory/views/state.js';
+import { isDeprovisioned } from '../../directory/views/user-block.js';
+import { groupsView, type UserGroups } from '../../directory/views/user-groups.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import { Grants } from '../../requests/views/grants.js';
+import { REQUESTS_STREAM } from '../../requests/views/record.js';
+import { SharedNames } from '../shared-names.js';
 
 export const SESSIONS_STREAM = 'sessions';
 

@@ -10,15 +10,15 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import { MultiMap } from '#runtime/collections/multi-map.js';
 import type { SharedStreams } from '#runtime/streams/shared-view.js';
 import type { StoredRecord } from '#storage/store.js';
-import { SIGN_INS_STREAM, SignIns } from '../sign-ins.js';
-import { Memberships } from './memberships.js';
+import { Memberships } from '../scim/memberships.js';
 import {
   type FormerName,
   type KnownGroup,
   readScimRecord,
   SCIM_STREAM,
   type ScimRecord,
-} from './records.js';
+} from '../scim/records.js';
+import { SIGN_INS_STREAM, SignIns } from './sign-ins.js';
 
 /** The groups that a sign-in claimed, and its time on the storage clock. */
 export interface SignInGroups {

@@ -6,7 +6,7 @@
 import { mayActAs, ROLES, type Role, type TemporaryRoles } from '#identity/roles.js';
 import { MultiMap } from '#runtime/collections/multi-map.js';
 import type { StoredRecord } from '#storage/store.js';
-import type { DirectoryState } from '../directory/state.js';
+import type { DirectoryState } from '../../directory/views/state.js';
 import {
   type AccessRequest,
   decodeRequest,

@@ -13,8 +13,8 @@ import { indexTeams, type Members, type Teams } from '#policy/files/teams-file.j
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import type { KillEntry, KillTarget } from './contract.js';
-import { KillSlots } from './slots.js';
+import type { KillEntry, KillTarget } from '../contract.js';
+import { KillSlots } from '../slots.js';
 
 export const KILL_LIST_STREAM = 'kill-list';
 

@@ -9,7 +9,7 @@ import { KeyIndex } from '#runtime/collections/key-index.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import type { DirectoryUser, StatusChange } from './contract.js';
+import type { DirectoryUser, StatusChange } from '../contract.js';
 
 /** One keyed record per user that a write has referenced. Records are never deleted. */
 export const DIRECTORY_STREAM = 'directory';
