@@ -1,12 +1,13 @@
 /** A company's engineers and teams, and what its last 400 days have left in storage. */
 import { openCallStore } from '#actors/calls/actor.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
-import { DAY_MS, TOTALS_DAYS } from '#actors/calls/records/call-store.js';
-import { HOUR_MS, hourlyCounts, RULE_WINDOW_MS } from '#actors/calls/rules/rule-counts.js';
+import { TOTALS_DAYS } from '#actors/calls/records/call-store.js';
+import { hourlyCounts, RULE_WINDOW_MS } from '#actors/calls/rules/rule-counts.js';
 import { SESSIONS, TOTALS, type UserDay, userDayKey } from '#actors/calls/seats/documents.js';
 import { dailyTotals } from '#actors/calls/state.js';
 import { Days } from '#actors/calls/totals/days.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import type { Store } from '#storage/store.js';
 import type { Dimensions } from './working-day.js';
 

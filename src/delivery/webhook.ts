@@ -14,6 +14,7 @@ import {
 import { CodedError } from '#runtime/failure.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { retryAfterMs } from '#runtime/time/retry-after.js';
+import { SECOND_MS } from '#runtime/time/units.js';
 
 /** The same for every delivery attempt of an event. */
 const EVENT_ID_HEADER = 'x-halo-event-id';
@@ -44,7 +45,6 @@ export interface WebhookEnvironment {
   readonly outbound: OutboundClient;
 }
 
-const MS_PER_SECOND = 1_000;
 /** Caps an implausible `Retry-After`. Callers also apply their own limit. */
 const RETRY_AFTER_MAX_SECONDS = 86_400;
 
@@ -59,7 +59,7 @@ export async function postWebhook(
   signal: AbortSignal,
 ): Promise<void> {
   const url = new URL(target.url);
-  const timestamp = String(Math.floor(clock.wallMs() / MS_PER_SECOND));
+  const timestamp = String(Math.floor(clock.wallMs() / SECOND_MS));
   const body = Buffer.from(message.body);
   const headers = {
     ...message.headers,
@@ -103,7 +103,7 @@ function signatures(
 function checkStatus({ statusCode = 0, headers }: IncomingMessage, wallMs: number): void {
   if (statusCode >= 200 && statusCode < 300) return;
   const requestedSeconds = Math.ceil(
-    (retryAfterMs(headers['retry-after'], wallMs) ?? 0) / MS_PER_SECOND,
+    (retryAfterMs(headers['retry-after'], wallMs) ?? 0) / SECOND_MS,
   );
   const retryAfterSeconds = Math.min(requestedSeconds, RETRY_AFTER_MAX_SECONDS);
   throw new CodedError(

@@ -1,8 +1,7 @@
 /** When the catalog's prices change: on a date, or every day at the edges of peak hours. */
 import type { ModelInfo } from '@pydantic/genai-prices';
 import { isRecord } from '#runtime/json.js';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '#runtime/time/units.js';
 
 /** A time in which no price changes. `untilMs` is not part of it. */
 export interface PricePeriod {

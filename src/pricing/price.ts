@@ -1,10 +1,11 @@
 /** A model's prices, and a call's actual and maximum cost in microusd. */
+
+import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
 import { type Dialect, inputTokens, type Usage, type UsageStep } from './usage.js';
 
 const KINDS = ['input', 'cacheRead', 'cacheWrite', 'cacheWrite1h', 'output'] as const;
 const MILLION = 1_000_000;
-const MICROUSD_PER_DOLLAR = 1_000_000;
 const TOOL_CALLS_PRICED = 1_000;
 /** What requests and responses call the standard tier. */
 const STANDARD_TIERS = new Set(['auto', 'default', 'standard', 'standard_only', 'on_demand']);

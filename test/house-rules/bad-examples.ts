@@ -268,6 +268,34 @@ const imports: RuleExamples[] = [
     ],
   },
   {
+    rule: 'public-files',
+    bad: [
+      src("import '../devices/draft.js';", 'src/actors/fleet/x.ts'),
+      src("import type { A } from '#actors/devices/draft.js';", 'src/actors/fleet/a/b/x.ts'),
+      src("await import('../devices/draft.js');", 'src/actors/fleet/x.ts'),
+    ],
+    good: [
+      src("import '../devices/contract.js';", 'src/actors/fleet/x.ts'),
+      src("import '../devices/views/state.js';", 'src/actors/fleet/x.ts'),
+      src("import '../directory/receipt.js';", 'src/actors/fleet/x.ts'),
+      src("import '#actors/devices/draft.js';", 'src/apps/server/x.ts'),
+    ],
+  },
+  {
+    rule: 'independent-core',
+    bad: [
+      src("import '../decisions/contract.js';", 'src/actors/audit-chain/x.ts'),
+      [
+        ...src("import '../directory/contract.js';", 'src/actors/devices/x.ts'),
+        ...src("import '../calls/contract.js';", 'src/actors/directory/x.ts'),
+      ],
+    ],
+    good: [
+      src("import '../devices/contract.js';", 'src/actors/decisions/x.ts'),
+      src("import '../decisions/contract.js';", 'src/actors/agents/x.ts'),
+    ],
+  },
+  {
     rule: 'stream-circles',
     bad: [
       [

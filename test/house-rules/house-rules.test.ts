@@ -3,6 +3,7 @@ import t from 'tap';
 import { type Example, ruleExamples } from './bad-examples.js';
 import { codingAgentRules } from './coding-agents.js';
 import { importRules, importTreeRules } from './imports.js';
+import { crossingsOf, moduleRules, PUBLIC_FILES } from './modules.js';
 import { plainNodeRules } from './plain-node.js';
 import {
   loadTexts,
@@ -26,7 +27,12 @@ const unitRules: readonly UnitRule[] = [
   ...testNameRules,
   ...plainNodeRules,
 ];
-const treeRules: readonly TreeRule[] = [...importTreeRules, ...testNameTreeRules, ...textTreeRules];
+const treeRules: readonly TreeRule[] = [
+  ...importTreeRules,
+  ...moduleRules,
+  ...testNameTreeRules,
+  ...textTreeRules,
+];
 
 function report(violations: readonly Violation[]): string[] {
   return violations.map(({ path, line, message }) => `${path}:${line} ${message}`);
@@ -69,6 +75,12 @@ t.test('the repository follows every house rule', async (t) => {
     units.some((unit) => unit.path === 'src/runtime/time/clock.ts'),
     'the rules look at this tree',
   );
+  const used = new Set(crossingsOf(units).map(({ to, file }) => `${to}/${file}`));
+  for (const [name, files] of Object.entries(PUBLIC_FILES)) {
+    for (const file of files.filter((one) => !used.has(`${name}/${one}`))) {
+      t.fail(`no other module imports ${name}/${file}: remove it from PUBLIC_FILES`);
+    }
+  }
   const found = new Map<string, Violation[]>([
     ...unitRules.map((rule) => [rule.name, units.flatMap(rule.check)] as const),
     ...treeRules.map((rule) => [rule.name, rule.check(units)] as const),

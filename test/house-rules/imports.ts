@@ -157,6 +157,8 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
     'src/runtime/text/invisible.ts',
     'src/runtime/text/csv.ts',
     'src/runtime/text/amount.ts',
+    'src/runtime/text/dollars.ts',
+    'src/runtime/time/units.ts',
   ];
   return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));
 }
@@ -402,7 +404,10 @@ function findCycles(edges: ReadonlyMap<string, readonly string[]>): string[][] {
   return found;
 }
 
-function cycleRule(name: string, edgesOf: (units: readonly SourceUnit[]) => Edges): TreeRule {
+export function cycleRule(
+  name: string,
+  edgesOf: (units: readonly SourceUnit[]) => Edges,
+): TreeRule {
   return {
     name,
     check: (units) =>
@@ -429,54 +434,6 @@ const importCycles = cycleRule('import-cycles', (units) => {
   return new Map(edges);
 });
 
-/** The folder of an actor module, such as `src/actors/kill-list`. */
-function moduleOf(path: string): string | undefined {
-  return /^src\/actors\/[^/]+(?=\/)/.exec(path)?.[0];
-}
-
-/** Dependencies between actor modules must be acyclic, so that a change's impact is clear. */
-const moduleCycles = cycleRule('stream-circles', (units) => {
-  const edges = new Map<string, string[]>();
-  for (const unit of units) {
-    const from = moduleOf(unit.path);
-    if (from === undefined) continue;
-    const others = importsOf(unit).flatMap(({ target }) => moduleOf(target ?? '') ?? []);
-    edges.set(from, [...(edges.get(from) ?? []), ...others.filter((other) => other !== from)]);
-  }
-  return edges;
-});
-
-/** The standard files of an actor's folder, so that a newcomer knows where to look. */
-const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
-
-/** Runs in `halo-shadow`, so it is not one of the server's modules. */
-const OUTSIDE_SERVER = /^src\/actors\/shadow-budget$/;
-
-const actorFolders: TreeRule = {
-  name: 'actor-folders',
-  check: (units) => {
-    const paths = new Set(units.map((unit) => unit.path));
-    const folders = new Set([...paths].flatMap((path) => moduleOf(path) ?? []));
-    const loose = [...paths].filter(
-      (path) => path.startsWith('src/actors/') && moduleOf(path) === undefined,
-    );
-    const homeless = loose.map((path) => ({
-      path,
-      line: 1,
-      message: 'move this file into the folder of its stream',
-    }));
-    const incomplete = [...folders].flatMap((folder) => {
-      const needed = OUTSIDE_SERVER.test(folder) ? ACTOR_FILES : ['module.ts', ...ACTOR_FILES];
-      const missing = needed.filter(
-        (file) => !paths.has(`${folder}/${file}`) && !paths.has(`${folder}/views/${file}`),
-      );
-      if (missing.length === 0) return [];
-      return [{ path: folder, line: 1, message: `an actor's folder lacks ${missing.join(', ')}` }];
-    });
-    return [...homeless, ...incomplete];
-  },
-};
-
 export const importRules: readonly UnitRule[] = [
   importDirection,
   importForm,
@@ -485,4 +442,4 @@ export const importRules: readonly UnitRule[] = [
   purity,
 ];
 
-export const importTreeRules: readonly TreeRule[] = [importCycles, moduleCycles, actorFolders];
+export const importTreeRules: readonly TreeRule[] = [importCycles];

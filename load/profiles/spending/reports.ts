@@ -6,10 +6,11 @@
 
 import { openCallStore } from '#actors/calls/actor.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
-import { DAY_MS, TOTALS_DAYS } from '#actors/calls/records/call-store.js';
+import { TOTALS_DAYS } from '#actors/calls/records/call-store.js';
 import { dailyTotals } from '#actors/calls/state.js';
 import { Days } from '#actors/calls/totals/days.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Store } from '#storage/store.js';
 import { postJson } from '../../data/devices.js';
 import { sendCalls } from '../../generators/model-calls.js';

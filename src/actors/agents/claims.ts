@@ -2,11 +2,12 @@
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { KillTarget } from '#client/kill-list/frames.js';
 import type { AgentContext } from '#policy/request/agent-context.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 
 /** The audience of a token that only proves an agent's identity in a delegation. */
 export const ACTOR_AUDIENCE = 'halo:actor';
 export const TTL_DEFAULT_MS = 15 * 60_000;
-export const TTL_MAX_MS = 12 * 3_600_000;
+export const TTL_MAX_MS = 12 * HOUR_MS;
 export const CHAIN_LINKS_MAX = 8;
 export const TOKEN_BYTES_MAX = 6 * 1024;
 

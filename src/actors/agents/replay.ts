@@ -5,6 +5,7 @@
 import type { CodedError } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { newRow, type RowKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { Holder, WorkloadToken } from './contract.js';
@@ -14,7 +15,7 @@ export const REPLAY_KIND = 'token-replay';
 /** The tolerated clock skew of external issuers and clients. */
 const LEEWAY_MS = 60_000;
 const PROOF_AGE_MAX_MS = 60_000;
-const REMAINING_MAX_MS = 24 * 3_600_000;
+const REMAINING_MAX_MS = DAY_MS;
 
 /** The body of a workload token's replay row. */
 interface Used {

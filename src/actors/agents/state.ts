@@ -6,23 +6,24 @@
 import { OutdatedCredentials } from '#identity/auth-cache.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { Bindings } from '#identity/bindings/state.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { type DeviceRecords, devicesView } from '../devices/views/state.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import type { DirectoryState } from '../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../directory/views/state.js';
 import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/views/state.js';
+import { KILL_LIST_STREAM, KillListState } from '../kill-list/views/state.js';
 import { type SessionRecords, sessionsView } from '../sessions/views/state.js';
 import type { Revocation } from './contract.js';
 
 export const REVOCATIONS_STREAM = 'revocations';
 
 /** Outlasts the longest workload token (24 hours) plus the last token that it renews (12 hours). */
-export const REVOCATION_KEPT_MS = 48 * 3_600_000;
+export const REVOCATION_KEPT_MS = 48 * HOUR_MS;
 
 export const AGENT_VIEWS = [directoryView, bindingsView, devicesView, sessionsView, groupsView];
 
@@ -33,14 +34,14 @@ export class AgentsState {
   /** Oldest write first. */
   readonly bySlot = new Map<number, Revocation>();
   nextSlot = 1;
-  readonly kills = new KillListState();
+  readonly kills: Followed<KillListState> = new KillListState();
   /** No state is kept per token, so any change that may end one evicts all cached results. */
   readonly outdated = new OutdatedCredentials();
-  readonly directory: DirectoryState;
-  readonly bindings: Bindings;
-  readonly devices: DeviceRecords;
-  readonly sessions: SessionRecords;
-  readonly groups: UserGroups;
+  readonly directory: Followed<DirectoryState>;
+  readonly bindings: Followed<Bindings>;
+  readonly devices: Followed<DeviceRecords>;
+  readonly sessions: Followed<SessionRecords>;
+  readonly groups: Followed<UserGroups>;
 
   constructor(views: Views = EMPTY_VIEWS) {
     const { outdated } = this;
@@ -61,7 +62,7 @@ export class AgentsState {
 export function applyAgentsRecord(state: AgentsState, record: StoredRecord): void {
   state.outdated.addAll();
   if (record.stream === KILL_LIST_STREAM) {
-    applyKillRecord(state.kills, record);
+    state.kills.follow(record);
     return;
   }
   const envelope = decodeEnvelope(record.body);

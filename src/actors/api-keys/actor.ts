@@ -9,13 +9,13 @@ import { digestOf, mintSecret } from '#identity/secrets.js';
 import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import { problemError, problemFailure } from '#runtime/problem.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import { superseded } from '#storage/writes/idempotency.js';
 import { type Reads, type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryProblems } from '../directory/problems.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import { userIn } from '../directory/views/state.js';
+import { directoryView, userIn } from '../directory/views/state.js';
 import { isDeprovisioned, wasDeprovisionedSince } from '../directory/views/user-block.js';
 import { type ApiKey, apiKeys, type CreateKey, type RevokeKey } from './contract.js';
 import { apiKeyProblems } from './problems.js';
@@ -31,9 +31,9 @@ import {
 const KEYS_MAX = 100_000;
 const USER_KEYS_MAX = 100;
 /** An expired key stays listed, so that its user can see why calls fail. */
-const EXPIRED_KEPT_MS = 30 * 86_400_000;
+const EXPIRED_KEPT_MS = 30 * DAY_MS;
 /** Enough to replace a key after a vacation. */
-const EXPIRY_NOTICE_MS = 14 * 86_400_000;
+const EXPIRY_NOTICE_MS = 14 * DAY_MS;
 /** The usage of each is looked up, as for one page of the list. */
 const EXPIRING_MAX = 500;
 

@@ -1,9 +1,9 @@
 /** API key schemas, for HTTP and for messages between threads. */
 import { array, optional } from 'superstruct';
 import { count, fields, name, opaque, time, userName, yesOrNo } from '#http/schema/schema.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import { date } from '../budgets/schemas.js';
 
-const DAY_SECONDS = 86_400;
 export const TTL_SECONDS_DEFAULT = 90 * DAY_SECONDS;
 /** A forgotten key stops working within about a year. */
 export const TTL_SECONDS_MAX = 366 * DAY_SECONDS;

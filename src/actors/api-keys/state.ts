@@ -4,13 +4,13 @@
  */
 
 import { KeyIndex } from '#runtime/collections/key-index.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import type { DirectoryState } from '../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../directory/views/state.js';
 import type { KnownKey } from './contract.js';
 
 export const API_KEYS_STREAM = 'api-keys';
@@ -45,7 +45,7 @@ export class ApiKeysState {
   /** The number of keys in `byId` for each user who has had one. */
   readonly countByUser = new Map<string, number>();
   readonly userIndex = new KeyIndex(this.countByUser);
-  readonly directory: DirectoryState;
+  readonly directory: Followed<DirectoryState>;
   nextSlot = 1;
 
   constructor(views: Views = EMPTY_VIEWS) {

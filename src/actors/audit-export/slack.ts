@@ -6,12 +6,14 @@
 
 import { type DecisionData, summaryOf } from '#audit/summaries/summary.js';
 import { fromJson } from '#runtime/json.js';
+import { fixedDollars } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { visibleJson } from '#runtime/text/invisible.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { EXCEPTION_KIND } from '../requests/exception-kind.js';
 
 /** Older records are skipped, because a new sink starts at the beginning of the audit log. */
-const AGE_MS_MAX = 86_400_000;
+const AGE_MS_MAX = DAY_MS;
 /** Slack accepts 50 blocks in a message, and each notice takes two. */
 const NOTICES_MAX = 20;
 /** Escaping can make a detail five times as long, and Slack accepts 3,000 characters in a block. */
@@ -156,7 +158,7 @@ async function requestNotice(data: Data, { statuses }: Source): Promise<Notice |
 function budgetNotice(title: string, { budget, subject, unit, used, limit }: Data): Notice {
   const isMoney = unit === 'microusd';
   const text = (amount: unknown): string =>
-    isMoney ? `$${(Number(amount) / 1e6).toFixed(2)}` : String(amount);
+    isMoney ? fixedDollars(Number(amount), 2) : String(amount);
   const amounts = `${text(used)} of ${text(limit)}${isMoney ? '' : ` ${unit}`}`;
   const detail = `${subject} has used ${amounts} in the budget ${budget}`;
   return { title, path: pathOf('budgets', budget, subject), detail };

@@ -2,6 +2,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { SECOND_MS } from '#runtime/time/units.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type { Store } from '#storage/store.js';
 import { auditExportLease } from '#storage/writes/lease-names.js';
@@ -10,8 +11,6 @@ import type { Sink } from './sink.js';
 import { cursorKey, cursorOf, type SinkCursor } from './state.js';
 
 type Named = Pick<Sink, 'name' | 'type'>;
-
-const MS_PER_SECOND = 1_000;
 
 /** In the order of the sinks. Rejects with a `StoreError`. */
 export async function sinkStatuses(
@@ -36,7 +35,7 @@ export async function sinkStatuses(
       cursor: seq,
       head,
       lagRecords: Math.max(0, head - seq),
-      lagSeconds: lagMs === null ? null : Math.round(lagMs / MS_PER_SECOND),
+      lagSeconds: lagMs === null ? null : Math.round(lagMs / SECOND_MS),
       lastDeliveredAtMs: deliveredAtMs,
       lastError: failure,
       restored,

@@ -1,9 +1,8 @@
 /** Samples the free space of a disk, to predict when it is full. */
 import { statfs } from 'node:fs/promises';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import type { DiskSpace } from './contract.js';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** A week evens out weekends. */
 const WINDOW_MS = 7 * DAY_MS;
 /** Enough notice to get a larger disk. */

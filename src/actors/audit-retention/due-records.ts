@@ -1,11 +1,12 @@
 /** Chooses the records that the next archive gets. */
+
+import { DAY_MS } from '#runtime/time/units.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
 import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX } from '#storage/evidence-store.js';
 import { chainedAtMs } from './archive-files.js';
 
 /** About 100 KB, which takes a millisecond to handle. */
 const PAGE_RECORDS = 100;
-const DAY_MS = 86_400_000;
 
 export interface Ages {
   readonly nowMs: number;

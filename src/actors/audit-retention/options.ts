@@ -4,6 +4,7 @@ import { defineOptions } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { parseDurationMs, parsePath } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { AUDIT_ARCHIVE_LEASE } from '#storage/writes/lease-names.js';
 
 export interface AuditRetention {
@@ -16,7 +17,7 @@ export interface AuditRetention {
 
 const group = 'Audit retention:';
 /** Up to 100 years. */
-const AGE_BOUNDS = { minMs: 1_000, maxMs: 36_500 * 86_400_000 };
+const AGE_BOUNDS = { minMs: 1_000, maxMs: 36_500 * DAY_MS };
 
 const FLAGS = [
   {

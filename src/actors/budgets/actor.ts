@@ -13,11 +13,12 @@
 import { linksView } from '#identity/bindings/shared-views.js';
 import { ACTOR_BOUNDS, type ActorDefinition, type WriteAsk } from '#runtime/actors/actor.js';
 import { problemError } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '#storage/store.js';
 import { type SettingsEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { groupsView } from '../directory/views/user-groups.js';
-import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
+import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
 import { listHolds, releaseAsAdmin } from './admin/open-holds.js';
 import { purgeCounters } from './admin/purge.js';
@@ -71,7 +72,7 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
           teamBudgets.use({ links: views.use(linksView), groups: views.use(groupsView) });
           return new GatewaysState();
         },
-        apply: followGateways,
+        apply: (state, record) => state.follow(record),
         prefetch: (batch) => checkedRows(batch, settings.of(budgetsFile)),
         reads: {
           check: (state, request, view) => {
@@ -96,7 +97,7 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
         },
         settings: known,
         needs: (batch) => ({ isOptimistic: batch.every(isHold) }),
-        draft: (state: GatewaysState, unit: OpenUnitOfWork, budgets: KnownBudgets) =>
+        draft: (state: Followed<GatewaysState>, unit: OpenUnitOfWork, budgets: KnownBudgets) =>
           new BudgetsDraft(unit, budgets, state),
         writes: {
           hold: { rows: holdRows, decide: holdWithDecision },

@@ -2,6 +2,7 @@
 
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { type GatewaysState, requireLiveGateway } from '../gateways/views/state.js';
@@ -52,7 +53,7 @@ export function resolveSubject(
 
 /** Throws `token_unknown` if the caller's gateway token is not valid for that gateway. */
 export function validateCaller(
-  state: GatewaysState,
+  state: Followed<GatewaysState>,
   { gateway = '', gatewayToken }: Partial<BudgetCaller>,
   nowMs: number,
 ): void {
@@ -72,7 +73,7 @@ export class BudgetsDraft {
   constructor(
     readonly unit: OpenUnitOfWork,
     readonly known: KnownBudgets,
-    private readonly gateways: GatewaysState,
+    private readonly gateways: Followed<GatewaysState>,
   ) {
     this.finished = new FinishedIds(unit);
     this.holds = new HoldRows(unit, this.finished);

@@ -5,6 +5,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import { parseNumberedId } from '#runtime/numbered-id.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { type DocumentKey, documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 
@@ -12,9 +13,9 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
  * How long a finished ID's row is kept, because replicas of version 0.1 do not read the
  * bitmap. Longer than any request in flight.
  */
-export const FINISHED_ROW_KEPT_MS = 3_600_000;
+export const FINISHED_ROW_KEPT_MS = HOUR_MS;
 /** Retention of a bitmap. Exceeds the maximum age of reported usage. */
-const KEPT_MS = 8 * 86_400_000;
+const KEPT_MS = 8 * DAY_MS;
 
 /** The bitmap to lock with the row of a hold or batch: none unless its ID is numbered. */
 export function bitmapRows(row: DocumentKey): DocumentKey[] {

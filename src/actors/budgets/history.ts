@@ -4,6 +4,7 @@
  */
 
 import { Temporal } from 'temporal-polyfill';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Store } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { BudgetDay, ReadHistory } from './contract.js';
@@ -11,7 +12,6 @@ import { HISTORY_DAYS } from './contract.js';
 import { localDate, rollingMs } from './periods.js';
 import type { Budget } from './settings.js';
 
-const DAY_MS = 86_400_000;
 const DAYS_DEFAULT = 30;
 /** Rows per daily total. Replicas all add to the total, so sharding it reduces lock contention. */
 const TOTAL_ROWS = 4;

@@ -1,13 +1,13 @@
 /** Stored holds. A batch reads and writes each hold once, regardless of its items. */
 
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { type DocumentKey, documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { BudgetAmount, BudgetSubject, HoldKey } from './contract.js';
 import type { Charged } from './count.js';
 import { FINISHED_ROW_KEPT_MS, type FinishedIds } from './finished-ids.js';
 
-const DAY_MS = 86_400_000;
 /**
  * Retention of an unsettled hold. Exceeds the maximum age of reported usage, so that late usage
  * still finds it.

@@ -4,9 +4,8 @@
  * is one slot, named after its first local date, so a day has 23, 24 or 25 hours.
  */
 import { Temporal } from 'temporal-polyfill';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** Period lengths in ms. */
 export const ROLLING_PERIODS = {
   '1m': 60_000,

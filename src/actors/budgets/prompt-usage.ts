@@ -3,6 +3,7 @@
  * prompts has one slot, so that prompts need no rows of their own and share the caller's limit.
  */
 import { hash } from 'node:crypto';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { BudgetUsage, type HoldTerms } from './budget-usage.js';
 import type { BudgetStatus } from './contract.js';
 import type { Charged, Count, CountedRow } from './count.js';
@@ -10,7 +11,7 @@ import type { Slots } from './periods.js';
 import type { Budget } from './settings.js';
 
 /** A counter expires this long after its prompt last began a call. */
-export const PROMPT_IDLE_MS = 2 * 3_600_000;
+export const PROMPT_IDLE_MS = 2 * HOUR_MS;
 /** Counters per caller, which keeps a row below 16 KB. Beyond it, the longest idle one goes. */
 export const PROMPTS_MAX = 256;
 /** Enough of a hash that a caller's prompts do not collide. */

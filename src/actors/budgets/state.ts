@@ -1,4 +1,5 @@
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 import { BudgetUsage } from './budget-usage.js';
 import type { LimitOverride } from './contract.js';
@@ -14,7 +15,6 @@ import { definitionOf, isSameCount } from './periods.js';
 import { PromptUsage } from './prompt-usage.js';
 import type { Budget } from './settings.js';
 
-const DAY_MS = 86_400_000;
 /**
  * Row retention. Exceeds the longest period that resets, so it is safe under any replica's version
  * of `budgets.yaml`.

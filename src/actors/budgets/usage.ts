@@ -3,6 +3,7 @@
 import { digestOf } from '#identity/secrets.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 import { requireRoom } from './capacity.js';
 import type {
@@ -17,7 +18,6 @@ import { FINISHED_ROW_KEPT_MS } from './finished-ids.js';
 import { settleHold } from './holds.js';
 import { budgetProblems } from './problems.js';
 
-const DAY_MS = 86_400_000;
 /** The maximum age of a usage record. It allows for a long outage between gateway and server. */
 const AGE_MAX_MS = 7 * DAY_MS;
 /** The tolerated clock skew. A record from the future is counted at the current time. */

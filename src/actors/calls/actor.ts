@@ -21,6 +21,7 @@ import { isWriteOf } from '#runtime/actors/contract.js';
 import type { Log } from '#runtime/log/log.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import type { Store } from '#storage/store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
@@ -48,7 +49,6 @@ import {
   type CallFilter,
   type CallQuery,
   type CallStore,
-  DAY_MS,
   REPORT_DEADLINE_MS,
   type Reach,
   type SpendQuery,
@@ -58,7 +58,7 @@ import {
 } from './records/call-store.js';
 import { CallTables } from './records/call-tables.js';
 import { type ReadSummaries, readSummaries } from './records/recorded-summaries.js';
-import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rules/rule-counts.js';
+import { hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rules/rule-counts.js';
 import { type CountTrial, TrialDocuments } from './rules/trial-counts.js';
 import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
 import { addSeatCalls, lastReportAtMs } from './seats/documents.js';

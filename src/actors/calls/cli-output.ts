@@ -14,8 +14,8 @@ import { numberText } from '#cli/program/progress-line.js';
 import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
-import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { dollarsText } from '#runtime/text/dollars.js';
+import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof listedCall>;

@@ -8,6 +8,7 @@ import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import {
   callLine,
   callsCsv,
@@ -33,7 +34,7 @@ const FOLLOW_PERIOD_MS = 1_000;
 const FOLLOW_OVERLAP_MS = 30_000;
 /** Records per poll. */
 const FOLLOW_MAX = 10_000;
-const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
+const FOLLOW_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 const CSV = { name: 'csv', help: 'Print CSV' };
 const KEY_FILTER = { name: 'key', value: 'ID', help: 'Only the API key with this ID' };
 

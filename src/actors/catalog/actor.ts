@@ -6,10 +6,11 @@
  * gateways, the policy and the server (`config-changes.ts`). Keeps nothing else in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { rosterKey } from '../gateways/processes/roster.js';
-import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
+import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
 import {
   type ConfigDraft,
   configKey,
@@ -31,12 +32,12 @@ export function catalogActor(
     follows: [GATEWAYS_STREAM],
     appendsTo: [],
     emptyState: () => new GatewaysState(),
-    apply: followGateways,
+    apply: (state, record) => state.follow(record),
     reads: {
       recordedPolicy: (_state, digest) => recordedPolicy(environment.store, history, digest),
       list: (state, _input, view) => listCatalogs(environment.store, state, view.storeTimeMs),
     },
-    draft: (gateways: GatewaysState, unit: OpenUnitOfWork): ConfigDraft => ({
+    draft: (gateways: Followed<GatewaysState>, unit: OpenUnitOfWork): ConfigDraft => ({
       gateways,
       unit,
       recorder: environment.evidence,

@@ -11,6 +11,8 @@ import {
 } from '#policy/changes/difference.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { fromJson } from '#runtime/json.js';
+import type { Followed } from '#runtime/streams/followed.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
@@ -20,7 +22,7 @@ import type { NotePolicy, NoteSettings, RecordedPolicy } from './contract.js';
 
 export interface ConfigDraft {
   readonly unit: OpenUnitOfWork;
-  readonly gateways: GatewaysState;
+  readonly gateways: Followed<GatewaysState>;
   readonly recorder: EvidenceRecorder;
 }
 
@@ -35,7 +37,7 @@ export const POLICY_KEY = configKey('policy');
 
 const HMAC_LABEL = 'halos/setting/v1';
 /** So that a removed gateway's document goes. One that reports later is recorded as new. */
-const GATEWAY_KEPT_MS = 800 * 86_400_000;
+const GATEWAY_KEPT_MS = 800 * DAY_MS;
 /** These keep a record far below the audit log's size limit, and that of any sink. */
 const VALUE_CHARACTERS_MAX = 2_000;
 const CHANGES_BYTES_MAX = 48 * 1024;

@@ -1,6 +1,7 @@
 /** Lists the catalogs, each with the problems of all the processes that it stands for. */
 import { CATALOG_LIMITS } from '#client/catalog.js';
 import { fromJson } from '#runtime/json.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { Store } from '#storage/store.js';
 import { type Roster, readRosters } from '../gateways/processes/roster.js';
 import type { GatewaysState } from '../gateways/views/state.js';
@@ -12,7 +13,7 @@ const READ_MAX = 200;
 
 export async function listCatalogs(
   store: Store,
-  gateways: GatewaysState,
+  gateways: Followed<GatewaysState>,
   nowMs: number,
 ): Promise<Catalog[]> {
   const documents = await store.listDocuments(KIND, '', READ_MAX);

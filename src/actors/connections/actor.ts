@@ -9,7 +9,7 @@ import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { fromJson } from '#runtime/json.js';
 import { streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { directoryView } from '../directory/views/shared-view.js';
+import { directoryView } from '../directory/views/state.js';
 import { connections } from './contract.js';
 import { type Draft, WRITES } from './decide.js';
 import { attemptKey, ConnectionsState, clientKey, connectionsIn, userKey } from './state.js';

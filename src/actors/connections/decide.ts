@@ -2,6 +2,7 @@
 import type { Party } from '#audit/format/event.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { SERVER, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { Writes } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -34,7 +35,7 @@ const ATTEMPT_MS = 10 * 60_000;
  * How long new connections reuse a registered client. Servers delete clients without notice, and
  * limit how often an address can register. Each connection keeps its own copy.
  */
-const REGISTRATION_MS = 86_400_000;
+const REGISTRATION_MS = DAY_MS;
 
 export interface Draft {
   readonly state: ConnectionsState;

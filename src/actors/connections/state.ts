@@ -4,10 +4,10 @@
  */
 import { hash } from 'node:crypto';
 import { fromJson } from '#runtime/json.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import type { DirectoryState } from '../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../directory/views/state.js';
 import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { ConnectionKey, StoredConnection } from './contract.js';
 
@@ -17,7 +17,7 @@ export const ATTEMPT_KIND = 'connection-attempt';
 export const CLIENT_KIND = 'connection-client';
 
 export class ConnectionsState {
-  readonly directory: DirectoryState;
+  readonly directory: Followed<DirectoryState>;
   /** Users whose connections may have been ended by a deprovisioning since they were checked. */
   readonly unchecked = new Set<string>();
 

@@ -8,6 +8,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import type { Random } from '#runtime/random.js';
 import { backoffMs } from '#runtime/time/backoff.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { StoredDocument } from '#storage/store.js';
 import type { SettingsEnvironment } from '#storage/writes/stream.js';
 import { connections, type StoredConnection } from './contract.js';
@@ -19,7 +20,7 @@ import { type ConnectionsState, connectionsIn, USER_KIND, userKey } from './stat
 /** The documents of one background step: a few megabytes at most. */
 const PAGE_MAX = 200;
 /** A scan also runs at startup, for what happened while no replica of this version was running. */
-const SCAN_PERIOD_MS = 3_600_000;
+const SCAN_PERIOD_MS = HOUR_MS;
 /** Together about an hour. The tokens are only in memory by then. */
 const REVOCATION_ATTEMPTS_MAX = 20;
 const REVOCATION_BACKOFF = { backoffMinMs: 1_000, backoffMaxMs: 300_000 };

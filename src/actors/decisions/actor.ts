@@ -30,10 +30,10 @@ import {
   type Writes,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { directoryView } from '../directory/views/shared-view.js';
+import { directoryView } from '../directory/views/state.js';
 import { groupsView } from '../directory/views/user-groups.js';
-import { followGateways, GATEWAYS_STREAM } from '../gateways/views/state.js';
-import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/views/state.js';
+import { GATEWAYS_STREAM } from '../gateways/views/state.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { REQUESTS_STREAM } from '../requests/views/record.js';
 import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
@@ -209,7 +209,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
 
   apply(state: DecisionsState, record: StoredRecord): void {
     if (record.stream === KILL_LIST_STREAM) {
-      const change = applyKillRecord(state.kills, record);
+      const change = state.kills.follow(record);
       if (change.type === 'kill') state.pastKills.note(change.entry, change.entry.atMs);
       else if (change.killedAtMs !== undefined) {
         state.pastKills.note(change.target, change.killedAtMs);
@@ -217,7 +217,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
       return;
     }
     if (record.stream === REQUESTS_STREAM) state.grants.apply(record);
-    else followGateways(state, record);
+    else state.follow(record);
   }
 
   prefetch(batch: readonly WriteAsk[]): DocumentKey[] | undefined {

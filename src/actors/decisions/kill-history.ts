@@ -5,6 +5,7 @@ import { AliasIndex, aliasKey, hasAliases, toolSplits } from '#policy/names/alia
 import type { PolicyRequest } from '#policy/request/request.js';
 import { namesOf } from '#policy/request/resource-aliases.js';
 import { resourceGroups, serverTypeOf } from '#policy/request/resource-groups.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { DirectoryState } from '../directory/views/state.js';
 import { isDeprovisioned } from '../directory/views/user-block.js';
 import type { KillEntry, KillTarget } from '../kill-list/contract.js';
@@ -38,10 +39,13 @@ export function killTargetsOf(request: Requested): KillTarget[] {
   return resourceParties(request).flatMap(targetsOf);
 }
 
-const indexes = new WeakMap<KillListState, { version: number; index: AliasIndex<KillEntry> }>();
+const indexes = new WeakMap<
+  Followed<KillListState>,
+  { version: number; index: AliasIndex<KillEntry> }
+>();
 
 /** The kills of the target under any of its names. */
-function killsOf(kills: KillListState, { kind, id }: KillTarget): readonly KillEntry[] {
+function killsOf(kills: Followed<KillListState>, { kind, id }: KillTarget): readonly KillEntry[] {
   const exact = kills.find(kind, id);
   const found = exact === undefined ? [] : [exact];
   if (!hasAliases(kind)) return found;
@@ -55,7 +59,7 @@ function killsOf(kills: KillListState, { kind, id }: KillTarget): readonly KillE
 
 /** The first killed party. */
 export function killedParty(
-  kills: KillListState,
+  kills: Followed<KillListState>,
   parties: readonly Party[],
   storeTimeMs: number,
 ): KillTarget | undefined {
@@ -68,7 +72,7 @@ export function killedParty(
 
 /** The first deprovisioned user among the parties. */
 export function deprovisionedParty(
-  directory: DirectoryState,
+  directory: Followed<DirectoryState>,
   parties: readonly Party[],
 ): KillTarget | undefined {
   if (directory.isOpen) return undefined;

@@ -5,6 +5,7 @@
 import type { EntityUid } from '#policy/entity-uid.js';
 import { namedBy } from '#policy/names/policy-names.js';
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { Decide, ListDenied, SeenName } from './contract.js';
@@ -12,7 +13,7 @@ import type { Decide, ListDenied, SeenName } from './contract.js';
 export const SEEN_NAMES: DocumentKey = { kind: 'seen-names', id: 'all' };
 
 /** Covers a monthly job. */
-const KEPT_MS = 35 * 86_400_000;
+const KEPT_MS = 35 * DAY_MS;
 /** The most recently seen are kept. The document stays below a few hundred kilobytes. */
 const NAMES_PER_KIND_MAX = 2_000;
 /** No kill or policy setting can have a longer name. */
@@ -23,7 +24,7 @@ const STORED_EVERY_MS = 5_000;
 const PENDING_MAX = 1_000;
 const NOTED_MAX = 20_000;
 /** A name in use is stored again after this time, which also repairs a failed write. */
-const NOTED_FOR_MS = 3_600_000;
+const NOTED_FOR_MS = HOUR_MS;
 
 interface StoredName extends SeenName {
   readonly atMs: number;

@@ -10,12 +10,13 @@ import type { Granted } from '#policy/request/grants.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { fromJson } from '#runtime/json.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import type { DirectoryState } from '../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../directory/views/state.js';
 import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { GatewaysState } from '../gateways/views/state.js';
 import { Grants } from '../requests/views/grants.js';
@@ -66,7 +67,7 @@ export interface Approval {
  * How long a settled approval stays after it expires, so that a late approver learns who settled
  * it. After that, only the audit log has it.
  */
-const SETTLED_KEPT_MS = 90 * 86_400_000;
+const SETTLED_KEPT_MS = 90 * DAY_MS;
 
 export function keptUntilMs({ status, expiresAtMs }: Approval): number {
   return status === 'pending' ? expiresAtMs : expiresAtMs + SETTLED_KEPT_MS;
@@ -87,11 +88,11 @@ export function approvalView(approval: Approval): ApprovalView {
 }
 
 export class DecisionsState extends GatewaysState {
-  readonly directory: DirectoryState;
+  readonly directory: Followed<DirectoryState>;
   readonly pastKills = new KillHistory();
   readonly grants = new Grants();
-  readonly links: LinkedNames;
-  readonly groups: UserGroups;
+  readonly links: Followed<LinkedNames>;
+  readonly groups: Followed<UserGroups>;
 
   constructor(views: Views = EMPTY_VIEWS) {
     super();

@@ -31,8 +31,7 @@ import {
   streamActor,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import { userIn } from '../directory/views/state.js';
+import { directoryView, userIn } from '../directory/views/state.js';
 import { signInDueAtMs, type TeamViews } from '../directory/views/teams.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';

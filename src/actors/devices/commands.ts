@@ -5,6 +5,7 @@ import { parseDurationMs } from '#cli/options/option-values.js';
 import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
 import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import {
   listDevices,
   mintEnrollmentToken,
@@ -14,7 +15,7 @@ import {
 } from './cli-output.js';
 
 /** Matches the API's limit of one day. */
-const TOKEN_TTL_BOUNDS = { minMs: 1_000, maxMs: 86_400_000 };
+const TOKEN_TTL_BOUNDS = { minMs: 1_000, maxMs: DAY_MS };
 
 export const ENROLL_TOKEN_COMMAND: CommandSpec = {
   usage: 'enroll-token <user>',

@@ -10,6 +10,7 @@
  * determines it: anything after the void belongs to the void's generation.
  */
 
+import type { Followed } from '#runtime/streams/followed.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import type { DirectoryState } from '../directory/views/state.js';
@@ -18,7 +19,7 @@ import type { Device, DevicesState, EndedTokens, Revocation } from './views/stat
 
 /** The state that determines generations: the view, or a write batch's overlay of it. */
 export interface Generations {
-  readonly directory: Pick<DirectoryState, 'get' | 'isOpen' | 'named'>;
+  readonly directory: Pick<Followed<DirectoryState>, 'get' | 'isOpen' | 'named'>;
   readonly endedTokens: { get(user: string): EndedTokens | undefined };
 }
 

@@ -14,7 +14,7 @@ import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
-import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/views/state.js';
+import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { CombinedDraft, DirectoryView } from './combined-draft.js';
 import { directory } from './contract.js';
 import { decideUsers } from './decide.js';
@@ -24,8 +24,7 @@ import { hasUnseededPeople } from './scim/identity-binding.js';
 import { scimProblems } from './scim/problems.js';
 import { SCIM_STREAM } from './scim/records.js';
 import { viewOfGroup, viewOfPerson } from './scim/views.js';
-import { directoryView } from './views/shared-view.js';
-import { DIRECTORY_STREAM, userIn } from './views/state.js';
+import { DIRECTORY_STREAM, directoryView, userIn } from './views/state.js';
 import { isIdentityKilled } from './views/user-block.js';
 
 const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
@@ -38,7 +37,7 @@ export function directoryActor(environment: StreamEnvironment): ActorDefinition 
     emptyState: (views: Views) => new DirectoryView(views),
     apply: ({ scim, kills }, record) => {
       if (record.stream === SCIM_STREAM) scim.apply(record);
-      else applyKillRecord(kills, record);
+      else kills.follow(record);
     },
     reads: {
       get: ({ users, scim }, user) => ({ ...userIn(users, user), groups: scim.groupNamesOf(user) }),

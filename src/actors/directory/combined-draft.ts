@@ -3,6 +3,7 @@
 import { BindingsDraft } from '#identity/bindings/draft.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { Bindings } from '#identity/bindings/state.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -10,14 +11,13 @@ import { KillListState } from '../kill-list/views/state.js';
 import { DirectoryDraft } from './draft.js';
 import { ScimDraft } from './scim/draft.js';
 import { ScimState } from './scim/state.js';
-import { directoryView } from './views/shared-view.js';
-import type { DirectoryState } from './views/state.js';
+import { type DirectoryState, directoryView } from './views/state.js';
 
 export class DirectoryView {
-  readonly users: DirectoryState;
+  readonly users: Followed<DirectoryState>;
   readonly scim = new ScimState();
-  readonly bindings: Bindings;
-  readonly kills = new KillListState();
+  readonly bindings: Followed<Bindings>;
+  readonly kills: Followed<KillListState> = new KillListState();
 
   constructor(views: Views = EMPTY_VIEWS) {
     this.users = views.use(directoryView);

@@ -1,6 +1,7 @@
 /** A write batch's pending user changes, and the status transitions of a user. */
 import type { Party } from '#audit/format/event.js';
 import { problemError } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { DirectoryUser, RequiredDirectory, SignedOutUser } from './contract.js';
@@ -12,7 +13,7 @@ export class DirectoryDraft {
   private isRequired: boolean;
 
   constructor(
-    state: DirectoryState,
+    state: Followed<DirectoryState>,
     private readonly unit: OpenUnitOfWork,
   ) {
     this.users = unit.over(state.named);

@@ -1,12 +1,12 @@
 /** Gateways report secrets in tool results. Their users and administrators close the findings. */
 import { array, optional } from 'superstruct';
-import { requesterOf } from '../devices/views/requester.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, onlyUser, type Route } from '#http/routes/route.js';
 import { fields, userName, yesOrNo } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
+import { requesterOf } from '../devices/views/requester.js';
 import { secretFindings } from './contract.js';
 import { isFindingId } from './ids.js';
 import { findingProblems } from './problems.js';

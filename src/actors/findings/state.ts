@@ -5,6 +5,7 @@
 import type { KeyPage } from '#http/routes/paging.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { CloseFinding, Finding, NoteFinding } from './contract.js';
@@ -17,7 +18,7 @@ const CLOSED_KIND = 'closed-findings';
 export const OPEN_MAX = 20;
 const CLOSED_MAX = 1_000;
 /** A document of closed findings lasts this long after its last change. */
-const CLOSED_KEPT_MS = 400 * 86_400_000;
+const CLOSED_KEPT_MS = 400 * DAY_MS;
 
 export function documentsOf(findingId: string): [open: DocumentKey, closed: DocumentKey] {
   const id = ownerIdIn(findingId);

@@ -6,12 +6,13 @@ import { isWebhookAddress, webhookAddressExpected } from '#delivery/webhook-addr
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { POSTURE_FILE } from '#policy/request/posture.js';
 import { durationMs } from '#runtime/time/duration.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { flag, name, text, word } from '#runtime/yaml/yaml-values.js';
 import { isScalarFact, OPERATORS, platformOf, type Rule, versionOf } from './rules.js';
 
 export const MAX_AGE_DEFAULT_MS = 30 * 60_000;
-const MAX_AGE_MAX_MS = 90 * 86_400_000;
+const MAX_AGE_MAX_MS = 90 * DAY_MS;
 /** `halod` reports every five minutes, with jitter. */
 const MAX_AGE_ADVISED_MS = 10 * 60_000;
 const HALOD_PLATFORMS = ['linux', 'macos', 'windows'];

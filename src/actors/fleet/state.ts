@@ -6,13 +6,14 @@
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { Bindings } from '#identity/bindings/state.js';
 import { KeyIndex } from '#runtime/collections/key-index.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { applyRecord, DevicesState, devicesView } from '../devices/views/state.js';
-import { directoryView } from '../directory/views/shared-view.js';
+import { directoryView } from '../directory/views/state.js';
 import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { DEVICE_KIND, DEVICE_REPORTER, type Report, reportKey } from './contract.js';
 import {
@@ -36,9 +37,9 @@ const REPORT_FIELDS = ['reporter', 'kind', 'receivedAtMs', 'atMs', 'data'];
 export class FleetState {
   /** Devices, the directory and kills. Its `outdated` collects this actor's cache evictions. */
   readonly devices: DevicesState;
-  readonly bindings: Bindings;
+  readonly bindings: Followed<Bindings>;
   /** For the teams that select a device's profile. */
-  readonly groups: UserGroups;
+  readonly groups: Followed<UserGroups>;
   /** By `reportKey`. */
   readonly reports = new Map<string, Report>();
   readonly index = new KeyIndex(this.reports);

@@ -28,7 +28,7 @@ import {
   streamActor,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { directoryView } from '../directory/views/shared-view.js';
+import { directoryView } from '../directory/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import {
   type GatewayList,

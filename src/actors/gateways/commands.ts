@@ -1,11 +1,12 @@
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { createGateway, listGateways, removeGateway, rotateGateway } from './cli-output.js';
 import { forgetProcess, listProcesses } from './processes/cli-output.js';
 
 /** Up to a day. To watch for longer, omit `--for`. */
-const WATCH_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
+const WATCH_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 
 const LIST: CommandSpec = {
   usage: 'list',

@@ -4,16 +4,16 @@
  * would stop a gateway; the deprovisioning receipt lists it.
  */
 
+import type { Followed } from '#runtime/streams/followed.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import { type DirectoryState, userIn } from '../directory/views/state.js';
+import { type DirectoryState, directoryView, userIn } from '../directory/views/state.js';
 import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { CreateGateway } from './contract.js';
 import { type Gateway, GatewaysState, type TokenCreator } from './views/state.js';
 
 export class GatewaysWithCreators extends GatewaysState {
-  readonly directory: DirectoryState;
+  readonly directory: Followed<DirectoryState>;
   /**
    * Digests of tokens first used on this replica. `settleTokens` stores their `used` status later.
    */

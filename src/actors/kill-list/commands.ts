@@ -9,6 +9,7 @@ import type { CommandOutput, CommandSpec, Output } from '#cli/program/command.js
 import { type Column, factsText, printable, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import {
   ackStatusFacts,
   isFullyAcknowledged,
@@ -22,9 +23,9 @@ import { type killEntry, killListDocument, killResult, liftResult } from './sche
 import { fetchMarks, type Marks } from './unmatched-marks.js';
 
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
-const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
+const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
 /** Up to an hour, far longer than gateways need to reconnect. */
-const WAIT_BOUNDS = { minMs: 100, maxMs: 3_600_000 };
+const WAIT_BOUNDS = { minMs: 100, maxMs: HOUR_MS };
 const WAIT_DEFAULT = '30s';
 
 interface KillRequest extends Target {

@@ -5,6 +5,7 @@
  */
 
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { PublishStatus, ReplicaStatus, Replicas, VanishedReplica } from './contract.js';
 
@@ -12,7 +13,7 @@ const STATUS_KIND = 'replica-status';
 const PRESENCE_KIND = 'replica-presence';
 /** Far more replicas than one database can serve. */
 const REPLICAS_MAX = 500;
-const PRESENCE_TTL_MS = 24 * 3_600_000;
+const PRESENCE_TTL_MS = DAY_MS;
 
 interface Presence extends VanishedReplica {
   /** A restore starts a new epoch. The replicas of the backup did not vanish from this history. */

@@ -8,6 +8,7 @@ import {
 } from '#delivery/pull-requests/proposal.js';
 import { timeText } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import { killList } from '../kill-list/contract.js';
 import type { Release, Trial, TrialKind } from './contract.js';
@@ -19,7 +20,7 @@ export const NOTICE_KIND = 'release-notice';
  * How long a rollback's kills last: far longer than a gateway is expected to keep an old
  * configuration.
  */
-const KILL_FOR_MS = 30 * 86_400_000;
+const KILL_FOR_MS = 30 * DAY_MS;
 
 /** Sets a release's `current`, and removes the experiment if one is named. */
 export interface CurrentChange {

@@ -1,6 +1,7 @@
 import { defineOptions } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { parseDurationMs, readPath } from '#cli/options/option-values.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 
 export interface ControllerTiming {
   readonly tickMs: number;
@@ -67,6 +68,6 @@ function readControllerTiming(
   };
   return {
     tickMs: read('release-tick', 50, 60_000) ?? CONTROLLER_DEFAULTS.tickMs,
-    delayMs: read('release-delay', 0, 3_600_000) ?? CONTROLLER_DEFAULTS.delayMs,
+    delayMs: read('release-delay', 0, HOUR_MS) ?? CONTROLLER_DEFAULTS.delayMs,
   };
 }

@@ -5,13 +5,14 @@
 import { REPORTERS } from '#client/releases/assignment.js';
 import { fromJson } from '#runtime/json.js';
 import type { Fence } from '#runtime/leases/lease.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { NOTHING_OBSERVED, type Observed } from './observed.js';
 import type { Totals } from './verdict.js';
 
 const REPORT_KIND = 'report';
 const FINISHED_KIND = 'finished-run';
-const KEPT_MS = 7 * 86_400_000;
+const KEPT_MS = 7 * DAY_MS;
 const DELETE_BATCH_MAX = 500;
 
 /** The latest report of one gateway process for one reporter. */

@@ -14,6 +14,7 @@ import {
 import { checkWebhook, type WebhookSettings, webhook } from '#delivery/outbox/webhook.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { durationMs } from '#runtime/time/duration.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { name, word } from '#runtime/yaml/yaml-values.js';
 
@@ -24,7 +25,6 @@ const METRICS_MAX = 16;
 const STEPS_MAX = 20;
 /** Forced units are for testers, and are searched on every evaluation. */
 const FORCED_MAX = 1_000;
-const DAY_MS = 86_400_000;
 const DURATION_MAX_MS = 365 * DAY_MS;
 
 /** IDs, experiment names and metric names appear in URLs and commands. */

@@ -23,7 +23,7 @@ import { problemFailure } from '#runtime/problem.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { type SettingsEnvironment, type StreamParts, streamActor } from '#storage/writes/stream.js';
 import { TeamBudgets } from '../budgets/team-budgets.js';
-import { directoryView } from '../directory/views/shared-view.js';
+import { directoryView } from '../directory/views/state.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
 import { decideRequests } from './decide.js';

@@ -7,6 +7,7 @@ import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { exceptionsText, requestListOutput, requestOutput } from './cli-output.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
 import { accessRequest, STATUSES } from './schemas.js';
@@ -25,7 +26,7 @@ const FOR: OptionSpec<'for'> = {
   help: 'Duration, such as 2h (default 1h, capped at the maximum)',
 };
 /** Deliberately wide: the server enforces each item's maximum. */
-const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * 86_400_000 };
+const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * DAY_MS };
 
 const LIST: CommandSpec = {
   usage: 'list',

@@ -3,6 +3,7 @@ import type { Role } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
+import { SECOND_MS } from '#runtime/time/units.js';
 import { eventTime, isAdministrator, SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { Writes } from '#storage/writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
@@ -37,8 +38,6 @@ import { type AccessRequest, ROLE_KIND } from './views/record.js';
 
 /** The most items that an error message lists. */
 const ITEMS_NAMED_MAX = 20;
-
-const MS_PER_SECOND = 1_000;
 
 const BACKING_ENDED = 'The approver’s own temporary role ended.';
 
@@ -86,7 +85,7 @@ function termsOf(
   const { nowMs } = draft;
   if (input.raise !== undefined) {
     const budget = raisableBudget(draft, input.item);
-    const seconds = Math.ceil((raiseEndsAtMs(budget, nowMs) - nowMs) / MS_PER_SECOND);
+    const seconds = Math.ceil((raiseEndsAtMs(budget, nowMs) - nowMs) / SECOND_MS);
     return { seconds, raise: { ...input.raise, unit: budget.unit } };
   }
   const longest = longestSeconds(draft, input);
@@ -186,7 +185,7 @@ function activate(
   { by, reason }: Pick<DecideRequest, 'by' | 'reason'>,
   backing: readonly AccessRequest[],
 ): DecidedRequest {
-  const endsAtMs = cappedBy(backing, draft.nowMs + request.seconds * MS_PER_SECOND);
+  const endsAtMs = cappedBy(backing, draft.nowMs + request.seconds * SECOND_MS);
   const data = { ...named(request), endsAt: eventTime(endsAtMs), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
   const approved = { ...request, ...decided(draft, by, reason, 'approved'), endsAtMs };

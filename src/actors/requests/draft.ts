@@ -1,6 +1,7 @@
 import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
 import type { Random } from '#runtime/random.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { TeamBudgets } from '../budgets/team-budgets.js';
@@ -19,7 +20,7 @@ import {
 } from './views/record.js';
 
 /** An ended request stays listed at least this long, until its slot is reused. */
-export const KEPT_MS = 30 * 86_400_000;
+export const KEPT_MS = 30 * DAY_MS;
 
 export class RequestsDraft {
   private readonly changed = new Map<string, AccessRequest>();

@@ -8,11 +8,11 @@ import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { Bindings } from '#identity/bindings/state.js';
 import { countWhile } from '#runtime/collections/key-index.js';
 import { MultiMap } from '#runtime/collections/multi-map.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { StoredRecord } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../directory/views/shared-view.js';
-import type { DirectoryState } from '../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../directory/views/state.js';
 import type { RequestView } from './contract.js';
 import {
   type AccessRequest,
@@ -33,8 +33,8 @@ export class RequestsState {
   readonly byAge = new Set<number>();
   /** Approved requests whose end is not yet recorded. */
   readonly granted = new Set<AccessRequest>();
-  readonly directory: DirectoryState;
-  readonly links: Bindings;
+  readonly directory: Followed<DirectoryState>;
+  readonly links: Followed<Bindings>;
   nextSlot = 1;
 
   constructor(views: Views = EMPTY_VIEWS) {

@@ -30,8 +30,8 @@ import {
   streamActor,
 } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { directoryView } from '../directory/views/shared-view.js';
 import { SIGN_INS_STREAM } from '../directory/views/sign-ins.js';
+import { directoryView } from '../directory/views/state.js';
 import { isUserKilled } from '../directory/views/user-block.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';

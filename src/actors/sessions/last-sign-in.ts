@@ -1,5 +1,6 @@
 /** The writes to the `sign-ins` stream: a user's groups, and extensions of their maximum age. */
 import { teamsFile } from '#policy/files/teams-file.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import { afterSignIn, extensionRecord, signInRecord } from '../directory/views/sign-ins.js';
@@ -8,9 +9,9 @@ import type { SessionsDraft } from './draft.js';
 import type { SessionsState } from './views/state.js';
 
 /** When a maximum age is first set, users get at most this long to notice the warnings. */
-const GRACE_MS = 7 * 86_400_000;
+const GRACE_MS = 7 * DAY_MS;
 /** How long a sign-in can have been overdue, and still be extended. */
-const OVERDUE_MS_MAX = 7 * 86_400_000;
+const OVERDUE_MS_MAX = 7 * DAY_MS;
 
 /** A link without groups says nothing about its user's groups, so it renews and ends nothing. */
 export function recordSignIn(draft: SessionsDraft, input: SignIn): void {

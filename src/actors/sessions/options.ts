@@ -11,6 +11,7 @@ import {
 import { parseHttpsUrl, SIGN_IN_GROUP } from '#cli/options/public-url.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { SIGN_IN_KEY_LABEL } from '#identity/seal.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { readClientSecret } from './sign-in/client-secret.js';
 
 export interface ProviderOptions {
@@ -45,10 +46,10 @@ export interface SignInSettings extends SignInOptions {
   readonly keys: readonly Uint8Array[];
 }
 
-const IDLE_DEFAULT_MS = 2 * 3_600_000;
+const IDLE_DEFAULT_MS = 2 * HOUR_MS;
 const MAX_DEFAULT = '12h';
 /** A shorter session would end while a page is read; a longer one defeats reauthentication. */
-const SESSION_BOUNDS = { minMs: 60_000, maxMs: 30 * 24 * 3_600_000 };
+const SESSION_BOUNDS = { minMs: 60_000, maxMs: 30 * DAY_MS };
 
 const FLAGS = [
   {

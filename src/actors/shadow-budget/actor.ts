@@ -12,6 +12,7 @@
 import { ACTOR_BOUNDS, type ActorDefinition, type WriteAsk } from '#runtime/actors/actor.js';
 import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { newRow, type Store } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { streamActor } from '#storage/writes/stream.js';
@@ -46,7 +47,7 @@ const ROWS_MAX = 4_096;
 /** A reservation's TTL. It exceeds the longest candidate call. */
 const RESERVATION_MS = 900_000;
 /** Idempotency window: a repeated job gets the same response for this long. */
-const JOB_KEPT_MS = 86_400_000;
+const JOB_KEPT_MS = DAY_MS;
 
 export interface ShadowBudgetEnvironment {
   readonly store: Store;

@@ -1,10 +1,9 @@
 /** Sample calls: a month of spend, and the sessions of the last two days call by call. */
 import { CALL_RECORDS_MAX, type CallRecord } from '#client/calls/call-record.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS, MINUTE_MS } from '#runtime/time/units.js';
 import type { Demo } from './demo.js';
 
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 /** Days that have records. Earlier ones have only totals, as after the retention period. */
 const DETAILED_DAYS = 2;
 const CALL_MICROUSD = 300_000;

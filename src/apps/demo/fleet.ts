@@ -7,10 +7,10 @@ import { signPointer } from '#actors/fleet/pointer/jws.js';
 import { publicKeyOf } from '#cli/files/signing-key.js';
 import { packageVersion } from '#cli/program/version.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import type { Demo, Sample } from './demo.js';
 
 const DIGESTS = { current: 'sha256:9f2c41d7', previous: 'sha256:5be80a13', old: 'sha256:17c4e6f0' };
-const DAY_SECONDS = 86_400;
 const REPORT_EVERY_MS = 5 * 60_000;
 
 /** Device 12, the demo employee's laptop, fails the encryption rule. Device 7 is outdated. */

@@ -1,6 +1,7 @@
 /** Sample budgets: a month of spend, in which one agent overspends, and users' live calls. */
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { type DaySpend, seedCalls } from './calls.js';
 import type { Demo, Sample } from './demo.js';
 import { completeCall } from './demo-gateway.js';
@@ -19,7 +20,6 @@ export const AGENTS = [
 export const USER_BUDGET = 'llm-spend';
 export const AGENT_BUDGET = 'agent-spend';
 export const USD = 1_000_000;
-const DAY_MS = 86_400_000;
 /** Relative spend per day, today first. */
 const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
 /** A member of the team that the demo's employee leads. */

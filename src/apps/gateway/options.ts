@@ -7,6 +7,7 @@ import {
   readPath,
 } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { LOG_LEVELS, type LogLevel } from '#startup/backend-options.js';
 
 export interface GatewayOptions {
@@ -28,7 +29,7 @@ const LISTEN_DEFAULT = '127.0.0.1:8100';
 const METRICS_LISTEN_DEFAULT = '127.0.0.1:9466';
 /** A response with long thinking takes minutes. */
 const GRACE_DEFAULT = '5m';
-const GRACE_BOUNDS = { minMs: 0, maxMs: 3_600_000 };
+const GRACE_BOUNDS = { minMs: 0, maxMs: HOUR_MS };
 const GATEWAY = 'Gateway:';
 const NETWORK = 'Network:';
 const RUNTIME = 'Runtime:';

@@ -8,6 +8,7 @@ import {
   auditCommands,
   type WithChain,
 } from '#actors/audit-chain/cli/commands.js';
+import { SINKS_COMMAND } from '#actors/audit-export/commands.js';
 import { ACCEPT_MOVED_COMMAND, ARCHIVES_COMMAND } from '#actors/audit-retention/commands.js';
 import { BUDGET_COMMANDS } from '#actors/budgets/admin/commands.js';
 import { CALL_COMMANDS } from '#actors/calls/commands.js';
@@ -67,7 +68,9 @@ export const MODULE_COMMANDS: Readonly<
   budgets: [BUDGET_COMMANDS],
   leader: [LEADER_COMMANDS],
   releases: [EXP_COMMANDS],
-  'audit-chainer': [auditCommands(AUDIT_TOOLS, [ARCHIVES_COMMAND, ACCEPT_MOVED_COMMAND])],
+  'audit-chainer': [
+    auditCommands(AUDIT_TOOLS, [SINKS_COMMAND, ARCHIVES_COMMAND, ACCEPT_MOVED_COMMAND]),
+  ],
   // `halo audit sinks` and `halo audit archives` are in the audit group.
   'audit-export': [],
   retention: [],

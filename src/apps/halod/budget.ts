@@ -6,6 +6,7 @@ import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { roundedText } from '#runtime/text/dollars.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Device } from './device.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';
@@ -17,7 +18,7 @@ interface OwnBudgets {
   readonly needsTeam: boolean;
 }
 
-const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * 86_400_000 };
+const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * DAY_MS };
 
 export const BUDGET_OPTIONS = [
   { name: 'reason', value: 'TEXT', help: 'With request: why you need more (required)' },

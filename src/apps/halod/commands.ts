@@ -6,6 +6,7 @@ import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
 import { encodeNotice } from '#coding-agents/codex/token-notice.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
 import { BUDGET_OPTIONS, budgetCommand } from './budget.js';
 import { CONNECT_OPTIONS, connectCommand } from './connect.js';
@@ -38,7 +39,7 @@ const ANY_CLIENT = `${CODING_AGENTS.slice(0, -1).join(', ')} or ${CODING_AGENTS.
 export const EXIT_REVOKED = 3;
 
 /** The minimum stays within the server's six reports a minute. */
-const INTERVAL_BOUNDS = { minMs: 15_000, maxMs: 24 * 3_600_000 };
+const INTERVAL_BOUNDS = { minMs: 15_000, maxMs: DAY_MS };
 
 /** `run` returns the exit code. */
 export interface DaemonCommand {

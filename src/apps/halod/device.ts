@@ -7,6 +7,7 @@
  */
 import { printable } from '#cli/program/console.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { SeenKills } from './hook/seen-kills.js';
 import type { Host } from './host.js';
 import {
@@ -18,7 +19,7 @@ import {
 } from './server-client.js';
 import type { Identity, StateDirectory } from './state.js';
 
-const ROTATION_MS = 7 * 24 * 3_600_000;
+const ROTATION_MS = 7 * DAY_MS;
 /**
  * How long the old credential stays valid. This is the server's maximum, because agents cache the
  * output of `halod token`.

@@ -1,5 +1,6 @@
 /** Decides when the daemon reports next. */
 import { backoffMs } from '#runtime/time/backoff.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { Host } from './host.js';
 
 /** Timers pause during system sleep, so the daemon waits in steps and checks the wall clock. */
@@ -11,7 +12,7 @@ const WAKE_DELAY_MS = 5_000;
 const JITTER = 0.1;
 const BACKOFF_MS_MIN = 10_000;
 /** A misconfigured proxy must not silence a device for longer. */
-const RETRY_AFTER_MS_MAX = 3_600_000;
+const RETRY_AFTER_MS_MAX = HOUR_MS;
 
 export interface Attempt {
   readonly isFailed: boolean;

@@ -5,6 +5,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { Device } from './device.js';
 import type { Host } from './host.js';
 import type { Contact, StateDirectory } from './state.js';
@@ -19,7 +20,7 @@ export const PROFILE_MS = 180_000;
  */
 const SLOT_MS = 10_000;
 /** The longest that `retryAtMs` is honored, in case the clock was set back. */
-export const RETRY_MS_MAX = 3_600_000;
+export const RETRY_MS_MAX = HOUR_MS;
 
 /** Also true if the last report is dated far ahead, which means that the clock was wrong. */
 export function isReportDue({ reportedAtMs, reportEveryMs }: Contact, nowMs: number): boolean {

@@ -27,6 +27,7 @@ import { connectionRoutes } from '#actors/connections/routes.js';
 import { mandateRoutes } from '#actors/decisions/mandates/routes.js';
 import { policyRoutes } from '#actors/decisions/policy-routes.js';
 import { decisionRoutes } from '#actors/decisions/routes.js';
+import { explain } from '#actors/decisions/summaries/explain.js';
 import { deviceAuthentication } from '#actors/devices/authentication-route.js';
 import { enrollmentRoutes } from '#actors/devices/enrollment-routes.js';
 import { deviceNameRoute } from '#actors/devices/name-route.js';
@@ -115,7 +116,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   },
   decisions: { routes: [...decisionRoutes, ...mandateRoutes, ...policyRoutes] },
   budgets: { routes: [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes] },
-  'audit-chainer': { routes: auditRoutes(locateArchived) },
+  'audit-chainer': { routes: auditRoutes(locateArchived, explain) },
   retention: { routes: retentionRoutes },
   'audit-export': { routes: auditSinkRoutes },
   leader: { routes: leaseRoutes },

@@ -1,5 +1,6 @@
 /** Compares each candidate with production on the requests it received. Needs no encryption key. */
 import { type Column, tableText } from '#cli/program/console.js';
+import { fixedDollars, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { Side } from './pair.js';
 import type { FoundPair } from './stored-pairs.js';
 
@@ -102,7 +103,6 @@ function mean(values: readonly number[]): number | null {
 }
 
 const THOUSAND_CALLS = 1_000;
-const MICROUSD = 1_000_000;
 
 function both(heading: string, show: (side: Measured) => string): Column<Compared>[] {
   return [
@@ -119,7 +119,7 @@ const COLUMNS: readonly Column<Compared>[] = [
     value: ({ failed }) => String(Object.values(failed).reduce((sum, count) => sum + count, 0)),
   },
   ...both('$/1000 CALLS', ({ cost }) =>
-    cost === null ? '-' : ((cost * THOUSAND_CALLS) / MICROUSD).toFixed(3),
+    cost === null ? '-' : ((cost * THOUSAND_CALLS) / MICROUSD_PER_DOLLAR).toFixed(3),
   ),
   ...both('MEDIAN', ({ latencyMs }) => (latencyMs === null ? '-' : `${latencyMs.p50} ms`)),
   ...both('LENGTH', ({ characters }) => (characters === null ? '-' : String(characters))),
@@ -130,7 +130,7 @@ export function comparisonText(compared: readonly Compared[]): string {
   if (compared.length === 0) return 'No pairs yet.\n';
   const failures = compared.flatMap(({ candidate, failed, failedCost, lastCause }) => {
     const counts = Object.entries(failed).map(([reason, count]) => `${reason} ${count}`);
-    const cost = failedCost > 0 ? `; cost $${(failedCost / MICROUSD).toFixed(6)}` : '';
+    const cost = failedCost > 0 ? `; cost ${fixedDollars(failedCost, 6)}` : '';
     const cause = lastCause === undefined ? '' : `; last cause: ${lastCause}`;
     return counts.length === 0 ? [] : `${candidate} failed: ${counts.join(', ')}${cost}${cause}\n`;
   });

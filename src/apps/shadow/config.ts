@@ -21,7 +21,9 @@ import { parseDurationMs } from '#cli/options/option-values.js';
 import { type PriceEntry, readPriceFile } from '#pricing/price-file.js';
 import { CodedError } from '#runtime/failure.js';
 import { parseDollars } from '#runtime/text/amount.js';
+import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { onlySecret } from '#runtime/text/secret-lines.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { fraction, name, wholeNumber, word } from '#runtime/yaml/yaml-values.js';
 
@@ -31,12 +33,11 @@ const CANDIDATES_MAX = 16;
 const PRICE_MAX = 1_000_000_000;
 /** A tenth of a cent. No paid model costs less per million tokens. */
 const AMOUNT_MIN = 1_000;
-const MICROUSD_PER_DOLLAR = 1_000_000;
 const OUTPUT_TOKENS_MAX = 1_000_000;
 const LIMIT_MAX = 999_999_999_999_999;
 /** Shorter than a reservation's lifetime, and within Node's own timeout for response headers. */
 const TIMEOUT_BOUNDS = { minMs: 1_000, maxMs: 300_000 };
-const RETENTION_BOUNDS = { minMs: 60_000, maxMs: 90 * 86_400_000 };
+const RETENTION_BOUNDS = { minMs: 60_000, maxMs: 90 * DAY_MS };
 
 const duration = (example: string): Struct<string, null> =>
   define<string>(`a duration such as ${example}`, (one) => {

@@ -9,6 +9,7 @@ import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { asGiven, count, fields, integerBetween, jsonObject, name } from '#http/schema/schema.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { Comparison } from './comparison.js';
 import type { Killed } from './killed.js';
 import { storedPairs } from './stored-pairs.js';
@@ -16,7 +17,6 @@ import type { Worker } from './worker.js';
 
 /** Fits the longest request that models accept, plus its response. */
 const JOB_BYTES_MAX = 4 * 1024 * 1024;
-const DAY_MS = 86_400_000;
 
 const jobPair = fields({
   candidate: name('The candidate name.'),

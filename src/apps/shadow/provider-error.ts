@@ -1,9 +1,10 @@
 /** Parses a provider's error response: the reason, and when to retry. */
 import { fromJson, isRecord } from '#runtime/json.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 
 const MESSAGE_CHARACTERS_MAX = 1_000;
 /** A longer pause is more likely a mistake than a rate limit. */
-const RETRY_AFTER_MAX_MS = 3_600_000;
+const RETRY_AFTER_MAX_MS = HOUR_MS;
 const IDENTIFIER = /^[\w.[\]-]{1,64}$/;
 
 /** The provider's reason, without the API key. */

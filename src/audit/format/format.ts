@@ -5,6 +5,8 @@
  * name.
  */
 
+import { HOUR_MS } from '#runtime/time/units.js';
+
 /** The only version of events and records that this release writes and reads. */
 export const EVIDENCE_VERSION = 1;
 
@@ -80,7 +82,7 @@ export const DEPTH_MAX = 32;
 /** The most records between checkpoints, which bounds the tail that none covers. */
 export const CHECKPOINT_RECORDS_MAX = 1_000;
 /** The longest time that a record waits for a checkpoint: one hour. */
-export const CHECKPOINT_AGE_MAX_MS = 3_600_000;
+export const CHECKPOINT_AGE_MAX_MS = HOUR_MS;
 
 /** A segment file is named after the `seq` of its first record. */
 export const SEGMENT_NAME_PATTERN = /^\d{16}\.jsonl$/;

@@ -4,6 +4,7 @@
  * message repeats the value only if it cannot contain a secret.
  */
 import { durationMs, UNIT_MS } from '#runtime/time/duration.js';
+import { DAY_MS } from '#runtime/time/units.js';
 
 import ipaddr = require('ipaddr.js');
 
@@ -70,7 +71,7 @@ export function parseDurationMs(
 }
 
 /** 100 years: older than any audit record. */
-const AGO_BOUNDS = { minMs: 0, maxMs: 100 * 365 * 24 * 3_600_000 };
+const AGO_BOUNDS = { minMs: 0, maxMs: 100 * 365 * DAY_MS };
 
 /**
  * Parses a timestamp with an offset, a date (UTC, like all output) or an age such as `7d` into ms

@@ -1,9 +1,11 @@
 /** The `--overlap` option of rotation commands: how long the old secret stays valid. */
+
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parseDurationMs } from './option-values.js';
 
 /** The API's limit. */
-const OVERLAP_BOUNDS = { minMs: 0, maxMs: 3_600_000 };
+const OVERLAP_BOUNDS = { minMs: 0, maxMs: HOUR_MS };
 
 export const OVERLAP: OptionSpec<string> = {
   name: 'overlap',

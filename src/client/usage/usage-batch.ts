@@ -2,6 +2,8 @@
  * A batch of usage that is sent and counted together. It is immutable once it may have been sent,
  * because the server counts an ID once, with the records it first arrived with.
  */
+
+import { DAY_MS } from '../../runtime/time/units.js';
 import { CALL_RECORDS_MAX } from '../calls/call-record.js';
 
 /** An integer amount in a budget's unit. */
@@ -43,7 +45,7 @@ export const BATCH_BYTES_MAX = 512 * 1024;
 export const RECORD_BYTES_MAX = 8 * 1024;
 
 /** The server rejects older usage, and drops its record of counted batch IDs a day later. */
-export const AGE_MAX_MS = 7 * 86_400_000;
+export const AGE_MAX_MS = 7 * DAY_MS;
 /** Permanent errors: nothing in the batch was counted, and a retry would fail too. */
 export const PERMANENT_ERRORS: ReadonlySet<number> = new Set([400, 413, 422]);
 /**

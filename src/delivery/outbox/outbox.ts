@@ -16,6 +16,7 @@ import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import { type BackoffBounds, backoffMs } from '#runtime/time/backoff.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentChange, Store, StoredDocument } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
@@ -65,7 +66,7 @@ const STATUS_EVERY_MS = 2_000;
 const BACKOFF: BackoffBounds = { backoffMinMs: 1_000, backoffMaxMs: 300_000 };
 const PAGE_SIZE = 100;
 /** A job this old is obsolete, and is dropped. */
-const KEPT_MS = 30 * 86_400_000;
+const KEPT_MS = 30 * DAY_MS;
 /** These errors end the round, because every further job would hit the same timeout. */
 const UNREACHABLE = ['webhook_unreachable', 'forge_unreachable', 'sink_timeout'];
 

@@ -6,6 +6,7 @@ import { enums, optional } from 'superstruct';
 import type { Received } from '#cli/api/read-response.js';
 import { fields, opaque } from '#http/schema/schema.js';
 import type { View } from '#http/schema/view.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 
 /** `manual`: no forge is configured. `unnecessary`: the base branch already has the change. */
@@ -47,7 +48,7 @@ export interface Queued extends DocumentKey {
 }
 
 /** Longer than an access request or a kill stays listed. */
-export const STATUS_KEPT_MS = 90 * 86_400_000;
+export const STATUS_KEPT_MS = 90 * DAY_MS;
 
 /** Text as a Markdown code span, in which links, mentions and HTML have no effect. */
 export function code(text: string): string {

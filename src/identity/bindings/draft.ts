@@ -1,5 +1,6 @@
 /** The bindings, including a write batch's uncommitted changes. */
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { type Binding, bindingRecord, isClosed } from './record.js';
 import { BindingIndex, type Bindings, tablesOf } from './state.js';
@@ -21,7 +22,7 @@ export class BindingsDraft extends BindingIndex<
   OverlaidMap<string, Binding>
 > {
   constructor(
-    state: Bindings,
+    state: Followed<Bindings>,
     private readonly unit: OpenUnitOfWork,
   ) {
     super(

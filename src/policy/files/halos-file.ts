@@ -7,6 +7,7 @@
 import { isMap, isScalar } from 'yaml';
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import { isRecord } from '#runtime/json.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { fillEmptyKeys, isEmptyNode } from '#runtime/yaml/yaml-empty-keys.js';
 import { type KnownKeys, type YamlLocation, YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { isTimeZone } from '#runtime/yaml/yaml-values.js';
@@ -47,9 +48,9 @@ export interface HalosFile {
 
 export const HALOS_FILE = 'halos.yaml';
 /** Long enough to reach an approver, and short enough that a forgotten approval expires. */
-const APPROVAL_TTL_DEFAULT_MS = 3_600_000;
+const APPROVAL_TTL_DEFAULT_MS = HOUR_MS;
 const APPROVAL_TTL_MIN_MS = 1_000;
-const APPROVAL_TTL_MAX_MS = 7 * 86_400_000;
+const APPROVAL_TTL_MAX_MS = 7 * DAY_MS;
 const ENTITIES_MAX = 10_000;
 /** Per entity, direct and indirect. Each decision passes all of them to the engine. */
 const ANCESTORS_MAX = 64;

@@ -1,4 +1,5 @@
 import { array, defaulted, define, object, optional } from 'superstruct';
+import { DAY_MS } from '#runtime/time/units.js';
 import { flag, name } from '#runtime/yaml/yaml-values.js';
 import { referencesIn } from '../names/references.js';
 import { canonicalUser } from '../request/user-name.js';
@@ -42,7 +43,6 @@ const teamName = define<string>('name', (value) => {
   );
 });
 const names = defaulted(array(name), []);
-const DAY_MS = 86_400_000;
 const maxAge = define<string>('days', (value) => {
   const isDays = typeof value === 'string' && /^[1-9]\d{0,2}d$/.test(value);
   return isDays || 'must be a number of days from 1d to 999d';

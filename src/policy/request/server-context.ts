@@ -3,6 +3,7 @@
  * Callers cannot set them.
  */
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import { MINUTE_MS, SECOND_MS } from '#runtime/time/units.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import type { EntityUid } from '../entity-uid.js';
 
@@ -49,9 +50,6 @@ export function withoutServerNames(context: JsonObject): JsonObject {
   const { caller: _caller, now: _now, hour: _hour, ...supplied } = context;
   return supplied;
 }
-
-const SECOND_MS = 1_000;
-const MINUTE_MS = 60_000;
 
 export class ServerContext {
   private readonly hours: Intl.DateTimeFormat;

@@ -5,6 +5,7 @@
  */
 import { MustReopen } from '../actors/actor.js';
 import { CodedError } from '../failure.js';
+import type { Followed } from './followed.js';
 import { type SharedStreams, SharedView, type SharedViews } from './shared-view.js';
 import type { StreamBehavior } from './stream-behavior.js';
 import type { StoreTypes, StreamStore } from './stream-store.js';
@@ -127,7 +128,7 @@ class Subscription<T extends StoreTypes> implements SharedViews<T['record']> {
   use<State, Change>(
     definition: SharedStreams<State, Change, T['record']>,
     onChange?: (change: Change) => void,
-  ): State {
+  ): Followed<State> {
     const view = this.views.find((one) => one.definition === definition);
     if (view === undefined) throw new RangeError(`${definition.streams} is not in shares.`);
     if (onChange !== undefined) {
@@ -135,7 +136,7 @@ class Subscription<T extends StoreTypes> implements SharedViews<T['record']> {
       view.listeners.add(listener);
       this.unsubscribe.push(() => view.listeners.delete(listener));
     }
-    return view.state as State;
+    return view.state as Followed<State>;
   }
 
   release(): void {

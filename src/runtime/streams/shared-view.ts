@@ -2,6 +2,8 @@
  * A read-only view of some streams that all actors of a thread share, so that it is replayed once
  * and held in memory once. Each actor's catch-up advances it for all of them.
  */
+
+import type { Followed } from './followed.js';
 import type { StoreTypes, StreamStore } from './stream-store.js';
 
 /** Defines a shared view. An actor must not follow its streams in any other way. */
@@ -14,15 +16,17 @@ export interface SharedStreams<State, Change, Rec> {
 
 /** Gives an actor the shared views that it listed in `shares`, fully replayed. */
 export interface SharedViews<Rec> {
-  /** The actor must not change the state. `onChange` is called for each record applied later. */
+  /** `onChange` is called for each record applied later. */
   use<State, Change>(
     definition: SharedStreams<State, Change, Rec>,
     onChange?: (change: Change) => void,
-  ): State;
+  ): Followed<State>;
 }
 
 /** For a state that follows nothing, such as that of an actor before its replay. */
-export const EMPTY_VIEWS: SharedViews<never> = { use: (definition) => definition.emptyState() };
+export const EMPTY_VIEWS: SharedViews<never> = {
+  use: <State>(definition: { emptyState(): State }) => definition.emptyState() as Followed<State>,
+};
 
 export type AnySharedStreams<Rec> = SharedStreams<unknown, unknown, Rec>;
 

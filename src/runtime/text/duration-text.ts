@@ -1,5 +1,4 @@
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
+import { DAY_MS, HOUR_MS } from '../time/units.js';
 
 /** Such as `40 minutes`, `5 hours` or `12 days`. For a reader whose time zone is unknown. */
 export function durationText(ms: number): string {

@@ -1,4 +1,6 @@
-export const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+import { DAY_MS, HOUR_MS } from './units.js';
+
+export const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: HOUR_MS, d: DAY_MS } as const;
 type Unit = keyof typeof UNIT_MS;
 
 /** Milliseconds of a duration such as `15m`, in one of these units; NaN for anything else. */

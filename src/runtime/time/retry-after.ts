@@ -1,7 +1,8 @@
 /** Parses `Retry-After` (RFC 9110, 10.2.3): a number of seconds or a date. */
 
+import { SECOND_MS } from './units.js';
+
 const SECONDS = /^\d+$/;
-const MS_PER_SECOND = 1_000;
 
 /** Never negative; undefined if the header is missing or malformed. */
 export function retryAfterMs(
@@ -9,7 +10,7 @@ export function retryAfterMs(
   wallMs: number,
 ): number | undefined {
   const text = header?.trim() ?? '';
-  if (SECONDS.test(text)) return Number(text) * MS_PER_SECOND;
+  if (SECONDS.test(text)) return Number(text) * SECOND_MS;
   // All three HTTP date formats start with a day name. `Date.parse` alone accepts much more.
   const atMs = /^[A-Z][a-z]+,? /.test(text) ? Date.parse(text) : Number.NaN;
   return Number.isNaN(atMs) ? undefined : Math.max(0, atMs - wallMs);

@@ -13,13 +13,14 @@
 import { CodedError } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
 import { type ActiveTerm, FENCED } from '#runtime/leases/thread-terms.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { type DocumentKey, documentName, type Store } from '../store.js';
 import type { EffectRegistry } from './effect.js';
 
 /** The document kind of intents. A document's ID is the effect's key. */
 export const INTENT_KIND = 'intent';
 /** How long a completed intent is kept: longer than any caller retries. */
-const DONE_KEPT_MS = 7 * 86_400_000;
+const DONE_KEPT_MS = 7 * DAY_MS;
 
 export interface Intent {
   /** The same for every attempt, by any leader. */

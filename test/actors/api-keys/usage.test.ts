@@ -1,8 +1,8 @@
 /** A key's last use, and the limit that its owner chose, on both backends. */
 import { budgets } from '#actors/budgets/contract.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
-import { DAY_MS } from '#actors/calls/records/call-store.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { onEachBackend } from '../../fixtures/replicas/each-backend.js';
 
 const NOW_MS = systemClock.wallMs();

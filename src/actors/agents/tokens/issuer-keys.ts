@@ -3,13 +3,14 @@
 import { compactVerify, createLocalJWKSet, errors, type JWK } from 'jose';
 import { parseObject } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { LoadedKeys } from './jwks-source.js';
 import { EXTERNAL_ALGORITHMS, parseJws } from './jws.js';
 
 /** The shortest caching time, and the pause between refreshes that unknown keys trigger. */
 const REFRESH_PAUSE_MS = 30_000;
 const MAX_AGE_DEFAULT_MS = 5 * 60_000;
-const MAX_AGE_MAX_MS = 24 * 3_600_000;
+const MAX_AGE_MAX_MS = DAY_MS;
 /** The retry delay until keys have been loaded for the first time. */
 const RETRY_PAUSE_MS = 5_000;
 const OPTIONS = { algorithms: EXTERNAL_ALGORITHMS };

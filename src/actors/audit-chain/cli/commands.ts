@@ -22,7 +22,7 @@ import { factsText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { isRecord } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { SINKS_COMMAND } from '../../audit-export/commands.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { acceptedLosses, statementRecord } from '../schemas.js';
 import { exportAudit, fileSink } from './export-command.js';
 import { FILTER_OPTIONS, filterOf, PERIOD_OPTIONS, periodOf } from './filter-options.js';
@@ -57,7 +57,7 @@ export interface AuditTools {
 const TAIL_BOUNDS = { min: 1, max: 500 };
 const TAIL_DEFAULT = '10';
 /** Up to a day. To follow for longer, omit `--for`. */
-const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
+const FOLLOW_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 
 const tailCommand = (withChain: WithChain): CommandSpec => ({
   usage: 'tail',
@@ -243,7 +243,7 @@ const ROTATE: CommandSpec = {
   },
 };
 
-/** `others` are the commands that modules which depend on this one add to the group. */
+/** `others` are the commands that other modules add to the group. */
 export function auditCommands(
   { withChain, handOver, runRedo }: AuditTools,
   others: readonly CommandSpec[],
@@ -254,7 +254,6 @@ export function auditCommands(
     commands: [
       tailCommand(withChain),
       exportCommand(withChain),
-      SINKS_COMMAND,
       ...others,
       CHECKPOINT,
       rotateKeyCommand(handOver),

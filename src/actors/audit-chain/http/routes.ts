@@ -1,7 +1,12 @@
 import { optional } from 'superstruct';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
-import { shortened, summaryOfRecord } from '#audit/summaries/summary.js';
+import {
+  type CallSummary,
+  type RecordedSummary,
+  shortened,
+  summaryOfRecord,
+} from '#audit/summaries/summary.js';
 import { RULE_ID } from '#client/calls/call-rules.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
@@ -21,7 +26,6 @@ import { canonicalEntity } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
-import { explain } from '../../decisions/summaries/explain.js';
 import { devices } from '../../devices/contract.js';
 import { type AuditPage, auditChainer } from '../contract.js';
 import { auditProblems } from '../problems.js';
@@ -45,109 +49,122 @@ type AuditQuery = {
   readonly [Name in 'kind' | 'principal' | 'decision' | 'since' | 'until']?: string | undefined;
 };
 
-const readAudit = defineRoute({
-  operationId: 'readAudit',
-  summary: 'List audit records in order, or with `tail` the newest ones first',
-  method: 'GET',
-  path: '/api/v1/audit',
-  callers: ['auditor'],
-  query: fields({
-    after: optional(
-      count('Only records with a greater sequence number. If omitted, starts at the first record.'),
-    ),
-    limit: optional(
-      integerBetween(1, PAGE_LIMIT_MAX, 'Maximum records per page.', PAGE_LIMIT_DEFAULT),
-    ),
-    kind: optional(
-      textLike(KIND_PATTERN, 'a kind such as device.revoked', 'Only records of this kind.'),
-    ),
-    principal: optional(
-      textLike(
-        ENTITY_NAME,
-        'an entity such as Agent::a',
-        'Only decisions for this principal, in the form `Type::id`.',
+/** Adds the rules' messages and the approvers' names, which only other modules know. */
+type Explain = (
+  ask: Ask,
+  recorded: ReadonlyMap<string, RecordedSummary>,
+) => Promise<Map<string, CallSummary>>;
+
+const readAudit = (explain: Explain) =>
+  defineRoute({
+    operationId: 'readAudit',
+    summary: 'List audit records in order, or with `tail` the newest ones first',
+    method: 'GET',
+    path: '/api/v1/audit',
+    callers: ['auditor'],
+    query: fields({
+      after: optional(
+        count(
+          'Only records with a greater sequence number. If omitted, starts at the first record.',
+        ),
       ),
-    ),
-    decision: optional(
-      textLike(
-        /^(allow|deny|needs_approval)$/,
-        'allow, deny or needs_approval',
-        'Only decisions with this outcome.',
+      limit: optional(
+        integerBetween(1, PAGE_LIMIT_MAX, 'Maximum records per page.', PAGE_LIMIT_DEFAULT),
       ),
-    ),
-    actor: optional(nameWithText('Only events whose `by.id` is this user, token name or ID.')),
-    target: optional(nameWithText('Only events that concern this ID or name.')),
-    orTarget: optional(nameWithText('With `target`: also events that concern this ID.')),
-    rule: optional(
-      textLike(RULE_ID, 'the ID of a policy rule', 'Only decisions with this reason.'),
-    ),
-    user: optional(userName()),
-    program: optional(
-      textLike(
-        /^[^\s\p{Cc}]{0,255}[^\s\p{Cc}/\\]$/u,
-        'the name of a program, such as kubectl',
-        'Only commands that run this program, anywhere in their command line.',
+      kind: optional(
+        textLike(KIND_PATTERN, 'a kind such as device.revoked', 'Only records of this kind.'),
       ),
-    ),
-    exception: optional(
-      nameWithText('Only calls that an exception allowed: its request’s ID, or its rule’s.'),
-    ),
-    since: optional(instant('Only records at or after this time.')),
-    until: optional(instant('Only records before this time.')),
-    tail: optional(
-      integerBetween(1, PAGE_LIMIT_MAX, 'Return this many of the newest records, newest first.'),
-    ),
-    before: optional(count('With `tail`: only records with a smaller sequence number.')),
-    archives: archivesParameter,
-  }),
-  answers: [
-    {
-      status: 200,
-      description:
-        'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
-        'and whether it has found a changed record. `omitted` names what was not searched. ' +
-        '`user` selects what a user, their devices and the agents that act for them did.',
-      body: auditPage,
+      principal: optional(
+        textLike(
+          ENTITY_NAME,
+          'an entity such as Agent::a',
+          'Only decisions for this principal, in the form `Type::id`.',
+        ),
+      ),
+      decision: optional(
+        textLike(
+          /^(allow|deny|needs_approval)$/,
+          'allow, deny or needs_approval',
+          'Only decisions with this outcome.',
+        ),
+      ),
+      actor: optional(nameWithText('Only events whose `by.id` is this user, token name or ID.')),
+      target: optional(nameWithText('Only events that concern this ID or name.')),
+      orTarget: optional(nameWithText('With `target`: also events that concern this ID.')),
+      rule: optional(
+        textLike(RULE_ID, 'the ID of a policy rule', 'Only decisions with this reason.'),
+      ),
+      user: optional(userName()),
+      program: optional(
+        textLike(
+          /^[^\s\p{Cc}]{0,255}[^\s\p{Cc}/\\]$/u,
+          'the name of a program, such as kubectl',
+          'Only commands that run this program, anywhere in their command line.',
+        ),
+      ),
+      exception: optional(
+        nameWithText('Only calls that an exception allowed: its request’s ID, or its rule’s.'),
+      ),
+      since: optional(instant('Only records at or after this time.')),
+      until: optional(instant('Only records before this time.')),
+      tail: optional(
+        integerBetween(1, PAGE_LIMIT_MAX, 'Return this many of the newest records, newest first.'),
+      ),
+      before: optional(count('With `tail`: only records with a smaller sequence number.')),
+      archives: archivesParameter,
+    }),
+    answers: [
+      {
+        status: 200,
+        description:
+          'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
+          'and whether it has found a changed record. `omitted` names what was not searched. ' +
+          '`user` selects what a user, their devices and the agents that act for them did.',
+        body: auditPage,
+      },
+    ],
+    caching: 'private-entity-tag',
+    handle: async ({ query }, context) => {
+      const live = context.ask(auditChainer);
+      const hasArchives = query.archives === 'true';
+      const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target, rule } = query;
+      const { user, program, exception } = query;
+      const filter = {
+        ...filterOf(query),
+        ...(actor && { actor }),
+        ...(target && { target, orTarget: query.orTarget }),
+        ...(rule && { rule }),
+        ...(user && { user, devices: await devicesOf(context.ask, user) }),
+        ...(program && { program }),
+        ...(exception && { exception: exception.trim() }),
+      };
+      if (tail === undefined) {
+        if (before !== undefined) throw wrongQuery('before', 'omitted unless tail is set');
+        const read = { afterSeq: after ?? -1, limit, ...filter };
+        const page = await (hasArchives ? pageWithArchives(context, read) : live.page(read));
+        return { status: 200, body: pageBody(page, page.nextAfterSeq) };
+      }
+      for (const other of ['after', 'limit'] as const) {
+        if (query[other] !== undefined) throw wrongQuery(other, 'omitted when tail is set');
+      }
+      const older = before === undefined ? {} : { beforeSeq: before };
+      const read = { limit: tail, ...older, ...filter };
+      const page = await (hasArchives ? tailWithArchives(context, read) : live.tail(read));
+      const summaries = await summariesOf(context.ask, explain, fitting(page.records));
+      return { status: 200, body: pageBody(page, page.nextBeforeSeq, summaries) };
     },
-  ],
-  caching: 'private-entity-tag',
-  handle: async ({ query }, context) => {
-    const live = context.ask(auditChainer);
-    const hasArchives = query.archives === 'true';
-    const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target, rule } = query;
-    const { user, program, exception } = query;
-    const filter = {
-      ...filterOf(query),
-      ...(actor && { actor }),
-      ...(target && { target, orTarget: query.orTarget }),
-      ...(rule && { rule }),
-      ...(user && { user, devices: await devicesOf(context.ask, user) }),
-      ...(program && { program }),
-      ...(exception && { exception: exception.trim() }),
-    };
-    if (tail === undefined) {
-      if (before !== undefined) throw wrongQuery('before', 'omitted unless tail is set');
-      const read = { afterSeq: after ?? -1, limit, ...filter };
-      const page = await (hasArchives ? pageWithArchives(context, read) : live.page(read));
-      return { status: 200, body: pageBody(page, page.nextAfterSeq) };
-    }
-    for (const other of ['after', 'limit'] as const) {
-      if (query[other] !== undefined) throw wrongQuery(other, 'omitted when tail is set');
-    }
-    const older = before === undefined ? {} : { beforeSeq: before };
-    const read = { limit: tail, ...older, ...filter };
-    const page = await (hasArchives ? tailWithArchives(context, read) : live.tail(read));
-    const summaries = await summariesOf(context.ask, fitting(page.records));
-    return { status: 200, body: pageBody(page, page.nextBeforeSeq, summaries) };
-  },
-});
+  });
 
 async function devicesOf(ask: Ask, user: string): Promise<string[]> {
   const { items } = await ask(devices).list({ user, after: 0, limit: USER_DEVICES_MAX });
   return items.map(({ id }) => id);
 }
 
-async function summariesOf(ask: Ask, records: readonly ChainedRecord[]): Promise<object[]> {
+async function summariesOf(
+  ask: Ask,
+  explain: Explain,
+  records: readonly ChainedRecord[],
+): Promise<object[]> {
   const recorded = records.flatMap(({ ref, text }) => {
     const summary = summaryOfRecord(text);
     return summary === undefined ? [] : [[ref, shortened(summary)] as const];
@@ -298,9 +315,9 @@ function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
   return { status: 200, body: { seq, hash, at: record.at, record }, ref };
 }
 
-export const auditRoutes = (locate: LocateArchived): readonly Route[] => [
+export const auditRoutes = (locate: LocateArchived, explain: Explain): readonly Route[] => [
   ...byRefRoutes(locate),
-  readAudit,
+  readAudit(explain),
   ...exportRoutes,
   checkpoint,
   rotateKey,

@@ -9,6 +9,7 @@ import type { ReadRecord } from '#audit/verifier/record-line.js';
 import type { Log } from '#runtime/log/log.js';
 import type { CpuPool } from '#runtime/threads/cpu-pool.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
 import type { Verification } from '../contract.js';
 import { badSignatures, type FailedRecord, readIntact } from './record-checks.js';
@@ -17,7 +18,7 @@ import { LogHistory, STEP_RECORDS, type StepResult, VerifiedPrefix } from './ver
 
 /** The first pass does not compete with startup. */
 export const FIRST_PASS_MS = 2_000;
-export const PASS_PERIOD_MS = 24 * 3_600_000;
+export const PASS_PERIOD_MS = DAY_MS;
 /** After a failed record or a storage error. A repair clears the alarm about this soon. */
 export const RETRY_MS = 10_000;
 /** Replicas recognize a restore with a write, and learn of it on a tick, two seconds apart. */

@@ -1,6 +1,7 @@
 /** An operator's acknowledgment of lost writes, which ends the overview's `writes_lost`. */
 import type { Party } from '#audit/format/event.js';
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { type Loss, lossKey, openLosses } from '#storage/lost-writes.js';
 import type { DocumentChange, Store } from '#storage/store.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
@@ -9,7 +10,7 @@ import { BatchEvidence } from '#storage/writes/batch-audit.js';
 import type { AcceptedLosses } from '../contract.js';
 
 /** Longer than a replica stays cut off from the database without being restarted. */
-const ACCEPTED_KEPT_MS = 30 * 24 * 3_600_000;
+const ACCEPTED_KEPT_MS = 30 * DAY_MS;
 
 export async function acceptLosses(
   store: Store,

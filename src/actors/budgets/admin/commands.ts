@@ -18,6 +18,7 @@ import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, unitWarning } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { instantMs, isInstant } from '#runtime/time/instant.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { withBudget } from '../schemas.js';
 import { CLEANUP_COMMANDS, REASON } from './cleanup-commands.js';
 import {
@@ -33,7 +34,7 @@ import {
 } from './cli-output.js';
 
 /** A duration for `--until` is at most a year. */
-const UNTIL_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
+const UNTIL_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
 
 interface TypedAmount {
   readonly text: string;

@@ -5,6 +5,7 @@ import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, instant, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { viewOf } from '#http/schema/view.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import {
   type BudgetSubject,
   budgets,
@@ -115,8 +116,6 @@ function parseRankCursor(after: string): RankSubjects['after'] {
   if (subject === undefined) throw cursorInvalid();
   return { used: Number(used), subject };
 }
-
-const DAY_MS = 86_400_000;
 
 const getBudgetHistory = defineRoute({
   operationId: 'getBudgetHistory',

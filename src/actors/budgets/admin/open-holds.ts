@@ -2,6 +2,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { Store } from '#storage/store.js';
 import type { GatewaysState } from '../../gateways/views/state.js';
 import type { HoldPage, ListHolds, OpenHold, ReleaseAsAdmin } from '../contract.js';
@@ -17,7 +18,7 @@ const HOLDERS_MAX = 10_000;
 
 export interface HoldSources {
   readonly store: Pick<Store, 'listDocuments'>;
-  readonly gateways: GatewaysState;
+  readonly gateways: Followed<GatewaysState>;
   readonly known: KnownBudgets;
   readonly nowMs: number;
 }

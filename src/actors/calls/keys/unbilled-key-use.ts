@@ -5,9 +5,10 @@
 import { isBilled } from '#client/calls/call-record.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { documentName, type Store } from '#storage/store.js';
 import type { RecordedCall } from '../contract.js';
-import { DAY_MS, TOTALS_DAYS } from '../records/call-store.js';
+import { TOTALS_DAYS } from '../records/call-store.js';
 import type { Days } from '../totals/days.js';
 
 const KIND = 'call-key-use';

@@ -4,9 +4,9 @@
  */
 
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { documentName, type Store } from '#storage/store.js';
 import type { SessionRepository } from '../contract.js';
-import { DAY_MS } from '../records/call-store.js';
 
 export const SESSIONS_KIND = 'call-sessions';
 /** Far more than a user runs at a time. Every prompt renews its session's entry. */

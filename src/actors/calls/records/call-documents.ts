@@ -9,6 +9,7 @@ import { fromJson } from '#runtime/json.js';
 import { silentLog } from '#runtime/log/log.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import {
   type DocumentChange,
   documentName,
@@ -36,7 +37,6 @@ import {
   type CallFilter,
   type CallQuery,
   type CallStore,
-  DAY_MS,
   type DailyTotal,
   digestOf,
   earliest,

@@ -6,6 +6,7 @@
 import { hash } from 'node:crypto';
 import { isBilled } from '#client/calls/call-record.js';
 import { parseNumberedId } from '#runtime/numbered-id.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { HourlyCount, RuleCount } from '../rules/rule-counts.js';
 
 /** The dimensions that a client reports about itself. */
@@ -185,7 +186,6 @@ export const SESSION_CALLS_MAX = 5_000;
 export const RANKED_CALLS_MAX = 200_000;
 /** A year of 1,000 engineers takes seconds to sum. The console waits 12 s, and `halo` 15 s. */
 export const REPORT_DEADLINE_MS = 10_000;
-export const DAY_MS = 86_400_000;
 export const TOTALS_DAYS = 400;
 /** A prompt that runs for longer than this counts again. */
 export const PROMPT_KEPT_MS = 2 * DAY_MS;

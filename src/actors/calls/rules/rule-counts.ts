@@ -3,8 +3,9 @@
  * the call records, so they cost a call nothing and agree with the activity log.
  */
 
+import { HOUR_MS } from '#runtime/time/units.js';
+
 export const RULE_COUNT_KIND = 'call-rule-count';
-export const HOUR_MS = 3_600_000;
 /** The period that the Policy screen reports. */
 export const RULE_WINDOW_MS = 7 * 24 * HOUR_MS;
 /** In place of a rule: each call once, however many rules stopped it. */

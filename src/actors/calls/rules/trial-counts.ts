@@ -4,8 +4,9 @@
  */
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { documentName, type Store } from '#storage/store.js';
-import { type CallFilter, DAY_MS } from '../records/call-store.js';
+import type { CallFilter } from '../records/call-store.js';
 import { ANY_RULE } from './rule-counts.js';
 
 const TRIAL_KIND = 'call-trial';

@@ -4,6 +4,7 @@
  */
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import {
   type DocumentChange,
   type DocumentKey,
@@ -12,8 +13,7 @@ import {
   type Locked,
   type Store,
 } from '#storage/store.js';
-import { DAY_MS, digestOf, TOTALS_DAYS } from '../records/call-store.js';
-import { HOUR_MS } from '../rules/rule-counts.js';
+import { digestOf, TOTALS_DAYS } from '../records/call-store.js';
 import { OTHER } from '../settings.js';
 import type { Days } from '../totals/days.js';
 import type { AddSeatCalls } from './contract.js';

@@ -2,9 +2,9 @@
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { failure, toError } from '#runtime/failure.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { DAY_MS, MINUTE_MS } from '#runtime/time/units.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { callProblems } from '../problems.js';
-import { DAY_MS } from '../records/call-store.js';
 
 const LABEL = 'usage-token';
 const TOKEN = /^(halo_usage_([\w-]{1,64})\.(\d{1,15}))\.([\da-f.]{1,128})$/;
@@ -12,7 +12,6 @@ const TOKEN = /^(halo_usage_([\w-]{1,64})\.(\d{1,15}))\.([\da-f.]{1,128})$/;
 const TOKEN_TTL_MS = 7 * DAY_MS;
 /** A busy session exports every five seconds, so this serves 25 of them. */
 export const EXPORTS_PER_MINUTE_MAX = 300;
-const MINUTE_MS = 60_000;
 /** The devices that export within one minute. */
 const DEVICES_MAX = 50_000;
 

@@ -1,6 +1,6 @@
 /** Calendar days as `YYYY-MM-DD`. */
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
-import { DAY_MS } from '../records/call-store.js';
+import { DAY_MS } from '#runtime/time/units.js';
 
 /** Every time zone's day begins at a multiple of 15 minutes, so dates are cached per such slot. */
 const SLOT_MS = 15 * 60_000;

@@ -1,6 +1,7 @@
 /** Tracks when each session last ran its hook, and flags devices that ran tools without it. */
 
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { type DocumentKey, newRow, type RowKey, type Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -15,10 +16,10 @@ const NOTED_EVERY_MS = 10_000;
 /** Covers `NOTED_EVERY_MS`, and the time that a gateway's report can take to arrive. */
 const MARGIN_MS = 30_000;
 /** The longest period that a report can cover. */
-export const WITHIN_MS_MAX = 3_600_000;
+export const WITHIN_MS_MAX = HOUR_MS;
 const SESSION_KEPT_MS = 2 * WITHIN_MS_MAX;
 /** Expires the flag of a device that is no longer used. */
-const MISSING_KEPT_MS = 7 * 86_400_000;
+const MISSING_KEPT_MS = 7 * DAY_MS;
 const MISSING_LISTED_MAX = 100;
 
 interface SessionState {

@@ -10,12 +10,13 @@ import {
   time,
   word,
 } from '#http/schema/schema.js';
+import { DAY_MS } from '#runtime/time/units.js';
 
 export const MANDATE_TYPE = 'halo-mandate+jwt';
 export const MANDATE_BYTES_MAX = 8_192;
 export const USES_MAX = 10_000;
 /** Lifted kills are retained for eight days, so a mandate expires before a kill is forgotten. */
-export const LIFETIME_MAX_MS = 7 * 86_400_000;
+export const LIFETIME_MAX_MS = 7 * DAY_MS;
 export const LISTED_MAX = 1_000;
 /** A type and an ID of full length. */
 const ENTITY_LENGTH_MAX = 1_024;

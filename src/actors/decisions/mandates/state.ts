@@ -3,6 +3,7 @@
 import { mayActAs } from '#identity/roles.js';
 import type { Policy } from '#policy/policy.js';
 import { fromJson } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 import { isDeprovisioned } from '../../directory/views/user-block.js';
 import { rolesFile, rolesOf } from '../../sessions/settings.js';
@@ -13,7 +14,7 @@ import { mandatesFile } from './settings.js';
 
 export const MANDATE_KIND = 'mandate';
 /** How long a mandate stays listed after it expires. */
-export const MANDATE_KEPT_MS = 90 * 86_400_000;
+export const MANDATE_KEPT_MS = 90 * DAY_MS;
 
 export interface Mandate extends MandateTerms {
   readonly ref: string;

@@ -8,16 +8,16 @@
 import { OutdatedCredentials } from '#identity/auth-cache.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import { MultiMap } from '#runtime/collections/multi-map.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS, type SharedStreams } from '#runtime/streams/shared-view.js';
 import { decodeEnvelope, encodeEnvelope, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../../directory/views/shared-view.js';
-import type { DirectoryState } from '../../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../../directory/views/state.js';
 import { isUserKilled } from '../../directory/views/user-block.js';
 import type { KillTarget } from '../../kill-list/contract.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import { KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 
 export const DEVICES_STREAM = 'devices';
 
@@ -112,8 +112,8 @@ export const devicesView: SharedStreams<DeviceRecords, DeviceChange, StoredRecor
 /** The devices actor's state: the shared records, and what only this actor tracks. */
 export class DevicesState extends DeviceRecords {
   /** This actor enforces only kills of devices and users. */
-  readonly kills = new KillListState();
-  readonly directory: DirectoryState;
+  readonly kills: Followed<KillListState> = new KillListState();
+  readonly directory: Followed<DirectoryState>;
   readonly bindings;
   /** Users for whom `revokeEnded` may have something to write. */
   readonly unsettled = new Set<string>();
@@ -150,7 +150,7 @@ export class DevicesState extends DeviceRecords {
 /** Applies a kill-list record, or a device record that does not arrive through `devicesView`. */
 export function applyRecord(state: DevicesState, stored: StoredRecord): void {
   if (stored.stream === KILL_LIST_STREAM) {
-    const change = applyKillRecord(state.kills, stored);
+    const change = state.kills.follow(stored);
     if (change.type === 'kill') outdateKilled(state, change.entry);
   } else noteChange(state, applyDevicesRecord(state, stored));
 }

@@ -6,6 +6,7 @@
  */
 
 import { KeyIndex } from '#runtime/collections/key-index.js';
+import type { SharedStreams } from '#runtime/streams/shared-view.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
@@ -142,3 +143,11 @@ export function applyDirectory(
   state.named.set(user, stored);
   return stored;
 }
+
+/** User status. Listeners get the changed user, or undefined if a change affects all users. */
+export const directoryView: SharedStreams<DirectoryState, DirectoryUser | undefined, StoredRecord> =
+  {
+    streams: [DIRECTORY_STREAM],
+    emptyState: () => new DirectoryState(),
+    apply: applyDirectory,
+  };

@@ -1,11 +1,12 @@
 /** Determines a caller's teams, using SCIM groups, sign-in groups and linked names. */
 
 import { type Teams, teamsWith } from '#policy/files/teams-file.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { KillListState } from '../../kill-list/views/state.js';
 import type { UserGroups } from './user-groups.js';
 
 export interface TeamViews {
-  readonly groups: UserGroups;
+  readonly groups: Followed<UserGroups>;
   readonly links: { namesOf(user: string): readonly string[] };
 }
 
@@ -35,7 +36,7 @@ export function teamsOf(
 
 function teamsOfNames(
   teams: Teams,
-  groups: UserGroups,
+  groups: Followed<UserGroups>,
   users: readonly string[],
   claimed: readonly string[],
 ): string[] {
@@ -93,7 +94,7 @@ export function teamsLedBy(teams: Teams, { links }: TeamViews, user: string): st
  */
 export function formerTeamsOf(
   teams: Teams,
-  { killedTeams }: KillListState,
+  { killedTeams }: Followed<KillListState>,
   views: TeamViews,
   user: string | undefined,
   agents: readonly string[] = [],

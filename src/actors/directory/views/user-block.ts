@@ -1,4 +1,6 @@
 /** Whether a user is blocked: deprovisioned in the user directory, or on the kill list. */
+
+import type { Followed } from '#runtime/streams/followed.js';
 import type { KillListState } from '../../kill-list/views/state.js';
 import type { DirectoryUser } from '../contract.js';
 import type { DirectoryState } from './state.js';
@@ -11,7 +13,7 @@ export interface UserBlock {
 
 export interface BlockViews {
   readonly directory: Pick<DirectoryState, 'get'>;
-  readonly kills: KillListState;
+  readonly kills: Followed<KillListState>;
   /** A kill is copied to a user's new name only later. With these links, it applies immediately. */
   readonly bindings?: { namesOf(user: string): readonly string[] };
 }
@@ -50,7 +52,7 @@ export function wasDeprovisionedSince(
   return user !== undefined && generation < user.generation;
 }
 
-export function isUserKilled(kills: KillListState, user: string, nowMs: number): boolean {
+export function isUserKilled(kills: Followed<KillListState>, user: string, nowMs: number): boolean {
   return kills.isKilled('user', user, nowMs);
 }
 

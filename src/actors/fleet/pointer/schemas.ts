@@ -1,10 +1,11 @@
 /** The claims of a release pointer, its limits, and its status in the API. */
 import { array, optional, type } from 'superstruct';
 import { count, fields, integerBetween, name, opaque, time, word } from '#http/schema/schema.js';
+import { DAY_MS } from '#runtime/time/units.js';
 
 export const POINTER_TYPE = 'halo-pointer+jwt';
 export const POINTER_BYTES_MAX = 16 * 1024;
-export const POINTER_LIFETIME_MAX_MS = 90 * 86_400_000;
+export const POINTER_LIFETIME_MAX_MS = 90 * DAY_MS;
 
 /** Up to the year 9999, which also rejects milliseconds. */
 const unixTime = integerBetween(0, 253_402_300_799, 'Seconds since the Unix epoch.');

@@ -2,6 +2,7 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { fixedDollars } from '#runtime/text/dollars.js';
 import { fleetProfiles, userProfiles } from './schemas.js';
 
 type Summary = Received<typeof fleetProfiles>;
@@ -54,8 +55,8 @@ function stageFacts({ stage }: Summary): Fact[] {
   const others = share > 0 ? [`${Number((share * 100).toPrecision(3))}% of devices`] : [];
   const who = [...pilot.map((team) => `team ${team}`), ...others].join(' and ');
   const arms = [stage.stable, stage.candidate].map((arm): Fact => {
-    const dollars = ((arm.microusdPerPrompt ?? 0) / 1e6).toFixed(4);
-    const cost = arm.prompts ? `$${dollars} per prompt, prompts: ${arm.prompts}` : 'no prompts';
+    const dollars = fixedDollars(arm.microusdPerPrompt ?? 0, 4);
+    const cost = arm.prompts ? `${dollars} per prompt, prompts: ${arm.prompts}` : 'no prompts';
     return [`  ${arm.version}`, `devices: ${arm.devices}, ${cost}`];
   });
   return [['stage', `${release}, step ${step} of ${steps}: ${who}`], ...arms];

@@ -6,10 +6,11 @@
 import { httpProblems } from '#http/problems/problems.js';
 import { isLiveSecret } from '#identity/rotation.js';
 import { problemError } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import { KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 
 export const GATEWAYS_STREAM = 'gateways';
 
@@ -56,18 +57,26 @@ export class GatewaysState {
    * The gateways actor compares acknowledgments with the kill list's version; the decisions actor
    * enforces the kills.
    */
-  readonly kills = new KillListState();
+  readonly kills: Followed<KillListState> = new KillListState();
   /** Digests of tokens that ended since the last broadcast. */
   pendingBroadcast: string[] = [];
   /** The end time of each token's overlap, by digest, until that end is broadcast. */
   readonly ending = new Map<string, number>();
   /** Whether the `live` broadcast was sent since the actor started. */
   isAnnounced = false;
+
+  /** Applies a record for another module, which does not broadcast. */
+  follow(stored: StoredRecord): void {
+    applyGatewaysRecord(this, stored);
+    // Only the gateways actor drains these, so they would grow without bound here.
+    this.pendingBroadcast = [];
+    this.ending.clear();
+  }
 }
 
 export function applyGatewaysRecord(state: GatewaysState, stored: StoredRecord): void {
   if (stored.stream === KILL_LIST_STREAM) {
-    applyKillRecord(state.kills, stored);
+    state.kills.follow(stored);
     return;
   }
   const record = decodeRecord(stored.body);
@@ -104,16 +113,8 @@ function digestsOf({ digest, previousDigest }: Gateway): readonly string[] {
   return previousDigest === undefined ? [digest] : [digest, previousDigest];
 }
 
-/** `applyGatewaysRecord` for actors that follow the stream but do not broadcast. */
-export function followGateways(state: GatewaysState, stored: StoredRecord): void {
-  applyGatewaysRecord(state, stored);
-  // Only the gateways actor drains these, so they would grow without bound here.
-  state.pendingBroadcast = [];
-  state.ending.clear();
-}
-
 export function requireLiveGateway(
-  state: GatewaysState,
+  state: Followed<GatewaysState>,
   id: string,
   digest: string,
   storeTimeMs: number,

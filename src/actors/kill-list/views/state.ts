@@ -10,6 +10,7 @@
 
 import type { Bindings } from '#identity/bindings/state.js';
 import { indexTeams, type Members, type Teams } from '#policy/files/teams-file.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
@@ -50,6 +51,11 @@ export class KillListState {
   /** By name: each killed team as `teams.yaml` last defined it, as the only one of its `Teams`. */
   readonly killedTeams = new Map<string, Teams>();
 
+  /** The only way in which another module changes its copy of the list. */
+  follow(stored: StoredRecord): KillListRecord {
+    return applyKillRecord(this, stored);
+  }
+
   find(kind: string, id: string): KillEntry | undefined {
     return this.entries.get(targetKey({ kind, id }));
   }
@@ -67,7 +73,7 @@ export class LinkedKillList extends KillListState {
   /** The last lift in each slot, or of each target without one. Expirations do not count. */
   private readonly lifts = new Map<number | string, readonly [name: string, atMs: number]>();
 
-  constructor(readonly links: Bindings) {
+  constructor(readonly links: Followed<Bindings>) {
     super();
   }
 

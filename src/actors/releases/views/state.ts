@@ -1,10 +1,11 @@
 /** The `releases` stream: one record for each release, with its full state. */
 import type { ReleaseConfig } from '#client/releases/assignment.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../../gateways/views/state.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import { GATEWAYS_STREAM, GatewaysState } from '../../gateways/views/state.js';
+import { KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 import type { Release, Trial } from '../contract.js';
 
 export const RELEASES_STREAM = 'releases';
@@ -14,8 +15,8 @@ export class ReleasesState {
   readonly byId = new Map<string, Release>();
   /** The trials that accept reports. */
   readonly byActiveRun = new Map<string, Trial>();
-  readonly gateways = new GatewaysState();
-  readonly kills = new KillListState();
+  readonly gateways: Followed<GatewaysState> = new GatewaysState();
+  readonly kills: Followed<KillListState> = new KillListState();
 
   isKilled({ kind, run }: Trial, nowMs: number): boolean {
     return this.kills.isKilled(kind, run, nowMs);
@@ -72,8 +73,8 @@ export function decodeRelease(body: string): readonly [id: string, release: Rele
 }
 
 export function applyRecord(state: ReleasesState, record: StoredRecord): void {
-  if (record.stream === GATEWAYS_STREAM) followGateways(state.gateways, record);
-  else if (record.stream === KILL_LIST_STREAM) applyKillRecord(state.kills, record);
+  if (record.stream === GATEWAYS_STREAM) state.gateways.follow(record);
+  else if (record.stream === KILL_LIST_STREAM) state.kills.follow(record);
   else {
     const [id, release] = decodeRelease(record.body);
     state.byActiveRun.delete(activeTrial(state.byId.get(id))?.run ?? '');

@@ -3,6 +3,7 @@
  * `requests` stream decodes its records with this.
  */
 
+import { DAY_MS } from '#runtime/time/units.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
@@ -18,7 +19,7 @@ export const ROLE_KIND = 'role';
 export const BUDGET_KIND = 'budget';
 
 /** A request expires if it stays undecided for this long. */
-export const UNDECIDED_MAX_MS = 7 * 86_400_000;
+export const UNDECIDED_MAX_MS = 7 * DAY_MS;
 
 /** Times are in ms since the Unix epoch, on the storage clock. */
 export interface AccessRequest {
@@ -26,7 +27,7 @@ export interface AccessRequest {
   readonly slot: number;
   readonly id: string;
   readonly user: string;
-  /** The user's generation when the request was created; see `directory/state.ts`. */
+  /** The user's generation when the request was created; see `directory/views/state.ts`. */
   readonly generation: number;
   readonly kind: string;
   readonly item: string;

@@ -11,6 +11,7 @@ import { type Fetch, type FetchOptions, fetchWith } from '#http/outbound/fetch.j
 import type { Log } from '#runtime/log/log.js';
 import { backoffMs } from '#runtime/time/backoff.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { ProviderOptions } from '../options.js';
 import { CALL_SECONDS_MAX, unavailable } from './provider-calls.js';
 import { causeOf, rejectionBy } from './provider-failure.js';
@@ -29,7 +30,7 @@ const RETRY_MIN_MS = 500;
 /** Bounds how long a recovered provider stays unused. */
 const RETRY_MAX_MS = 15_000;
 /** When to refresh the metadata. The cached copy is served until the refresh succeeds. */
-const METADATA_TTL_MS = 3_600_000;
+const METADATA_TTL_MS = HOUR_MS;
 /** The minimum time between key fetches that tokens with an unknown `kid` can trigger. */
 const KEYS_COOLDOWN_MS = 5_000;
 export const CLOCK_SKEW_SECONDS = 60;

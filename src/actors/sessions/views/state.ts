@@ -11,16 +11,16 @@ import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { Bindings } from '#identity/bindings/state.js';
 import { KeyIndex } from '#runtime/collections/key-index.js';
 import { MultiMap } from '#runtime/collections/multi-map.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS, type SharedStreams } from '#runtime/streams/shared-view.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { directoryView } from '../../directory/views/shared-view.js';
-import type { DirectoryState } from '../../directory/views/state.js';
+import { type DirectoryState, directoryView } from '../../directory/views/state.js';
 import { isDeprovisioned } from '../../directory/views/user-block.js';
 import { groupsView, type UserGroups } from '../../directory/views/user-groups.js';
-import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import { KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 import { Grants } from '../../requests/views/grants.js';
 import { REQUESTS_STREAM } from '../../requests/views/record.js';
 import { SharedNames } from '../shared-names.js';
@@ -33,7 +33,7 @@ export interface Session {
   readonly slot: number;
   readonly id: string;
   readonly user: string;
-  /** The user's generation at sign-in; see `directory/state.ts`. */
+  /** The user's generation at sign-in; see `directory/views/state.ts`. */
   readonly generation: number;
   readonly signedOut: number;
   readonly groups: readonly string[];
@@ -94,12 +94,12 @@ export const sessionsView: SharedStreams<SessionRecords, SessionChange, StoredRe
 
 /** The sessions actor's state: the shared records, and what only this actor tracks. */
 export class SessionsState extends SessionRecords {
-  readonly kills = new KillListState();
+  readonly kills: Followed<KillListState> = new KillListState();
   readonly grants = new Grants();
-  readonly directory: DirectoryState;
-  readonly peopleGroups: UserGroups;
+  readonly directory: Followed<DirectoryState>;
+  readonly peopleGroups: Followed<UserGroups>;
   readonly outdated = new OutdatedCredentials();
-  readonly bindings: Bindings;
+  readonly bindings: Followed<Bindings>;
   /** Users with an OIDC session whose name may have no binding yet. */
   readonly unseeded = new Set<string>();
 
@@ -137,7 +137,7 @@ export function groupsOf({ peopleGroups }: SessionsState, session: Session): rea
 
 export function applyRecord(state: SessionsState, stored: StoredRecord): void {
   if (stored.stream === KILL_LIST_STREAM) {
-    const change = applyKillRecord(state.kills, stored);
+    const change = state.kills.follow(stored);
     if (change.type === 'kill' && change.entry.kind === 'user')
       outdateAllOf(state, change.entry.id);
     return;

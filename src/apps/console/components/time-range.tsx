@@ -2,10 +2,10 @@
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { nowMs } from '../clock.js';
 import { type Choices, SelectFilter, TextFilter } from './filters.js';
 
-const HOUR_MS = 3_600_000;
 const RANGES: Choices = [
   ['', 'Any time'],
   ['1h', 'Last hour'],

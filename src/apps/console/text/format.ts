@@ -1,8 +1,9 @@
 /** Display formats for amounts, durations and names. */
 
+import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
+
 export type Unit = 'microusd' | 'tokens' | 'requests';
 
-const MICRO = 1_000_000;
 const BIDI_CONTROL = /\p{Bidi_Control}/gu;
 const SPANS = [
   ['day', 86_400],
@@ -26,9 +27,7 @@ export function counted(count: number, noun: string, plural = `${noun}s`): strin
 /** Formats microusd as dollars. An amount below one cent gets up to six decimals. */
 export function amount(value: number, unit: Unit): string {
   if (unit !== 'microusd') return counted(value, unit.slice(0, -1));
-  const maximumFractionDigits = Math.abs(value) < MICRO / 100 ? 6 : 2;
-  const options = { style: 'currency', currency: 'USD', maximumFractionDigits } as const;
-  return (value / MICRO).toLocaleString('en-US', options);
+  return roundedDollars(value, Math.abs(value) < MICROUSD_PER_DOLLAR / 100 ? 6 : 2);
 }
 
 /** A short amount for a chart's axis. */
@@ -40,7 +39,7 @@ export function compactAmount(value: number, unit: Unit): string {
 
 /** The number that a user types or exports: dollars, tokens or requests. */
 export function inputAmount(value: number, unit: Unit): number {
-  return unit === 'microusd' ? value / MICRO : value;
+  return unit === 'microusd' ? value / MICROUSD_PER_DOLLAR : value;
 }
 
 /** An approximate duration in its largest unit, such as `3 hours`. */

@@ -7,12 +7,13 @@ import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 
 /** How soon after a switch to enforce mode an outage fails closed. */
 const POLL_MS = 2_000;
 const CALL_MS_MAX = 3_000;
 /** The lifetime of the starter setup's agent tokens. */
-export const REPEATABLE_MS = 3_600_000;
+export const REPEATABLE_MS = HOUR_MS;
 /** A few models for each of several thousand users. The oldest decisions are dropped first. */
 const DECISIONS_MAX = 20_000;
 

@@ -2,6 +2,7 @@
 import type { AdmissionRequest, Intent, NotAdmitted } from '#client/admissions/admission-types.js';
 import { isBlockedByHolds } from '#client/admissions/hold-plan.js';
 import type { FullBudget, HoldItem } from '#client/budgets/hold-types.js';
+import { fixedDollars, MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { type ErrorCode, Rejection, SEE_MY_ACCESS } from '../errors.js';
 
@@ -178,6 +179,5 @@ function timeText(time: string, nowMs: number): string {
 
 /** Such as `$50.00` or, below a dollar, `$0.012345`. */
 function dollars(microusd: number): string {
-  if (microusd >= 1e6) return `$${(microusd / 1e6).toFixed(2)}`;
-  return `$${(microusd / 1e6).toFixed(6).replace(/0{1,4}$/, '')}`;
+  return microusd >= MICROUSD_PER_DOLLAR ? fixedDollars(microusd, 2) : roundedDollars(microusd, 6);
 }

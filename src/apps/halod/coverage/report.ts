@@ -1,12 +1,13 @@
 /** Reports each agent's state and version. The times of its hook calls stay on the device. */
 import { COVERAGE_REPORT_KIND, coverageFacts } from '#coding-agents/coverage.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Device } from '../device.js';
 import type { Surroundings } from '../setup/installations.js';
 import { readSaved, save } from './saved.js';
 import { type AgentStatus, surveyAgents } from './survey.js';
 
 /** An unchanged report is repeated, in case the server was restored from a backup. */
-const REPEAT_MS = 86_400_000;
+const REPEAT_MS = DAY_MS;
 /** Agents give their API key helper only a few seconds. */
 const REFRESH_MS_MAX = 1_000;
 const SAVED_NAME = 'reported';

@@ -8,6 +8,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { homeOf } from '../home.js';
 import { installationsOf, type Surroundings } from '../setup/installations.js';
 import { commandsIn } from '../status/installed-commands.js';
@@ -16,7 +17,7 @@ import { type Program, Programs } from './programs.js';
 import { readSaved, save } from './saved.js';
 
 /** A version manager's launcher stays the same when the program behind it is updated. */
-const VERSION_MS = 86_400_000;
+const VERSION_MS = DAY_MS;
 
 /** Whose programs run to print their version. `changed` leaves out those that are not set up. */
 export type VersionChecks = 'all' | 'changed' | 'none';

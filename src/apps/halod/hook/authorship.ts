@@ -5,13 +5,13 @@
 import { join, resolve } from 'node:path';
 import type { LocalCall } from '#coding-agents/hooks/actions.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { statsOf } from './disk.js';
 import { textOf } from './project.js';
 import type { SessionActivity } from './session-activity.js';
 import { nameOf, writeNote } from './session-folders.js';
 
 const FOLDER = 'hook-writers';
-const DAY_MS = 86_400_000;
 /** From the hook to the write, which can include the agent's own permission prompt. */
 const WRITE_MS_MAX = 600_000;
 /** Keeps the notes of one call to a few milliseconds. */

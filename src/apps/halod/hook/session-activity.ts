@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import type { RunningCall, SessionSource, Timeline } from '#coding-agents/parts/hook.js';
 import { parseObject } from '#runtime/json.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { attempt } from '../attempt.js';
 import { type LogExcerpt, logSize, readLog } from './call-log.js';
 import { statsOf } from './disk.js';
@@ -21,7 +22,7 @@ const CALL_PREFIX = 'call-';
 /** More than agents run in parallel. Every hook reads these notes. */
 const OPEN_CALLS_MAX = 24;
 /** A working day. Otherwise one forgotten server would claim every file for weeks. */
-const UNSEEN_END_MS = 12 * 3_600_000;
+const UNSEEN_END_MS = 12 * HOUR_MS;
 /** File times come from a clock that lags by up to one tick of the kernel. */
 const TICK_MS = 20;
 /** Some file systems round times down to whole seconds, or to two. */

@@ -3,11 +3,12 @@ import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { attempt } from '../attempt.js';
 import { statsOf } from './disk.js';
 
 /** As long as clients keep a session that can be resumed. */
-const KEPT_MS = 30 * 86_400_000;
+const KEPT_MS = 30 * DAY_MS;
 
 export function nameOf(text: string): string {
   return hash('sha256', text).slice(0, 32);

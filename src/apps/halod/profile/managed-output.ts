@@ -18,6 +18,7 @@ import {
   MINIMUM_KEY,
 } from '#coding-agents/profiles/client-version.js';
 import { type Settings, settingsOf } from '#coding-agents/profiles/entries.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Host } from '../host.js';
 import type { StateDirectory } from '../state.js';
 import { PROFILE_MS, startProfileRefresh } from '../upkeep.js';
@@ -26,7 +27,7 @@ import { readCache } from './cache.js';
 import { type Consent, readConsent } from './consent.js';
 
 /** A device that cannot learn of a corrected bound must not stay locked out. */
-const BOUNDS_MS = 86_400_000;
+const BOUNDS_MS = DAY_MS;
 
 export function printManagedOutput(
   state: () => StateDirectory,

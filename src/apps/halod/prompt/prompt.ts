@@ -15,6 +15,7 @@ import type { HookEvent } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { withAsciiOutput } from '../ascii-output.js';
 import { HookRuns } from '../coverage/hook-runs.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
@@ -31,7 +32,7 @@ import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 const WAIT_MS = 400;
 const POLL_MS = 10;
 /** An older response may describe a limit that has been raised since. */
-const USABLE_MS = 3_600_000;
+const USABLE_MS = HOUR_MS;
 /** More would crowd out the user's work. The rest follow with the next prompts. */
 const SHOWN_MAX = 4;
 const SESSION_ID = /^[!-~]{1,128}$/;

@@ -7,9 +7,10 @@ import { calls } from '#actors/calls/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 
 /** Every prompt and overview asks whether a key is in use, and the answer reads storage. */
-const CACHED_MS = { used: 3_600_000, unused: 10_000 };
+const CACHED_MS = { used: HOUR_MS, unused: 10_000 };
 const CACHED_KEYS_MAX = 10_000;
 
 /** By key ID, on the monotonic clock. */

@@ -2,12 +2,13 @@
 import { brokenLogNextStep } from '#actors/audit-chain/verification/broken-log.js';
 import type { ReplicaStatus } from '#actors/leader/contract.js';
 import type { View } from '#http/schema/view.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
 
 /** Three daily passes. */
-const OVERDUE_MS = 3 * 24 * 3_600_000;
+const OVERDUE_MS = 3 * DAY_MS;
 
 /** At most one, because the replicas share the log. */
 export function verificationProblems(all: readonly ReplicaStatus[], nowMs: number): Problem[] {

@@ -1,5 +1,6 @@
 /** The overview's check of the daily backup. */
 import type { View } from '#http/schema/view.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { BACKUP_STATUS_FILE, type BackupStatus, readBackupStatus } from '../backup-status.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
@@ -14,9 +15,9 @@ declare module '#http/routes/route.js' {
 type Problem = View<typeof overviewProblem>;
 
 /** The timeout of halos-backup.service. */
-const RUN_MAX_MS = 4 * 3_600_000;
+const RUN_MAX_MS = 4 * HOUR_MS;
 /** A day has up to 25 hours. */
-const AGE_MAX_MS = 25 * 3_600_000 + RUN_MAX_MS;
+const AGE_MAX_MS = 25 * HOUR_MS + RUN_MAX_MS;
 const TURN_OFF = `If you have turned backups off, delete ${BACKUP_STATUS_FILE}.`;
 
 export async function checkBackups({

@@ -3,12 +3,12 @@ import { fleet } from '#actors/fleet/contract.js';
 import type { FleetFacts } from '#actors/fleet/metrics.js';
 import type { PointerStatus } from '#actors/fleet/pointer/contract.js';
 import type { View } from '#http/schema/view.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
 
-const HOUR_MS = 3_600_000;
 const RENEW = 'Sign a new pointer with `halo fleet sign-pointer`, and publish it.';
 
 /**

@@ -3,12 +3,13 @@ import { leader, type ReplicaStatus, type Replicas } from '#actors/leader/contra
 import { replicaList } from '#actors/leader/schemas.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import type { View } from '#http/schema/view.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 /** Long enough to be noticed. The System screen keeps the replica for a day. */
-const VANISHED_REPORTED_MS = 3_600_000;
+const VANISHED_REPORTED_MS = HOUR_MS;
 /** A crash loop leaves many. */
 const VANISHED_LISTED_MAX = 50;
 

@@ -3,10 +3,10 @@
 import type { Ask } from '#runtime/actors/contract.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { expiringKeys } from '../api-keys/key-usage.js';
 import type { Notice } from './notices.js';
 
-const DAY_MS = 86_400_000;
 /** After the first warning, it is repeated when this many days are left. */
 const REPEATED_AT_DAYS = [7, 3, 1];
 const KEYS_MAX = 5;

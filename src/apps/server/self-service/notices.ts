@@ -12,13 +12,12 @@ import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { type OwnBudget, ownBudgets, type Spender } from './own-budgets.js';
 import type { notice } from './schemas.js';
 
 export type Notice = View<typeof notice>;
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** A last warning, after the one at the budget's `alertAt`. */
 const LAST_WARNING_AT = 0.95;
 /** How long a warning of a `total` budget is not repeated. */

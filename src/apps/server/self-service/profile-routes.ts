@@ -9,10 +9,10 @@ import { stagingOf } from '#actors/fleet/profiles/staging.js';
 import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
 import { fields, name, userName } from '#http/schema/schema.js';
 import { CodedError } from '#runtime/failure.js';
+import { DAY_MS } from '#runtime/time/units.js';
 
 type Stage = NonNullable<FleetProfiles['stage']>;
 
-const DAY_MS = 86_400_000;
 /** Bounds the report for a step that has waited for months. */
 const COST_DAYS_MAX = 30;
 

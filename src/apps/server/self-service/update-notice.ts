@@ -2,10 +2,11 @@
 import { isBehind, serverVersion } from '#actors/fleet/outdated.js';
 import { UPDATE_NOTICE } from '#coding-agents/hooks/update-notice.js';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { Notice } from './notices.js';
 
 /** A day, and the hour for which a device may keep a notice before it shows it. */
-const QUIET_MS = 25 * 3_600_000;
+const QUIET_MS = 25 * HOUR_MS;
 /** The last release without `halod update`. */
 const LAST_WITHOUT_UPDATE = '1.1.0';
 

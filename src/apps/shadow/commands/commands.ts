@@ -7,6 +7,7 @@ import { DATA_OPTIONS, givenPath } from '#cli/options/data-location.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { type Console, factsText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { fixedDollars } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { type Compared, Comparison, comparisonText } from '../comparison.js';
 import { readShadowConfig } from '../config.js';
@@ -29,7 +30,6 @@ export interface ShadowCommand {
 }
 
 const JSON_OPTION = { name: 'json', help: 'Print JSON instead of a table' };
-const MICROUSD = 1_000_000;
 
 const exportPairs: ShadowCommand = {
   name: 'export-pairs',
@@ -128,7 +128,7 @@ const budget: ShadowCommand = {
       console.out(`${JSON.stringify(value)}\n`);
       return;
     }
-    const dollars = (amount: number): string => `$${(amount / MICROUSD).toFixed(6)}`;
+    const dollars = (amount: number): string => fixedDollars(amount, 6);
     const facts: (readonly [string, string])[] = [
       ['budget', status.scope],
       ['limit', dollars(limit)],

@@ -2,13 +2,14 @@
 import root from 'tap';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import { CallDocuments } from '#actors/calls/records/call-documents.js';
-import { DAY_MS, type Grouping } from '#actors/calls/records/call-store.js';
+import type { Grouping } from '#actors/calls/records/call-store.js';
 import { repositoriesFile } from '#actors/calls/settings.js';
 import { dailyTotals } from '#actors/calls/state.js';
 import { Days } from '#actors/calls/totals/days.js';
 import { readSettings } from '#policy/files/settings-file.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { matches } from '#test/fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '#test/fixtures/replicas/each-backend.js';
 

@@ -2,7 +2,7 @@
 import root from 'tap';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import { KeyUsageReader } from '#actors/calls/keys/key-usage.js';
-import { DAY_MS, noMeasures, type SpendQuery } from '#actors/calls/records/call-store.js';
+import { noMeasures, type SpendQuery } from '#actors/calls/records/call-store.js';
 import { TableEviction } from '#actors/calls/records/eviction-tables.js';
 import { recordCall } from '#actors/calls/records/record-call.js';
 import { TOTALS, userDayKey } from '#actors/calls/seats/documents.js';
@@ -14,6 +14,7 @@ import { actorClients, clientOf } from '#runtime/actors/contract.js';
 import { failure } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Sql } from '#storage/sql.js';
 import { matches, rejectsWith } from '#test/fixtures/match.js';
 import { onEachBackend, onPostgres } from '#test/fixtures/replicas/each-backend.js';

@@ -2,10 +2,10 @@
 import root from 'tap';
 import { openCallStore } from '#actors/calls/actor.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
-import { DAY_MS } from '#actors/calls/records/call-store.js';
-import { HOUR_MS, hourlyCounts } from '#actors/calls/rules/rule-counts.js';
+import { hourlyCounts } from '#actors/calls/rules/rule-counts.js';
 import { rulesOf } from '#client/calls/call-rules.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { matches } from '#test/fixtures/match.js';
 import {
   type BackendReplica,

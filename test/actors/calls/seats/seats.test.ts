@@ -1,9 +1,9 @@
 /** Seat usage is counted once, within limits, and apart from spend, on both backends. */
 import root from 'tap';
 import { calls } from '#actors/calls/contract.js';
-import { DAY_MS } from '#actors/calls/records/call-store.js';
 import { EXPORTS_PER_MINUTE_MAX, UsageTokens } from '#actors/calls/seats/tokens.js';
 import { readExport } from '#coding-agents/claude-code/usage-events.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { matches, rejectsWith, throwsWith } from '#test/fixtures/match.js';
 import { apiRequest, logExport, MARKER } from '#test/fixtures/otlp-export.js';
 import { type BackendReplica, onEachBackend } from '#test/fixtures/replicas/each-backend.js';

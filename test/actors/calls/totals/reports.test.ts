@@ -3,12 +3,12 @@
 import root from 'tap';
 import { openCallStore } from '#actors/calls/actor.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
-import { DAY_MS } from '#actors/calls/records/call-store.js';
 import { rangeOf } from '#actors/calls/state.js';
 import { addDays, Days } from '#actors/calls/totals/days.js';
 import { NumberedIds } from '#runtime/numbered-id.js';
 import { seededRandom, systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { matches, rejectsWith } from '#test/fixtures/match.js';
 import { onEachBackend } from '#test/fixtures/replicas/each-backend.js';
 

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { DAY_MS } from '#runtime/time/units.js';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, Subject } from '../../api/types.js';
@@ -106,7 +107,7 @@ export function override(budget: Budget, of?: Subject): Action<Subject> {
       return { subject: id, label };
     },
     request: ({ subject = of?.subject ?? '', limit = '', days, reason }, startMs) => {
-      const until = days ? new Date(startMs + Number(days) * 86_400_000).toISOString() : undefined;
+      const until = days ? new Date(startMs + Number(days) * DAY_MS).toISOString() : undefined;
       const body = { limit: typedAmount(limit, unit), until, reason };
       return { method: 'PUT', url: path`/budgets/${name}/limits/${subject}`, body };
     },

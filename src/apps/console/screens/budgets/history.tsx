@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
+import { DAY_MS } from '#runtime/time/units.js';
 import { get, path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, History } from '../../api/types.js';
@@ -25,7 +26,6 @@ const RANGES = [
   ['', '30 days'],
   ['90', '90 days'],
 ] as const;
-const DAY_MS = 86_400_000;
 const LABEL = new Intl.DateTimeFormat('en-US', { month: 'short', day: 'numeric', timeZone: 'UTC' });
 
 const labelOf = ({ date }: Day): string => LABEL.format(new Date(date));

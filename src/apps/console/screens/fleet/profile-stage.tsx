@@ -1,5 +1,6 @@
 /** The step of a profile's rollout, with the devices and the cost per prompt of both versions. */
 import type { VNode } from 'preact';
+import { fixedDollars } from '#runtime/text/dollars.js';
 import type { FleetProfiles } from '../../api/types.js';
 import { Card, Named } from '../../components/layout.js';
 import { type Column, Rows } from '../../components/table.js';
@@ -14,7 +15,7 @@ const COLUMNS: Column<Arm>[] = [
   ['Prompts', ({ prompts = 0 }) => prompts, 'number'],
   [
     'Cost per prompt',
-    ({ microusdPerPrompt: cost }) => (cost === undefined ? '—' : `$${(cost / 1e6).toFixed(4)}`),
+    ({ microusdPerPrompt: cost }) => (cost === undefined ? '—' : fixedDollars(cost, 4)),
     'number',
   ],
 ];

@@ -1,6 +1,7 @@
 /** The models and prices of the running gateways, and client setup instructions. */
 
 import type { VNode } from 'preact';
+import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
 import { useResource } from '../../api/resource.js';
 import type { Catalog } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Notice, Page } from '../../components/layout.js';
@@ -13,10 +14,9 @@ type Model = Catalog['models'][number];
 
 const POLL_MS = 5_000;
 const SOURCES = { file: 'Price file', catalog: 'Catalog', fallback: 'Fallback' } as const;
-const DOLLARS = { style: 'currency', currency: 'USD', maximumFractionDigits: 4 } as const;
 
 const dollars = (price: number | undefined): string =>
-  price?.toLocaleString('en-US', DOLLARS) ?? '';
+  price === undefined ? '' : roundedDollars(price * MICROUSD_PER_DOLLAR, 4);
 const isPattern = ({ name }: Model): boolean => name.endsWith('*');
 /** A model has a row for each of its APIs. */
 const keyOf = ({ dialect, name }: Model): string => `${dialect} ${name}`;

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { DAY_MS } from '#runtime/time/units.js';
 import { useSession } from '../../api/session.js';
 import type { Device, Me, Session } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
@@ -23,7 +24,7 @@ import { Connections } from './connections.js';
 import { Catalog } from './offers.js';
 import { LedTeams } from './team.js';
 
-const SIGN_IN_WARNING_MS = 5 * 86_400_000;
+const SIGN_IN_WARNING_MS = 5 * DAY_MS;
 
 function whyNotEnroll(
   { allowed, reason, maxDevices = 0 }: Me['enrollment'],

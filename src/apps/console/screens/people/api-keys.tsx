@@ -3,6 +3,7 @@
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { readAmount } from '#runtime/text/amount.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import { path, withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -20,7 +21,6 @@ import { UserLink } from '../links.js';
 import { REPORT_POLL_MS } from '../spend/report.js';
 
 const CURSOR = 'keys-cursor';
-const DAY_SECONDS = 86_400;
 const EXPIRES_SOON_MS = 14 * DAY_SECONDS * 1000;
 
 const dollars = (microusd: number): string => amount(microusd, 'microusd');

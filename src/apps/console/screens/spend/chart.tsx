@@ -1,19 +1,12 @@
 /** Daily spend as stacked bars. They are plain elements, so they follow the theme and the width. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { SpendReport } from '../../api/types.js';
 import { Empty } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { compactAmount } from '../../text/format.js';
-import {
-  DAY_MS,
-  type Dimension,
-  dollars,
-  nameOf,
-  type Scope,
-  type SpendItem,
-  useSpend,
-} from './report.js';
+import { type Dimension, dollars, nameOf, type Scope, type SpendItem, useSpend } from './report.js';
 
 /** One series per chart color. */
 const SERIES_MAX = 6;

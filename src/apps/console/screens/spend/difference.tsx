@@ -1,10 +1,11 @@
 /** Explains why a budget's usage differs from the spend report for the same subject and period. */
 import type { VNode } from 'preact';
+import { DAY_MS } from '#runtime/time/units.js';
 import { withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, SpendReport, Subject } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
-import { DAY_MS, dollars } from './report.js';
+import { dollars } from './report.js';
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 

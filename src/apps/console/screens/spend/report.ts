@@ -20,7 +20,6 @@ export type SpendItem = SpendReport['items'][number];
 
 /** Reports sum many rows, so they are polled less often than lists. */
 export const REPORT_POLL_MS = 15_000;
-export const DAY_MS = 86_400_000;
 
 /** Selects the calls to show. */
 export interface Scope {

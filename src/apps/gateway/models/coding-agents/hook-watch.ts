@@ -14,6 +14,7 @@ import type { ConversationItem } from '#coding-agents/parts/gateway.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { isRecord } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { JsonObject } from '../../http/json-object.js';
 
 /** Results needed for a report. A single one could be a quirk of the client. */
@@ -24,7 +25,7 @@ const MARKS_MAX = 10_000;
 const ITEMS_MAX = 128;
 const ID_LENGTH_MAX = 128;
 /** The longest `withinMs` that the server accepts. */
-const WITHIN_MS_MAX = 3_600_000;
+const WITHIN_MS_MAX = HOUR_MS;
 /** Within the margin that the server allows for a report's delay. */
 const REPORT_MS_MAX = 10_000;
 const REPORTS_MAX = 64;

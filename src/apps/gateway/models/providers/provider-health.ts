@@ -5,6 +5,7 @@
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { backoffMs } from '#runtime/time/backoff.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { Model } from '../../config/config.js';
 import { type ProviderFailure, STALLED, STREAM_BROKEN } from './provider-errors.js';
 
@@ -18,7 +19,7 @@ const PROBE_MS = 30_000;
 /** A provider and model are no longer reported as failing this long after their pause has ended. */
 const REPORTED_MS = 120_000;
 /** An account does not recover without help, and only a new session probes it. */
-const ACCOUNT_REPORTED_MS = 3_600_000;
+const ACCOUNT_REPORTED_MS = HOUR_MS;
 /** With a model pattern such as `claude-*`, clients can send any number of names. */
 const PAIRS_MAX = 1_000;
 /** Sessions leave their prompt caches once this many callers have failed in a row. */

@@ -2,6 +2,7 @@
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_CHECKPOINT, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
 import { isRecord } from '#runtime/json.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import { isRepeat } from '#storage/writes/redo.js';
 import { type Branch, Branches, type KeptLog } from './branches.js';
 import { changesOf, enteredEpoch, KIND_RETIRED, textAt } from './changes.js';
@@ -16,7 +17,7 @@ import {
 import type { LogSource } from './sources.js';
 
 /** An older final export is more likely left over from an earlier restore. */
-const FINAL_FOR_MS = 24 * 3_600_000;
+const FINAL_FOR_MS = DAY_MS;
 
 export interface LostHistory {
   /** The history that was current just before the restore. Undefined if no source has one. */

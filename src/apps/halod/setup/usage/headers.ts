@@ -1,6 +1,7 @@
 /** `halod token --usage`: the headers of Claude Code's telemetry. They have no other credential. */
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { Device } from '../../device.js';
 import { homeOf } from '../../home.js';
 import type { Surroundings } from '../installations.js';
@@ -8,7 +9,7 @@ import { noteVariable } from './collectors.js';
 import { refreshUsage, savedUsage } from './saved.js';
 
 /** The client reuses the headers for about half an hour. */
-const REMAINING_MS_MIN = 3_600_000;
+const REMAINING_MS_MIN = HOUR_MS;
 /** Only after a week without upkeep. The client waits for this at most when it exits. */
 const ATTEMPT_MS = 1_000;
 
