@@ -4,14 +4,14 @@
  */
 import { isBilled } from '#client/calls/call-record.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
-import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
-import { documentName, type Store } from '#storage/store.js';
+import type { Store } from '#storage/store.js';
+import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { RecordedCall } from '../contract.js';
 import { TOTALS_DAYS } from '../records/call-store.js';
 import type { Days } from '../totals/days.js';
 
-const KIND = 'call-key-use';
+const LAST_DAYS = new DocumentKind<string>('call-key-use', TOTALS_DAYS * DAY_MS);
 /** The keys that are used on one day. Further ones only cost more commits. */
 const CACHED_KEYS_MAX = 10_000;
 
@@ -30,25 +30,15 @@ export class UnbilledKeyUse {
       const known = latest.get(call.key) ?? this.stored.get(call.key) ?? '';
       if (day > known) latest.set(call.key, day);
     }
-    if (latest.size === 0) return;
-    const rows = [...latest.keys()].map((id) => ({ kind: KIND, id }));
-    const work = { streams: [], position: await this.store.position(), rows };
-    await this.store.commit(work, ({ documents: found, storeTimeMs }) => {
-      const expiresAtMs = storeTimeMs + TOTALS_DAYS * DAY_MS;
-      const documents = [...latest].flatMap(([id, day]) => {
-        const before: string = fromJson(found.get(documentName({ kind: KIND, id }))?.body ?? '""');
-        const body = JSON.stringify(day);
-        return day > before ? { op: 'put' as const, kind: KIND, id, body, expiresAtMs } : [];
-      });
-      return { documents };
+    await LAST_DAYS.update(this.store, [...latest.keys()], (before, { id }) => {
+      const day = latest.get(id) ?? '';
+      return day > (before ?? '') ? day : undefined;
     });
     for (const [id, day] of latest) this.stored.set(id, day);
   }
 
   /** The days by key ID. */
-  async of(ids: readonly string[]): Promise<Map<string, string>> {
-    if (ids.length === 0) return new Map();
-    const found = await this.store.documents(ids.map((id) => ({ kind: KIND, id })));
-    return new Map(found.map(({ id, body }) => [id, fromJson(body) as string]));
+  of(ids: readonly string[]): Promise<Map<string, string>> {
+    return LAST_DAYS.read(this.store, ids);
   }
 }

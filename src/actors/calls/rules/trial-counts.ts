@@ -3,15 +3,15 @@
  * refer to other records and hold no command, so the text expires and is erased with those.
  */
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
-import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
-import { documentName, type Store } from '#storage/store.js';
+import type { Store } from '#storage/store.js';
+import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { CallFilter } from '../records/call-store.js';
 import { ANY_RULE } from './rule-counts.js';
 
-const TRIAL_KIND = 'call-trial';
 /** After the last call. It only matters for a trial that was removed while no server ran. */
 const KEPT_MS = 30 * DAY_MS;
+const TRIALS = new DocumentKind<TrialCounts>('call-trial', KEPT_MS);
 /** These keep a document below 1 MB. Calls beyond them still count in the totals. */
 const USERS_MAX = 2_000;
 const TALLIES_MAX = 100;
@@ -85,13 +85,12 @@ export class TrialDocuments {
   constructor(private readonly store: Store) {}
 
   async get(id: string): Promise<TrialCounts | null> {
-    const [document] = await this.store.documents([{ kind: TRIAL_KIND, id }]);
-    return document === undefined ? null : fromJson(document.body);
+    return (await TRIALS.read(this.store, [id])).get(id) ?? null;
   }
 
   /** Also drops the examples from before `keptSinceMs`. */
-  add({ id, tried, skipped }: CountTrial, keptSinceMs: number): Promise<null> {
-    return this.update(id, (stored, nowMs) => {
+  async add({ id, tried, skipped }: CountTrial, keptSinceMs: number): Promise<null> {
+    await TRIALS.update(this.store, [id], (stored, { nowMs }) => {
       const sinceMs = tried[0]?.atMs ?? nowMs;
       const counts = stored ?? { sinceMs, calls: 0, skipped: 0, users: [], tallies: [] };
       counts.skipped += skipped;
@@ -99,10 +98,12 @@ export class TrialDocuments {
       const share = Math.ceil(EXAMPLES_MAX / counts.tallies.length);
       return keepExamples(counts, ({ atMs }, at) => at < share && atMs >= keptSinceMs);
     });
+    return null;
   }
 
-  delete(id: string): Promise<null> {
-    return this.update(id, () => undefined);
+  async delete(id: string): Promise<null> {
+    await TRIALS.update(this.store, [id], () => null);
+    return null;
   }
 
   /** Also covers the examples whose text is in the audit log, which no erasure changes. */
@@ -112,29 +113,13 @@ export class TrialDocuments {
       one.user !== (user ?? one.user) ||
       one.session !== (session ?? one.session);
     for (let after = ''; ; ) {
-      const [document] = await this.store.listDocuments(TRIAL_KIND, after, 1);
+      const [document] = await TRIALS.list(this.store, after, 1);
       if (document === undefined) return;
-      after = document.id;
-      const { tallies } = fromJson(document.body) as TrialCounts;
+      const [id, { tallies }] = document;
+      after = id;
       if (tallies.every(({ examples }) => examples.every(isKept))) continue;
-      await this.update(document.id, (stored) => stored && keepExamples(stored, isKept));
+      await TRIALS.update(this.store, [id], (stored) => stored && keepExamples(stored, isKept));
     }
-  }
-
-  private async update(
-    id: string,
-    change: (stored: TrialCounts | undefined, nowMs: number) => TrialCounts | undefined,
-  ): Promise<null> {
-    const row = { kind: TRIAL_KIND, id };
-    const work = { streams: [], position: await this.store.position(), rows: [row] };
-    await this.store.commit(work, ({ documents, storeTimeMs }) => {
-      const stored = documents.get(documentName(row))?.body;
-      const counts = change(stored === undefined ? undefined : fromJson(stored), storeTimeMs);
-      if (counts === undefined) return stored ? { documents: [{ op: 'delete', ...row }] } : {};
-      const body = JSON.stringify(counts);
-      return { documents: [{ op: 'put', ...row, body, expiresAtMs: storeTimeMs + KEPT_MS }] };
-    });
-    return null;
   }
 }
 
