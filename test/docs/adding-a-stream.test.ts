@@ -23,7 +23,10 @@ const fixtureText = (name: string) => readFileSync(`test/fixtures/labels/${name}
 t.test('the page shows the code that is run here', async (t) => {
   const page = readFileSync('docs/internals/adding-a-stream.md', 'utf8');
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
-  t.strictSame(shown, ['contract', 'actor', 'options', 'services'].map(fixtureText));
+  t.strictSame(
+    shown,
+    ['contract', 'actor', 'commands', 'options', 'services', 'module'].map(fixtureText),
+  );
 });
 
 onEachBackend(

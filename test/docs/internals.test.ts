@@ -7,6 +7,7 @@ import { ACTOR_BOUNDS, type ActorBounds } from '#runtime/actors/actor.js';
 import { systemRandom } from '#runtime/random.js';
 
 const ARCHITECTURE = readFileSync('docs/internals/architecture.md', 'utf8');
+const RUNTIME = readFileSync('docs/internals/runtime.md', 'utf8');
 
 /** Stands in for the dependencies of actors that are defined but never started. */
 const UNUSED: unknown = new Proxy(() => undefined, {
@@ -23,9 +24,9 @@ function codeSpans(text: string): string[] {
   return [...text.matchAll(/`([^`\n]+)`/g)].map(([, span = '']) => span);
 }
 
-/** The body of the architecture page's table whose first column has this heading. */
-function tableRows(heading: string): string[][] {
-  const table = ARCHITECTURE.split('\n\n').find((block) => block.startsWith(`| ${heading} |`));
+/** The body of the page's table whose first column has this heading. */
+function tableRows(page: string, heading: string): string[][] {
+  const table = page.split('\n\n').find((block) => block.startsWith(`| ${heading} |`));
   if (table === undefined) throw new Error(`No table starts with the column ${heading}.`);
   const lines = table.trimEnd().split('\n').slice(2);
   return lines.map((line) => line.split('|').map((cell) => cell.trim())).map((row) => row.slice(1));
@@ -62,23 +63,33 @@ t.test('the map names exactly the top-level folders and the apps', async (t) => 
     const folders = readdirSync(parent, { withFileTypes: true })
       .filter((entry) => entry.isDirectory())
       .map(({ name }) => `${parent}/${name}`);
-    const listed = tableRows(heading).flatMap(([folder = '']) => codeSpans(folder));
+    const listed = tableRows(ARCHITECTURE, heading).flatMap(([folder = '']) => codeSpans(folder));
     t.strictSame(listed.sort(), folders.sort());
   }
+});
+
+t.test('the architecture page names every module once', async (t) => {
+  const core = tableRows(ARCHITECTURE, 'Folder in `src/actors`').map(([folder = '']) => folder);
+  const others = tableRows(ARCHITECTURE, 'Purpose').map(([, folders = '']) => folders);
+  t.strictSame(
+    [...core, ...others].flatMap(codeSpans).sort(),
+    readdirSync('src/actors').sort(),
+    'list each module in docs/internals/architecture.md',
+  );
 });
 
 t.test('the actor table has exactly the server’s actors, threads and mailboxes', async (t) => {
   const [reads, writes, batch] = mailboxSizes(ACTOR_BOUNDS);
   const sentence = `${reads} reads and ${writes} writes, and a batch has up to ${batch} writes`;
-  t.ok(ARCHITECTURE.includes(sentence), sentence);
+  t.ok(RUNTIME.includes(sentence), sentence);
   const usual = mailboxSizes(ACTOR_BOUNDS).join(' / ');
   const actors = MODULES.map(({ contract: { name, facts } }) => {
     const { bounds } = actorDefinition(name, UNUSED as ActorEnvironment);
     const mailbox = mailboxSizes({ ...ACTOR_BOUNDS, ...bounds }).join(' / ');
     return `\`${name}\` | ${facts.threadIndex} | ${mailbox === usual ? 'Default' : mailbox}`;
   });
-  const listed = tableRows('Actor').map((row) => row.slice(0, 3).join(' | '));
-  t.strictSame(listed.sort(), actors.sort());
+  const listed = tableRows(RUNTIME, 'Actor').map((row) => row.slice(0, 3).join(' | '));
+  t.strictSame(listed.sort(), actors.sort(), 'list each actor in docs/internals/runtime.md');
 });
 
 t.test('each guarantee names its code, and tests that CI runs', async (t) => {
@@ -88,7 +99,7 @@ t.test('each guarantee names its code, and tests that CI runs', async (t) => {
     /^test\/.*(?<!\.long)\.test\.ts$/.test(path) && existsSync(path);
   const allAre = (cell: string, isValid: (path: string) => boolean): boolean =>
     codeSpans(cell).length > 0 && codeSpans(cell).every(isValid);
-  const guarantees = tableRows('Guarantee').filter((row) => !isHeading(row));
+  const guarantees = tableRows(RUNTIME, 'Guarantee').filter((row) => !isHeading(row));
   t.ok(guarantees.length > 0);
   t.strictSame(
     guarantees.filter(

@@ -30,7 +30,11 @@ t.test('every problem that a module declares is listed by a route', async (t) =>
     const url = new URL(`../../src/actors/${file.replace(/ts$/, 'js')}`, import.meta.url);
     const declared = Object.values((await import(url.href)) as Record<string, object>);
     for (const problem of declared.flatMap((one): Problem[] => Object.values(one))) {
-      t.equal(catalog.get(problem.code), problem, `${problem.code} of ${file}`);
+      t.equal(
+        catalog.get(problem.code),
+        problem,
+        `list ${problem.code} of ${file} in a route's problems`,
+      );
     }
   }
 });

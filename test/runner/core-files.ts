@@ -1,7 +1,7 @@
 /** The core files: the tests that `.ci/run` runs on the Node of the container image. */
 import { readFileSync } from 'node:fs';
 
-const ARCHITECTURE = new URL('../../../docs/internals/architecture.md', import.meta.url);
+const RUNTIME_PAGE = new URL('../../../docs/internals/runtime.md', import.meta.url);
 
 /** The files of `npm test` that depend most on Node's version and on the front end. */
 const HTTP_AND_GATEWAY = /http\/|gateway/;
@@ -11,11 +11,11 @@ const TUTORIAL = 'docs/tutorial.system.test.js';
 export function guaranteeFiles(page: string): string[] {
   const table = page.split('\n\n').find((block) => block.startsWith('| Guarantee |')) ?? '';
   const files = [...table.matchAll(/`test\/([^`]+\.test)\.ts`/g)].map(([, path]) => `${path}.js`);
-  if (files.length === 0) throw new Error('The architecture page has no table of guarantees.');
+  if (files.length === 0) throw new Error('The page has no table of guarantees.');
   return files;
 }
 
-const NAMED = new Set([TUTORIAL, ...guaranteeFiles(readFileSync(ARCHITECTURE, 'utf8'))]);
+const NAMED = new Set([TUTORIAL, ...guaranteeFiles(readFileSync(RUNTIME_PAGE, 'utf8'))]);
 
 export function isCore(name: string, isBasic: boolean): boolean {
   return (

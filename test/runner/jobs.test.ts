@@ -16,7 +16,7 @@ t.test('every basic and system file is either core or extended', async (t) => {
 
 t.test('the core files include every guarantee, the tutorial and the HTTP files', async (t) => {
   const core = selected('--core');
-  const guarantees = guaranteeFiles(readFileSync('docs/internals/architecture.md', 'utf8'));
+  const guarantees = guaranteeFiles(readFileSync('docs/internals/runtime.md', 'utf8'));
   t.ok(guarantees.includes('storage/file-crash.system.test.js'));
   const wanted = [
     ...guarantees,

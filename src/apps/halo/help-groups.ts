@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 
 /** A heading ends with "commands:", by which the reference's generator finds the commands. */
-const GROUPS: Readonly<Record<string, readonly string[]>> = {
+export const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Setup and operation commands:': [
     'init',
     'up',
@@ -43,7 +43,7 @@ const OTHERS = 'Other commands:';
 
 /** Call it last. Lists names without arguments, so that most descriptions fit on their line. */
 export function groupCommands(program: Command): void {
-  const order = Object.values(GROUPS).flat();
+  const order = Object.values(HELP_GROUPS).flat();
   const rankOf = (command: Command): number => {
     const at = order.indexOf(command.name());
     return at < 0 ? order.length : at;
@@ -51,7 +51,7 @@ export function groupCommands(program: Command): void {
   // Commander lists groups and commands in the order of this array.
   (program.commands as Command[]).sort((one, other) => rankOf(one) - rankOf(other));
   for (const command of program.commands) {
-    const group = Object.entries(GROUPS).find(([, names]) => names.includes(command.name()));
+    const group = Object.entries(HELP_GROUPS).find(([, names]) => names.includes(command.name()));
     command.helpGroup(group?.[0] ?? OTHERS);
   }
   program

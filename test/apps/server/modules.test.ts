@@ -1,7 +1,6 @@
-/** The lists that the compiler cannot check against the modules' declarations. */
-import { readdirSync, readFileSync } from 'node:fs';
+/** The proxy configurations match the modules' routes. */
+import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { MODULES } from '#apps/server/modules.js';
 import { ROUTES } from '#apps/server/routes.js';
 
 /** Routes that accept a device credential, but that `halod` never calls. */
@@ -32,21 +31,6 @@ const PROXIES = {
   'traefik/dynamic.yaml': /PathRegexp\(`(\^\/api[^`]+)`\)/g,
   'envoy/envoy.yaml': /regex: "(\/api[^"]+)"/g,
 };
-
-t.test('every declared module is in the list of modules', async (t) => {
-  const root = new URL('../../../src/actors/', import.meta.url);
-  const declared = readdirSync('src/actors', { recursive: true, encoding: 'utf8' }).filter((path) =>
-    path.endsWith('/module.ts'),
-  );
-  t.equal(declared.length, MODULES.length);
-  for (const path of declared) {
-    const exported = Object.values(await import(new URL(path.replace(/ts$/, 'js'), root).href));
-    t.ok(
-      MODULES.some((module) => exported.includes(module)),
-      path,
-    );
-  }
-});
 
 t.test('each proxy configuration forwards the routes of devices, and no others', async (t) => {
   const forHalod = ROUTES.filter(

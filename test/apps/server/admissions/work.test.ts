@@ -1,4 +1,4 @@
-/** The work of one decision and one admission, as the architecture page states it. */
+/** The work of one decision and one admission, as the runtime page states it. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { decide } from '#actors/decisions/decision-flow.js';
@@ -9,7 +9,7 @@ import { decisionCall, NEEDS_APPROVAL } from '#test/fixtures/replicas/decision-r
 import { type AdmittingServer, openAdmitting, type Work } from './fixtures/admitting-server.js';
 
 const TRIES = 40;
-const PAGE = readFileSync('docs/internals/architecture.md', 'utf8');
+const PAGE = readFileSync('docs/internals/runtime.md', 'utf8');
 
 keepAlive(t);
 const cluster = await openDatabases();
