@@ -17,6 +17,7 @@ const src = (text: string, path = 'src/runtime/example.ts'): Example[] => [{ pat
 const testFile = (text: string, path = 'test/example.test.ts'): Example => ({ path, text });
 const actorFolder = (...names: string[]): Example[] =>
   names.map((name) => ({ path: `src/actors/devices/${name}.ts`, text: '' }));
+const inActor = (text: string): Example[] => src(text, 'src/actors/devices/actor.ts');
 const many = (count: number, line: string): string => `${line}\n`.repeat(count);
 
 const sizes: RuleExamples[] = [
@@ -102,6 +103,11 @@ const comments: RuleExamples[] = [
 ];
 
 const language: RuleExamples[] = [
+  {
+    rule: 'typed-payloads',
+    bad: ['payload as Add;', 'ask.payload as Add;', "import { WriteAsk } from 'a';"].map(inActor),
+    good: [inActor('fromJson(payload) as Add;'), src('payload as Add;')],
+  },
   {
     rule: 'one-json-parser',
     bad: [src('const value = JSON.parse(text);'), src('lines.map(JSON.parse);')],

@@ -76,6 +76,23 @@ const oneJsonParser = nodeRule(
   },
 );
 
+const UNTYPED_DISPATCH = new Set(['ActorHandlers', 'WriteAsk', 'defineActor', 'isWriteOf']);
+
+/** A cast or an untyped handler would still compile after the contract has changed. */
+const typedPayloads = nodeRule(
+  'typed-payloads',
+  (unit) => unit.path.startsWith('src/actors/'),
+  [ts.SyntaxKind.AsExpression, ts.SyntaxKind.ImportSpecifier],
+  (node) => {
+    const isUntyped = ts.isImportSpecifier(node)
+      ? UNTYPED_DISPATCH.has((node.propertyName ?? node.name).text)
+      : ts.isAsExpression(node) && /(^|\.)payload$/.test(unwrapped(node).getText());
+    return isUntyped
+      ? 'take payload types from the contract: use streamActor or plainActor, and WriteOf'
+      : undefined;
+  },
+);
+
 /** The only modules that may touch the real clock and the system's randomness. */
 const PROVIDERS = new Set([
   'src/runtime/time/clock.ts',
@@ -189,6 +206,7 @@ export const syntaxRules: readonly UnitRule[] = [
   noDefiniteAssignment,
   plainLiterals,
   oneJsonParser,
+  typedPayloads,
   injectedTime,
   exportedReturnTypes,
 ];

@@ -15,26 +15,21 @@
  * Bounds: `DRAIN_BATCH_MAX` events per transaction, and the constants below.
  */
 
+import { type ActorDefinition, BURST_DEPTH, MustReopen } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import {
-  type ActorDefinition,
-  type ActorHandlers,
-  BURST_DEPTH,
-  MustReopen,
-  type WriteAsk,
-} from '#runtime/actors/actor.js';
-import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
+  type PlainParts,
+  type PlainReads,
+  type PlainWrites,
+  plainActor,
+  type RunWrite,
+} from '#runtime/actors/plain-actor.js';
 import { CodedError, toFailure } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { repeat, type Timer } from '#runtime/time/clock.js';
 import { requireKey } from '#storage/chain-linker.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js';
-import {
-  type AuditStatement,
-  auditChainer,
-  type NoteExport,
-  type RotateKey,
-  type TokensChange,
-} from './contract.js';
+import { auditChainer } from './contract.js';
 import type { AuditChainerEnvironment } from './environment.js';
 import { auditProblems } from './problems.js';
 import { CheckedReads } from './reading/checked-reads.js';
@@ -67,15 +62,10 @@ const BOUNDS = {
 export function auditChainerActor(environment: AuditChainerEnvironment): ActorDefinition {
   const { recorder, replica } = environment.chaining;
   const auditor = new ReplicaAuditor(environment.store, recorder, replica);
-  return {
-    name: auditChainer.name,
-    isWrite: isWriteOf(auditChainer),
-    create: () => new AuditChainer(environment, auditor),
-    bounds: BOUNDS,
-  };
+  return plainActor(auditChainer, () => new AuditChainer(environment, auditor), BOUNDS);
 }
 
-class AuditChainer implements ActorHandlers {
+class AuditChainer implements PlainParts<typeof auditChainer, SameRequests> {
   private readonly chain: EvidenceStore;
   private readonly verified: LogVerification;
   private readonly indexing: Indexing;
@@ -92,7 +82,7 @@ class AuditChainer implements ActorHandlers {
   private idleMark: string | undefined;
   private isRecording = false;
   private closed = false;
-  private reads = new SameRequests();
+  private sameReads = new SameRequests();
 
   constructor(
     private readonly environment: AuditChainerEnvironment,
@@ -133,51 +123,50 @@ class AuditChainer implements ActorHandlers {
 
   /** No state is cached: this only ends the sharing of results between identical reads. */
   refresh(): void {
-    this.reads = new SameRequests();
+    this.sameReads = new SameRequests();
   }
 
-  read(kind: string, payload: unknown): unknown {
-    return this.reads.once(kind, payload, () => this.checkedReads.query(kind, payload));
-  }
+  readonly reads: PlainReads<typeof auditChainer> = {
+    find: (name) => this.sameReads.once('find', name, () => this.checkedReads.find(name)),
+    page: (query) => this.sameReads.once('page', query, () => this.checkedReads.page(query)),
+    tail: (query) => this.sameReads.once('tail', query, () => this.checkedReads.tail(query)),
+    records: (query) =>
+      this.sameReads.once('records', query, () => this.chain.page(query.afterSeq, query.limit)),
+  };
 
-  async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
+  readonly writes: PlainWrites<typeof auditChainer, SameRequests> = {
+    checkpoint: (statement, sameWrites) =>
+      sameWrites.once('checkpoint', statement, () => this.statements.checkpoint(statement)),
+    rotateKey: (request) => this.statements.rotateKey(request),
+    acceptRestore: async (statement) => {
+      const record = await this.statements.acceptRestore(statement);
+      await this.startRecording();
+      return record;
+    },
+    acceptLoss: ({ by }) => {
+      const { store, chaining } = this.environment;
+      return acceptLosses(store, chaining.recorder, by);
+    },
+    noteExport: (note) => this.auditor.exported(note).then(() => null),
+    noteTokens: (change) => this.auditor.tokensChanged(change).then(() => null),
+  };
+
+  /** Unlike in `oneByOne`, an unexpected error restarts the actor. */
+  async runBatch(
+    batch: readonly WriteOf<typeof auditChainer>[],
+    run: RunWrite<typeof auditChainer, SameRequests>,
+  ): Promise<readonly unknown[]> {
     const results: unknown[] = [];
-    const checkpoints = new SameRequests();
-    for (const { kind, payload } of batch) {
-      const work = (): Promise<unknown> => this.writeOne(kind, payload);
-      const result = kind === 'checkpoint' ? checkpoints.once(kind, payload, work) : work();
-      results.push(
-        await result.catch((error: unknown) => {
-          if (error instanceof CodedError) return toFailure(error);
-          throw error;
-        }),
-      );
+    const sameWrites = new SameRequests();
+    for (const write of batch) {
+      try {
+        results.push(await run(write, sameWrites));
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error;
+        results.push(toFailure(error));
+      }
     }
     return results;
-  }
-
-  private async writeOne(kind: string, payload: unknown): Promise<unknown> {
-    switch (kind as KindsOf<typeof auditChainer, 'write'>) {
-      case 'checkpoint':
-        return this.statements.checkpoint(payload as AuditStatement);
-      case 'rotateKey':
-        return this.statements.rotateKey(payload as RotateKey);
-      case 'acceptRestore': {
-        const record = await this.statements.acceptRestore(payload as AuditStatement);
-        await this.startRecording();
-        return record;
-      }
-      case 'acceptLoss': {
-        const { store, chaining } = this.environment;
-        return acceptLosses(store, chaining.recorder, (payload as AuditStatement).by);
-      }
-      case 'noteExport':
-        await this.auditor.exported(payload as NoteExport);
-        return null;
-      case 'noteTokens':
-        await this.auditor.tokensChanged(payload as TokensChange);
-        return null;
-    }
   }
 
   /**

@@ -1,21 +1,12 @@
-/**
- * The audit export actor.
- *
- * Owns one `Forwarder` per sink of this process (`forwarder.ts`); each sink's lease determines
- * which replica exports to it. Owns no stream: a cursor is a document fenced by its lease. Delivery
- * guarantees: `docs/guides/audit-log.md`.
- *
- * Calls: `contract.ts`. Reads go to storage, so replicas with the same sinks return the same
- * result.
- *
- * After a crash, exports restart from their stored cursors. Bounds: `SINKS_MAX` sinks, with one
- * batch each in memory.
- */
-
-import type { ActorDefinition, ActorHandlers } from '#runtime/actors/actor.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { BURST_DEPTH } from '#runtime/actors/actor.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { isWriteOf } from '#runtime/actors/contract.js';
+import {
+  oneByOne,
+  type PlainParts,
+  type PlainReads,
+  plainActor,
+} from '#runtime/actors/plain-actor.js';
 import { toFailure } from '#runtime/failure.js';
 import type { ThreadTerms } from '#runtime/leases/thread-terms.js';
 import type { Log } from '#runtime/log/log.js';
@@ -68,12 +59,7 @@ export function auditExportActor(environment: ConfiguredEnvironment): ActorDefin
 
 export function exportingActor(environment: AuditExportEnvironment): ActorDefinition {
   const forwarding = new Forwarding(environment);
-  return {
-    name: auditExport.name,
-    isWrite: isWriteOf(auditExport),
-    create: () => new AuditExport(environment, forwarding),
-    bounds: BOUNDS,
-  };
+  return plainActor(auditExport, () => new AuditExport(environment, forwarding), BOUNDS);
 }
 
 /** The thread's `Forwarder` instances, which survive an actor restart. */
@@ -100,7 +86,7 @@ class Forwarding {
   }
 }
 
-class AuditExport implements ActorHandlers {
+class AuditExport implements PlainParts<typeof auditExport> {
   private lags: ReadonlyMap<string, number> = new Map();
 
   constructor(
@@ -112,19 +98,15 @@ class AuditExport implements ActorHandlers {
     this.forwarding.begin();
   }
 
-  refresh(): void {
-    // No state is cached.
-  }
+  readonly reads: PlainReads<typeof auditExport> = {
+    sinks: () => {
+      const { store, clock, sinks } = this.environment;
+      return sinkStatuses(store, clock, sinks).catch(toFailure);
+    },
+  };
 
-  read(kind: string): unknown {
-    if (kind !== 'sinks') throw new RangeError(`Unknown audit export message kind: ${kind}.`);
-    const { store, clock, sinks } = this.environment;
-    return sinkStatuses(store, clock, sinks).catch(toFailure);
-  }
-
-  async write(): Promise<readonly unknown[]> {
-    throw new RangeError('The audit export has no writes.');
-  }
+  readonly writes = {};
+  readonly runBatch = oneByOne;
 
   async background(): Promise<void> {
     const { store, sinks } = this.environment;

@@ -10,29 +10,23 @@
 import { join } from 'node:path';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
 import type { KeyPage } from '#http/routes/paging.js';
+import { type ActorDefinition, BURST_DEPTH } from '#runtime/actors/actor.js';
 import {
-  type ActorDefinition,
-  type ActorHandlers,
-  BURST_DEPTH,
-  type WriteAsk,
-} from '#runtime/actors/actor.js';
-import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
-import { CodedError, toFailure } from '#runtime/failure.js';
+  oneByOne,
+  type PlainParts,
+  type PlainReads,
+  type PlainWrites,
+  plainActor,
+} from '#runtime/actors/plain-actor.js';
+import { CodedError } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
 import { untilAborted } from '#runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED, type ThreadTerms } from '#runtime/leases/thread-terms.js';
 import type { Log } from '#runtime/log/log.js';
 import type { DocumentChange } from '#storage/store.js';
 import { AUDIT_ARCHIVE_LEASE } from '#storage/writes/lease-names.js';
-import type { EvidenceName } from '../audit-chain/contract.js';
 import { Archiver, type ArchiverEnvironment, type ArchiverSettings } from './archiver.js';
-import {
-  type AcceptMoved,
-  type Archive,
-  type DiskSpace,
-  type Obstacle,
-  retention,
-} from './contract.js';
+import { type Archive, type DiskSpace, type Obstacle, retention } from './contract.js';
 import { freeBytesOf, nearlyFull, type Sample, withSample } from './disk-watch.js';
 import { ageMs } from './due-records.js';
 import { locate } from './locate.js';
@@ -41,7 +35,7 @@ import { acceptMoved } from './moved-archives.js';
 import { archivesMissing, FIND_ARCHIVES, NO_DIRECTORY, obstacleOf } from './obstacles.js';
 import type { AuditRetention } from './options.js';
 import { ArchiveIndexer } from './reading/indexer.js';
-import { findSpans, readIndexes, type SpanFilter } from './reading/spans.js';
+import { findSpans, readIndexes } from './reading/spans.js';
 import {
   ARCHIVE_KIND,
   archiveName,
@@ -73,17 +67,12 @@ const BOUNDS = {
 } satisfies ActorDefinition['bounds'];
 
 export function retentionActor(environment: RetentionEnvironment): ActorDefinition {
-  return {
-    name: retention.name,
-    isWrite: isWriteOf(retention),
-    create: () => new Retention(environment),
-    bounds: BOUNDS,
-  };
+  return plainActor(retention, () => new Retention(environment), BOUNDS);
 }
 
 type Samples = Record<string, readonly Sample[]>;
 
-class Retention implements ActorHandlers {
+class Retention implements PlainParts<typeof retention> {
   private unfollow: (() => Promise<void>) | undefined;
   /** Set during a term, because a full disk keeps the obstacle from being stored. */
   private ownObstacle: Obstacle | null | undefined;
@@ -109,43 +98,30 @@ class Retention implements ActorHandlers {
     });
   }
 
-  refresh(): void {
-    // No stream is followed.
-  }
+  readonly reads: PlainReads<typeof retention> = {
+    archives: (page) => this.archives(page),
+    spans: (filter) => {
+      // Archives stay readable after retention is turned off.
+      const { store, auditRetention } = this.environment;
+      const usual = store.dataDir && join(store.dataDir, ARCHIVE_FOLDER);
+      return findSpans(store, auditRetention?.directory ?? usual, filter);
+    },
+    indexes: (firstSeqs) => readIndexes(this.environment.store, firstSeqs),
+    obstacle: () => this.obstacle(),
+    locate: (name) => locate(this.environment.store, name),
+    fullDisks: () => this.fullDisks(),
+    reserve: () => this.environment.store.reserve?.status() ?? null,
+  };
 
-  read(kind: string, payload: unknown): Promise<unknown> {
-    switch (kind as KindsOf<typeof retention, 'read'>) {
-      case 'archives':
-        return this.archives(payload as KeyPage);
-      case 'spans': {
-        // Archives stay readable after retention is turned off.
-        const { store, auditRetention } = this.environment;
-        const usual = store.dataDir && join(store.dataDir, ARCHIVE_FOLDER);
-        return findSpans(store, auditRetention?.directory ?? usual, payload as SpanFilter);
-      }
-      case 'indexes':
-        return readIndexes(this.environment.store, payload as number[]);
-      case 'obstacle':
-        return this.obstacle();
-      case 'locate':
-        return locate(this.environment.store, payload as EvidenceName);
-      case 'fullDisks':
-        return this.fullDisks();
-      case 'reserve':
-        return this.environment.store.reserve?.status() ?? Promise.resolve(null);
-      default:
-        throw new RangeError(`Unknown retention message kind: ${kind}.`);
-    }
-  }
-
-  write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
-    const accept = async ({ payload }: WriteAsk): Promise<string[]> => {
+  readonly writes: PlainWrites<typeof retention> = {
+    acceptMoved: async (request) => {
       const missing = (await this.missing?.find()) ?? [];
-      const accepted = await acceptMoved(this.environment, missing, payload as AcceptMoved);
+      const accepted = await acceptMoved(this.environment, missing, request);
       return accepted.map(({ from }) => archiveName(from));
-    };
-    return Promise.all(batch.map((ask) => accept(ask).catch(toFailure)));
-  }
+    },
+  };
+
+  readonly runBatch = oneByOne;
 
   /** Replicas have disks of their own, so only a single server stores its samples. */
   async background(): Promise<void> {
@@ -166,10 +142,6 @@ class Retention implements ActorHandlers {
 
   async close(): Promise<void> {
     await this.unfollow?.();
-  }
-
-  inspect(): Readonly<Record<string, unknown>> {
-    return {};
   }
 
   private async archive(settings: ArchiverSettings, term: ActiveTerm): Promise<void> {

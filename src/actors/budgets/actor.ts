@@ -11,11 +11,12 @@
  */
 
 import { linksView } from '#identity/bindings/shared-views.js';
-import { ACTOR_BOUNDS, type ActorDefinition, type WriteAsk } from '#runtime/actors/actor.js';
+import { ACTOR_BOUNDS, type ActorDefinition } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '#storage/store.js';
-import { type SettingsEnvironment, streamActor } from '#storage/writes/stream.js';
+import { type SettingsEnvironment, type StreamRead, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
@@ -124,7 +125,7 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
   );
 }
 
-function isHold({ kind }: WriteAsk): boolean {
+function isHold({ kind }: WriteOf<typeof budgets>): boolean {
   return kind === 'hold' || kind === 'holdEach';
 }
 
@@ -132,20 +133,23 @@ function isHold({ kind }: WriteAsk): boolean {
  * An upper bound on the rows that a write locks, ignoring bitmaps and alternate subject spellings.
  * The real number is often lower, because records share subjects.
  */
-function maxRowCount({ kind, payload }: WriteAsk): number {
-  if (kind === 'addUsage') return 1 + 2 * (payload as AddUsage).records.length;
-  if (kind === 'acknowledgeUsage') return 1 + (payload as AcknowledgeUsage).batchIds.length;
-  if (kind === 'purge') return 1 + (payload as PurgeCounters).subjects.length;
-  if (kind === 'holdEach') return holdRowCount((payload as CreateHolds).holds);
-  return kind === 'hold' ? holdRowCount([payload as CreateHold]) : 2;
+function maxRowCount({ kind, payload }: WriteOf<typeof budgets>): number {
+  if (kind === 'addUsage') return 1 + 2 * payload.records.length;
+  if (kind === 'acknowledgeUsage') return 1 + payload.batchIds.length;
+  if (kind === 'purge') return 1 + payload.subjects.length;
+  if (kind === 'holdEach') return holdRowCount(payload.holds);
+  return kind === 'hold' ? holdRowCount([payload]) : 2;
 }
 
 /** The distinct rows that a batch's `check` calls read. */
-function checkedRows(batch: readonly WriteAsk[], known: KnownBudgets): DocumentKey[] | undefined {
+function checkedRows(
+  batch: readonly StreamRead<typeof budgets>[],
+  known: KnownBudgets,
+): DocumentKey[] | undefined {
   const rows = new Map<string, DocumentKey>();
   for (const { kind, payload } of batch) {
-    if (kind !== 'check' || !known.has((payload as BudgetSubject).budget)) continue;
-    const key = canonicalUseKey(payload as BudgetSubject, known);
+    if (kind !== 'check' || !known.has(payload.budget)) continue;
+    const key = canonicalUseKey(payload, known);
     rows.set(documentName(key), key);
   }
   return rows.size === 0 ? undefined : [...rows.values()];

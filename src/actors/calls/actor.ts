@@ -10,14 +10,15 @@
 
 import { REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
 import { httpProblems } from '#http/problems/problems.js';
+import { type ActorDefinition, BURST_DEPTH, READ_DEADLINE_MS } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import {
-  type ActorDefinition,
-  type ActorHandlers,
-  BURST_DEPTH,
-  READ_DEADLINE_MS,
-  type WriteAsk,
-} from '#runtime/actors/actor.js';
-import { isWriteOf } from '#runtime/actors/contract.js';
+  type PlainParts,
+  type PlainReads,
+  type PlainWrites,
+  plainActor,
+  type RunWrite,
+} from '#runtime/actors/plain-actor.js';
 import type { Log } from '#runtime/log/log.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -57,7 +58,7 @@ import {
   weightOf,
 } from './records/call-store.js';
 import { CallTables } from './records/call-tables.js';
-import { type ReadSummaries, readSummaries } from './records/recorded-summaries.js';
+import { readSummaries } from './records/recorded-summaries.js';
 import { hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rules/rule-counts.js';
 import { type CountTrial, TrialDocuments } from './rules/trial-counts.js';
 import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
@@ -94,25 +95,23 @@ export interface CallsEnvironment {
 }
 
 export function callsActor(environment: CallsEnvironment): ActorDefinition {
-  return {
-    name: calls.name,
-    isWrite: isWriteOf(calls),
-    create: ({ clock }) => new CallsActor(environment, clock),
-    bounds: BOUNDS,
-  };
+  return plainActor(calls, ({ clock }) => new CallsActor(environment, clock), BOUNDS);
 }
 
 export function openCallStore(store: Store, clock: Clock, log?: Log): CallStore {
   return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock, undefined, log);
 }
 
-function weigh({ kind, payload }: WriteAsk): number {
-  if (kind !== 'add' || (payload as AddCalls).batchId !== undefined) return 1;
-  const weight = (payload as AddCalls).records.reduce((sum, one) => sum + weightOf(one), 0);
+function weigh({ kind, payload }: WriteOf<typeof calls>): number {
+  if (kind !== 'add' || payload.batchId !== undefined) return 1;
+  const weight = payload.records.reduce((sum, one) => sum + weightOf(one), 0);
   return Math.min(1, weight * HOOK_RECORD_WEIGHT);
 }
 
-class CallsActor implements ActorHandlers {
+/** The result of storing all of a batch's records that have no batch ID. */
+type AddedTogether = boolean | Promise<boolean>;
+
+class CallsActor implements PlainParts<typeof calls, AddedTogether> {
   private readonly store: CallStore;
   private readonly queue: StorageQueue;
   private readonly sums: PastSums<SpendRow>;
@@ -150,53 +149,49 @@ class CallsActor implements ActorHandlers {
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
   }
 
-  async open(): Promise<void> {
-    // Nothing is loaded before it is used.
-  }
-
   refresh(): void {
     if (this.environment.settings.isAwaited) throw problemError(httpProblems.stale);
   }
 
-  read(kind: string, payload: unknown): Promise<unknown> {
-    if (kind === 'admitExport') return this.admitExport(payload as string);
-    if (kind === 'spend') return this.spend(payload as ReportRequest, READ_DEADLINE_MS);
-    if (kind === 'longSpend') return this.spend(payload as ReportRequest, REPORT_DEADLINE_MS);
-    if (kind === 'seatReport') return this.seatReport(payload as SeatQuery);
-    return this.queue.reader(READ_DEADLINE_MS)<unknown>(async () => {
-      if (kind === 'keyUsage') return this.keyUsage(payload as KeyUsageQuery);
-      if (kind === 'usageToken') return this.usageToken(payload as string);
-      if (kind === 'reach') return this.reach();
-      if (kind === 'ruleCounts') return this.ruleCounts();
-      if (kind === 'trialCounts') return this.trials.get(payload as string);
-      if (kind === 'summaries') {
-        return readSummaries(this.environment.store.evidence, payload as ReadSummaries);
-      }
-      const query = payload as ListCalls;
-      const kept = { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
-      if (kind === 'list') return this.list(kept);
-      return kind === 'sessions' ? this.store.sessions(kept) : this.store.costliestSessions(kept);
-    });
-  }
+  readonly reads: PlainReads<typeof calls> = {
+    admitExport: (token) => this.admitExport(token),
+    spend: (request) => this.spend(request, READ_DEADLINE_MS),
+    longSpend: (request) => this.spend(request, REPORT_DEADLINE_MS),
+    seatReport: (query) => this.seatReport(query),
+    keyUsage: (query) => this.queued(() => this.keyUsage(query)),
+    usageToken: (device) => this.queued(() => this.usageToken(device)),
+    reach: () => this.queued(() => this.reach()),
+    ruleCounts: () => this.queued(() => this.ruleCounts()),
+    trialCounts: (id) => this.queued(() => this.trials.get(id)),
+    summaries: (query) => this.queued(() => readSummaries(this.environment.store.evidence, query)),
+    // Storage declares only the fields that it queries, but returns records as they were added.
+    list: (query) => this.queued(() => this.list(this.retained(query)) as Promise<RecordedCall[]>),
+    sessions: (query) => this.queued(() => this.store.sessions(this.retained(query))),
+    costliestSessions: (query) =>
+      this.queued(() => this.store.costliestSessions(this.retained(query))),
+  };
 
-  async write(asks: readonly WriteAsk[]): Promise<readonly unknown[]> {
+  readonly writes: PlainWrites<typeof calls, AddedTogether> = {
+    add: (batch, together) => (batch.batchId === undefined ? together : this.add(batch)),
+    addSeatCalls: (batch) => this.addSeatCalls(batch),
+    setRepository: (session) => this.setRepository(session),
+    countStops: (stops) => this.countStops(stops),
+    countTrial: (counts) => this.countTrial(counts),
+    endTrial: (id) => this.queue.write(() => this.trials.delete(id)),
+    eraseCommands: (filter) => this.eraseCommands(filter),
+  };
+
+  async runBatch(
+    batch: readonly WriteOf<typeof calls>[],
+    run: RunWrite<typeof calls, AddedTogether>,
+  ): Promise<readonly unknown[]> {
     // Until the policy is loaded, the time zone of the days is unknown.
     this.refresh();
-    const batches = asks.flatMap(({ kind, payload }) =>
-      kind === 'add' ? (payload as AddCalls) : [],
+    const records = batch.flatMap(({ kind, payload }) =>
+      kind === 'add' && payload.batchId === undefined ? payload.records : [],
     );
-    const records = batches.flatMap((one) => (one.batchId === undefined ? one.records : []));
     const together = records.length === 0 ? true : this.add({ records });
-    const results = asks.map(({ kind, payload }) => {
-      if (kind === 'setRepository') return this.setRepository(payload as SessionRepository);
-      if (kind === 'addSeatCalls') return this.addSeatCalls(payload as AddSeatCalls);
-      if (kind === 'countStops') return this.countStops(payload as Stop[]);
-      if (kind === 'countTrial') return this.countTrial(payload as CountTrial);
-      if (kind === 'endTrial') return this.queue.write(() => this.trials.delete(payload as string));
-      if (kind !== 'add') return this.eraseCommands(payload as CallFilter);
-      const batch = payload as AddCalls;
-      return batch.batchId === undefined ? together : this.add(batch);
-    });
+    const results = batch.map((write) => run(write, together));
     await Promise.allSettled(results);
     return results;
   }
@@ -216,8 +211,12 @@ class CallsActor implements ActorHandlers {
     await this.queue.settled();
   }
 
-  inspect(): Readonly<Record<string, unknown>> {
-    return {};
+  private queued<Result>(read: () => Promise<Result>): Promise<Result> {
+    return this.queue.reader(READ_DEADLINE_MS)(read);
+  }
+
+  private retained(query: ListCalls): CallQuery {
+    return { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
   }
 
   private async spend(request: ReportRequest, timeoutMs: number): Promise<SpendReport> {

@@ -18,7 +18,8 @@
 
 import { linksView } from '#identity/bindings/shared-views.js';
 import { NO_POLICY_NAMES } from '#policy/names/references.js';
-import { type ActorDefinition, Escalate, type WriteAsk } from '#runtime/actors/actor.js';
+import { type ActorDefinition, Escalate } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { type DocumentKey, documentName, type StoredRecord } from '#storage/store.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
@@ -26,6 +27,7 @@ import {
   type Reads,
   type StreamEnvironment,
   type StreamParts,
+  type StreamRead,
   streamActor,
   type Writes,
 } from '#storage/writes/stream.js';
@@ -37,18 +39,11 @@ import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { REQUESTS_STREAM } from '../requests/views/record.js';
 import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
-import {
-  type Decide,
-  type DecisionView,
-  decisions,
-  type GetDecision,
-  type Settle,
-} from './contract.js';
+import { type DecisionView, decisions, type GetDecision } from './contract.js';
 import { DecisionsDraft, decideRequests } from './decide.js';
 import { exactKey } from './exact-request.js';
 import { approversOf } from './hooks/approvers.js';
 import { PERMISSION_KIND, readConfirmation } from './hooks/confirmations.js';
-import type { ToolResults } from './hooks/contract.js';
 import { hookSettingsOf } from './hooks/evaluation.js';
 import { hasRunHook, missingHooks, presenceKeys, sessionKey } from './hooks/presence.js';
 import { verifyCommand } from './hooks/record.js';
@@ -82,7 +77,7 @@ export interface DecisionsEnvironment extends StreamEnvironment {
   readonly trials?: Trials | undefined;
 }
 
-const NOTE_POLICY: WriteAsk = { kind: 'notePolicy', payload: undefined };
+const NOTE_POLICY: WriteOf<typeof decisions> = { kind: 'notePolicy', payload: undefined };
 /** About 10 ms of decisions, which bounds the wait behind one commit. */
 const DECISIONS_BATCH_MAX = 128;
 const POLICY_PERIOD_MS = 500;
@@ -220,13 +215,13 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     else state.follow(record);
   }
 
-  prefetch(batch: readonly WriteAsk[]): DocumentKey[] | undefined {
-    const checks = batch.filter(({ kind }) => kind === 'checkHook');
+  prefetch(batch: readonly StreamRead<typeof decisions>[]): DocumentKey[] | undefined {
+    const checks = batch.filter((call) => call.kind === 'checkHook');
     if (checks.length === 0) return undefined;
-    return checks.map(({ payload }) => sessionKey(payload as ToolResults));
+    return checks.map(({ payload }) => sessionKey(payload));
   }
 
-  needs(batch: readonly WriteAsk[]): StorageTypes['needs'] {
+  needs(batch: readonly WriteOf<typeof decisions>[]): StorageTypes['needs'] {
     const documents = batch.flatMap(documentsOf);
     return { documents, rows: batch.flatMap(rowsOf), isOptimistic: true };
   }
@@ -267,7 +262,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     }
   }
 
-  due(_: DecisionsState, storeTimeMs: number): readonly WriteAsk[] {
+  due(_: DecisionsState, storeTimeMs: number): readonly WriteOf<typeof decisions>[] {
     if (this.holder.unaudited !== undefined) return [NOTE_POLICY];
     const names = this.seen.take(storeTimeMs);
     return names.length === 0 ? [] : [{ kind: 'noteNames', payload: names }];
@@ -293,22 +288,22 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 }
 
-function documentsOf({ kind, payload }: WriteAsk): DocumentKey[] {
+function documentsOf({ kind, payload }: WriteOf<typeof decisions>): DocumentKey[] {
   if (kind === 'notePolicy') return [POLICY_INDEX];
   if (kind !== 'decide') {
-    const { ref } = payload as Partial<Settle>;
+    const ref = 'ref' in payload ? payload.ref : undefined;
     if (ref === undefined || kind === 'continueCall' || kind === 'confirm') return [];
     return kind === 'reveal' ? [...approvalKeys(ref), exactKey(ref)] : approvalKeys(ref);
   }
-  const input = payload as Decide;
-  const named = input.approval === undefined ? [] : [keyOf(input, input.approval)];
-  return input.locks ? [...named, ...input.locks.filter((key) => !isIndex(key))] : named;
+  const { approval, locks } = payload;
+  const named = approval === undefined ? [] : [keyOf(payload, approval)];
+  return locks ? [...named, ...locks.filter((key) => !isIndex(key))] : named;
 }
 
 /** The documents that a decision locks even if they do not exist yet. */
-function rowsOf({ kind, payload }: WriteAsk): DocumentKey[] {
+function rowsOf({ kind, payload }: WriteOf<typeof decisions>): DocumentKey[] {
   if (kind !== 'decide') return [];
-  const { mandate, locks = [], hook } = payload as Decide;
+  const { mandate, locks = [], hook } = payload;
   const rows = locks.filter(isIndex);
   if (hook) return [...rows, ...presenceKeys(hook), ...(hook.mandates ?? []).map(mandateKey)];
   return mandate === undefined ? rows : [...rows, mandateKey(mandate)];

@@ -16,7 +16,8 @@
 import { type ForgetCredentials, stillAllowed } from '#identity/auth-cache.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import { teamsFile } from '#policy/files/teams-file.js';
-import { type ActorDefinition, Escalate, type WriteAsk } from '#runtime/actors/actor.js';
+import { type ActorDefinition, Escalate } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import { type Failure, isFailure } from '#runtime/failure.js';
 import { problemError, problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
@@ -41,7 +42,6 @@ import {
   type DevicePage,
   type DeviceView,
   devices,
-  type Enroll,
   type ListDevices,
   packAllowed,
 } from './contract.js';
@@ -78,7 +78,7 @@ export interface DevicesEnvironment extends StreamEnvironment {
 }
 
 const SIGN_IN_REQUIRED = problemFailure(deviceProblems.device_sign_in_required);
-const REVOKE_ENDED: WriteAsk = { kind: 'revokeEnded', payload: undefined };
+const REVOKE_ENDED: WriteOf<typeof devices> = { kind: 'revokeEnded', payload: undefined };
 
 export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
   return streamActor(devices, environment, () => new DevicesParts(environment));
@@ -144,10 +144,10 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     return state.outdated.take();
   }
 
-  needs(batch: readonly WriteAsk[]): { readonly kv: readonly string[] } {
+  needs(batch: readonly WriteOf<typeof devices>[]): { readonly kv: readonly string[] } {
     const tokens = batch
-      .filter(({ kind }) => kind === 'enroll')
-      .map(({ payload }) => enrollmentTokenKvKey((payload as Enroll).tokenDigest));
+      .filter((call) => call.kind === 'enroll')
+      .map(({ payload }) => enrollmentTokenKvKey(payload.tokenDigest));
     return { kv: [...new Set(tokens)] };
   }
 
@@ -159,7 +159,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     await this.lastSeen.flushIfDue();
   }
 
-  due(state: DevicesState): readonly WriteAsk[] {
+  due(state: DevicesState): readonly WriteOf<typeof devices>[] {
     return hasUnsettled(state) ? [REVOKE_ENDED] : [];
   }
 
@@ -181,15 +181,13 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     state: DevicesState,
     digest: string,
     storeTimeMs: number,
-  ): string | Failure | Escalate {
+  ): string | Failure | Escalate<'confirmFirstUse', ConfirmFirstUse> {
     const device = checkCredential(state, digest, storeTimeMs);
     if (isFailure(device)) return device;
     if (this.isSignInDue(device.user, storeTimeMs)) return SIGN_IN_REQUIRED;
     this.lastSeen.note(device, storeTimeMs);
     if (device.unconfirmed) {
-      return new Escalate('confirmFirstUse', {
-        credentialDigest: digest,
-      } satisfies ConfirmFirstUse);
+      return new Escalate('confirmFirstUse', { credentialDigest: digest });
     }
     if (digest !== device.digest) return packAllowed(device.id, device.user);
     device.packed ??= packAllowed(device.id, device.user, 'lasting');

@@ -13,7 +13,8 @@
 
 import { httpProblems } from '#http/problems/problems.js';
 import { isLiveSecret } from '#identity/rotation.js';
-import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
@@ -102,7 +103,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     applyGatewaysRecord(state, record);
   }
 
-  due(state: GatewaysWithCreators, storeTimeMs: number): readonly WriteAsk[] {
+  due(state: GatewaysWithCreators, storeTimeMs: number): readonly WriteOf<typeof gateways>[] {
     const isDue = state.unsettled(storeTimeMs).length > 0;
     return isDue ? [{ kind: 'settleTokens', payload: undefined }] : [];
   }

@@ -10,19 +10,15 @@
  */
 
 import { bindingsView } from '#identity/bindings/shared-views.js';
-import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import { lossKey } from '#storage/lost-writes.js';
 import type { DocumentKey } from '#storage/store.js';
 import { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
-import {
-  type KillListBroadcast,
-  type KillListVersion,
-  type KnownKill,
-  killList,
-} from './contract.js';
+import { type KillListBroadcast, type KillListVersion, killList } from './contract.js';
 import { decideKills, KillListDraft, missingKills } from './decide.js';
 import { KilledMembers } from './killed-members.js';
 import { KnownKills, liftNoteKey } from './lost-kills.js';
@@ -35,9 +31,9 @@ import {
 
 /** Bounds how late another replica's change is seen if no NOTIFY arrives. */
 const POLL_MS = 200;
-const FOLLOW_RENAMES: WriteAsk = { kind: 'followRenames', payload: undefined };
-const FOLLOW_TEAMS: WriteAsk = { kind: 'followTeams', payload: undefined };
-const LIFT_EXPIRED: WriteAsk = { kind: 'liftExpired', payload: undefined };
+const FOLLOW_RENAMES: WriteOf<typeof killList> = { kind: 'followRenames', payload: undefined };
+const FOLLOW_TEAMS: WriteOf<typeof killList> = { kind: 'followTeams', payload: undefined };
+const LIFT_EXPIRED: WriteOf<typeof killList> = { kind: 'liftExpired', payload: undefined };
 
 export function killListActor(
   environment: StreamEnvironment & { readonly settings?: AcceptedSettings },
@@ -90,9 +86,8 @@ export function killListActor(
   );
 }
 
-function documentsOf({ kind, payload }: WriteAsk): DocumentKey[] {
+function documentsOf({ kind, payload: kills }: WriteOf<typeof killList>): DocumentKey[] {
   if (kind !== 'repeatLost') return [];
-  const kills = payload as readonly KnownKill[];
   const epochs = new Set(kills.map(({ epoch }) => epoch));
   return [...kills.map(({ entry }) => liftNoteKey(entry)), ...[...epochs].map(lossKey)];
 }

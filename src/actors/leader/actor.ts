@@ -11,10 +11,18 @@
  * After a crash it follows the terms again. Bounds: `TERMS_KEPT` terms per lease.
  */
 
-import type { ActorDefinition, ActorHandlers, WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { BURST_DEPTH } from '#runtime/actors/actor.js';
-import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
-import { CodedError, toFailure } from '#runtime/failure.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
+import {
+  oneByOne,
+  type PlainParts,
+  type PlainReads,
+  type PlainWrites,
+  plainActor,
+  type RunWrite,
+} from '#runtime/actors/plain-actor.js';
+import { CodedError } from '#runtime/failure.js';
 import type { LeaseRow } from '#runtime/leases/lease.js';
 import { type ActiveTerm, FENCED, type ThreadTerms } from '#runtime/leases/thread-terms.js';
 import { problemError } from '#runtime/problem.js';
@@ -28,7 +36,6 @@ import { BatchEvidence } from '#storage/writes/batch-audit.js';
 import {
   type LeaseFacts,
   leader,
-  type PublishStatus,
   type StepDown,
   type StepDownRequested,
   type TermFacts,
@@ -58,12 +65,7 @@ const BOUNDS = {
 
 export function leaderActor(environment: LeaderEnvironment): ActorDefinition {
   const histories = new Histories(environment);
-  return {
-    name: leader.name,
-    isWrite: isWriteOf(leader),
-    create: () => new Leader(environment, histories),
-    bounds: BOUNDS,
-  };
+  return plainActor(leader, () => new Leader(environment, histories), BOUNDS);
 }
 
 /** Records the thread's terms while the actor is open. */
@@ -111,7 +113,12 @@ class Histories {
   }
 }
 
-class Leader implements ActorHandlers {
+/** Receives the ref of the audit event that a write records. */
+interface WriteAudit {
+  ref?: string | undefined;
+}
+
+class Leader implements PlainParts<typeof leader, WriteAudit> {
   constructor(
     private readonly environment: LeaderEnvironment,
     private readonly histories: Histories,
@@ -121,48 +128,32 @@ class Leader implements ActorHandlers {
     this.histories.begin();
   }
 
-  refresh(): void {
-    // No state is cached.
-  }
+  readonly reads: PlainReads<typeof leader> = {
+    leases: () => this.leases(),
+    terms: (lease) => this.terms(lease),
+    replicas: () => readReplicas(this.environment.store),
+    losses: () => openLosses(this.environment.store),
+    vacuumBlocker: async () => (await this.environment.store.vacuumBlocker?.()) ?? null,
+  };
 
-  read(kind: string, payload: unknown): unknown {
-    return this.query(kind as KindsOf<typeof leader, 'read'>, payload).catch(toFailure);
-  }
+  readonly writes: PlainWrites<typeof leader, WriteAudit> = {
+    publishStatus: (status) => publishStatus(this.environment.store, status),
+    stepDown: (request, recorded) => this.stepDown(request, recorded),
+  };
 
-  private async query(kind: KindsOf<typeof leader, 'read'>, payload: unknown): Promise<unknown> {
-    const { store } = this.environment;
-    switch (kind) {
-      case 'leases':
-        return this.leases();
-      case 'terms':
-        return this.terms(payload as string);
-      case 'replicas':
-        return readReplicas(store);
-      case 'losses':
-        return openLosses(store);
-      case 'vacuumBlocker':
-        return (await store.vacuumBlocker?.()) ?? null;
-    }
-  }
-
-  async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
-    const results: unknown[] = [];
-    for (const { kind, payload } of batch) {
-      const result =
-        kind === 'publishStatus'
-          ? publishStatus(this.environment.store, payload as PublishStatus)
-          : this.stepDown(payload as StepDown);
-      results.push(await result.catch(toFailure));
-    }
-    return results;
+  runBatch(
+    batch: readonly WriteOf<typeof leader>[],
+    run: RunWrite<typeof leader, WriteAudit>,
+  ): Promise<readonly unknown[]> {
+    return oneByOne(batch, async (write) => {
+      const recorded: WriteAudit = {};
+      const result = await run(write, recorded);
+      return withAuditRef(write.payload, result, recorded.ref);
+    });
   }
 
   close(): Promise<void> {
     return this.histories.end();
-  }
-
-  inspect(): Readonly<Record<string, unknown>> {
-    return {};
   }
 
   private async leases(): Promise<readonly LeaseFacts[]> {
@@ -176,9 +167,10 @@ class Leader implements ActorHandlers {
   }
 
   /** Writes the row that the holder's next renewal checks, and notifies it to renew now. */
-  private async stepDown(request: StepDown): Promise<unknown> {
-    const { lease, by } = request;
-    let ref: string | undefined;
+  private async stepDown(
+    { lease, by }: StepDown,
+    recorded: WriteAudit,
+  ): Promise<StepDownRequested> {
     const { store, evidence } = this.environment;
     const { holder, token, remainingMs } = await this.leaseNamed(lease);
     if (remainingMs === 0) throw problemError(leaderProblems.lease_not_held);
@@ -187,7 +179,7 @@ class Leader implements ActorHandlers {
       const audit = new BatchEvidence(evidence, storeTimeMs);
       // Named `term`, because masking would hide a field named `token`.
       const data = { lease, holder, term: token };
-      ref = audit.record({ kind: 'leader.step-down-asked', by, data });
+      recorded.ref = audit.record({ kind: 'leader.step-down-asked', by, data });
       const expiresAtMs = storeTimeMs + STEP_DOWN_TTL_MS;
       const key = STEP_DOWN_PREFIX + lease;
       return {
@@ -196,7 +188,7 @@ class Leader implements ActorHandlers {
         evidence: audit.events,
       };
     });
-    return withAuditRef(request, { lease, holder, token } satisfies StepDownRequested, ref);
+    return { lease, holder, token };
   }
 
   private async leaseNamed(lease: string): Promise<LeaseFacts> {

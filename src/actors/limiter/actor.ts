@@ -19,13 +19,15 @@
 
 import type { FailedAttempt, FailureClass } from '#http/callers/failure-classes.js';
 import { httpProblems } from '#http/problems/problems.js';
+import { type ActorDefinition, Escalate } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import {
-  type ActorDefinition,
-  type ActorHandlers,
-  Escalate,
-  type WriteAsk,
-} from '#runtime/actors/actor.js';
-import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
+  type PlainParts,
+  type PlainReads,
+  type PlainWrites,
+  plainActor,
+  type RunWrite,
+} from '#runtime/actors/plain-actor.js';
 import type { Failure } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import { problemFailure } from '#runtime/problem.js';
@@ -53,12 +55,7 @@ const LIMITER_BOUNDS = {
 } satisfies ActorDefinition['bounds'];
 
 export function limiterActor(environment: LimiterEnvironment): ActorDefinition {
-  return {
-    name: limiter.name,
-    isWrite: isWriteOf(limiter),
-    create: () => new Limiter(environment),
-    bounds: LIMITER_BOUNDS,
-  };
+  return plainActor(limiter, () => new Limiter(environment), LIMITER_BOUNDS);
 }
 
 /** A failure in a batch, after the local budget was applied. */
@@ -68,7 +65,7 @@ interface CountedFailure {
   readonly nth: number;
 }
 
-class Limiter implements ActorHandlers {
+class Limiter implements PlainParts<typeof limiter, number> {
   private readonly local = new LocalBudget();
   private readonly shared: SharedBudget;
   private readonly failures: Record<FailureClass, number> = {
@@ -88,42 +85,39 @@ class Limiter implements ActorHandlers {
     this.shared = new SharedBudget(store, clock, log, (counts) => this.blockExhausted(counts));
   }
 
-  async open(): Promise<void> {
-    // There is no replay, so the limiter works before storage is available.
-  }
+  readonly reads: PlainReads<typeof limiter> = {
+    failed: (attempt) => {
+      const leftMs = this.local.blockedForMs(keyOf(attempt), this.environment.clock.monotonicMs());
+      if (leftMs === 0) return new Escalate('count', attempt);
+      this.failures[attempt.class] += 1;
+      return tooMany(leftMs);
+    },
+  };
 
-  refresh(): void {
-    // Other replicas' counts arrive only as the results of writes.
-  }
+  readonly writes: PlainWrites<typeof limiter, number> = {
+    count: (_attempt, blockedMs) => (blockedMs === 0 ? WITHIN_BUDGET : tooMany(blockedMs)),
+  };
 
-  read(_kind: string, payload: unknown): unknown {
-    const attempt = payload as FailedAttempt;
-    const leftMs = this.local.blockedForMs(keyOf(attempt), this.environment.clock.monotonicMs());
-    if (leftMs === 0)
-      return new Escalate('count' satisfies KindsOf<typeof limiter, 'write'>, attempt);
-    this.failures[attempt.class] += 1;
-    return tooMany(leftMs);
-  }
-
-  async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
+  /** Counts all failures in one storage call, which decides how long each is blocked. */
+  async runBatch(
+    batch: readonly WriteOf<typeof limiter>[],
+    run: RunWrite<typeof limiter, number>,
+  ): Promise<readonly unknown[]> {
     const counted = new Map<string, number>();
-    const attempts = batch.map((ask) => this.countLocally(ask.payload as FailedAttempt, counted));
+    const attempts = batch.map((write) => ({
+      write,
+      failure: this.countLocally(write.payload, counted),
+    }));
     const totals = counted.size === 0 ? counted : await this.shared.count(counted);
     this.blockExhausted(totals);
     const nowMs = this.environment.clock.monotonicMs();
-    return attempts.map(({ key, nth }) => {
+    return attempts.map(({ write, failure: { key, nth } }) => {
       const total = totals.get(key);
       const inBatch = counted.get(key) ?? 0;
       const isOverBudget =
         nth === 0 || (total !== undefined && total - inBatch + nth > FAILURE_BURST);
-      return isOverBudget
-        ? tooMany(this.local.blockedForMs(key, nowMs) || BLOCK_MS)
-        : WITHIN_BUDGET;
+      return run(write, isOverBudget ? this.local.blockedForMs(key, nowMs) || BLOCK_MS : 0);
     });
-  }
-
-  async close(): Promise<void> {
-    // Nothing to flush: counts are already stored, or are local only.
   }
 
   inspect(): Readonly<Record<string, unknown>> {

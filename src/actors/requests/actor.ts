@@ -17,7 +17,8 @@ import { Outbox } from '#delivery/outbox/outbox.js';
 import { type ForgeEnvironment, forgeDestination } from '#delivery/pull-requests/pull-requests.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
-import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import { type Failure, isFailure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Views } from '#storage/writes/storage-types.js';
@@ -45,7 +46,7 @@ export interface RequestsEnvironment
 
 /** Far more than a lead leaves undecided. */
 const LEAD_REQUESTS_MAX = 100;
-const RECORD_ENDS: WriteAsk = { kind: 'endOver', payload: undefined };
+const RECORD_ENDS: WriteOf<typeof requests> = { kind: 'endOver', payload: undefined };
 
 /** `rolesFile` validates proposed changes to that file. */
 export function requestsActor(

@@ -16,7 +16,8 @@ import { type ForgetCredentials, stillAllowed } from '#identity/auth-cache.js';
 import { BINDINGS_STREAM } from '#identity/bindings/record.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import { teamsFile } from '#policy/files/teams-file.js';
-import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
@@ -42,7 +43,6 @@ import {
   packPerson,
   type SessionPage,
   type SessionView,
-  type SignIn,
   sessions,
   type UserAccess,
 } from './contract.js';
@@ -143,9 +143,9 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     return state.outdated.take();
   }
 
-  needs(batch: readonly WriteAsk[]): { readonly kv: readonly string[] } {
-    const signIns = batch.filter(({ kind }) => kind === 'signIn');
-    return { kv: [...new Set(signIns.flatMap(({ payload }) => signInKvKeys(payload as SignIn)))] };
+  needs(batch: readonly WriteOf<typeof sessions>[]): { readonly kv: readonly string[] } {
+    const signIns = batch.filter((call) => call.kind === 'signIn');
+    return { kv: [...new Set(signIns.flatMap(({ payload }) => signInKvKeys(payload)))] };
   }
 
   draft(state: SessionsState, unit: OpenUnitOfWork): SessionsDraft {
@@ -153,13 +153,13 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     return new SessionsDraft(state, unit, random, settings.of(teamsFile).signInGroups?.maxAgeMs);
   }
 
-  due(state: SessionsState, storeTimeMs: number): readonly WriteAsk[] {
+  due(state: SessionsState, storeTimeMs: number): readonly WriteOf<typeof sessions>[] {
     const payload = this.lastUse.take(storeTimeMs);
     const graceMs = dueGraceMs(state, this.environment.settings);
     return [
-      ...(graceMs === undefined ? [] : [{ kind: 'beginGrace', payload: graceMs }]),
-      ...(payload === undefined ? [] : [{ kind: 'noteUse', payload }]),
-      ...(hasUnseeded(state) ? [{ kind: 'seedBindings', payload: undefined }] : []),
+      ...(graceMs === undefined ? [] : [{ kind: 'beginGrace', payload: graceMs } as const]),
+      ...(payload === undefined ? [] : [{ kind: 'noteUse', payload } as const]),
+      ...(hasUnseeded(state) ? [{ kind: 'seedBindings', payload: undefined } as const] : []),
     ];
   }
 

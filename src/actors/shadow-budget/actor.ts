@@ -9,7 +9,9 @@
  * Calls: `contract.ts`. Rows: `state.ts`. A crash loses nothing, because the actor keeps no state.
  * Bounds: `ROWS_MAX` rows per commit.
  */
-import { ACTOR_BOUNDS, type ActorDefinition, type WriteAsk } from '#runtime/actors/actor.js';
+
+import { ACTOR_BOUNDS, type ActorDefinition } from '#runtime/actors/actor.js';
+import type { WriteOf } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -108,8 +110,8 @@ export function shadowBudgetActor(environment: ShadowBudgetEnvironment): ActorDe
   );
 }
 
-function rowsOf({ kind, payload }: WriteAsk): number {
-  return kind === 'reserve' ? 1 + (payload as Reserve).calls.length : 3;
+function rowsOf({ kind, payload }: WriteOf<typeof shadowBudget>): number {
+  return kind === 'reserve' ? 1 + payload.calls.length : 3;
 }
 
 function reserve(

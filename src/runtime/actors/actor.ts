@@ -8,10 +8,10 @@ import type { Clock } from '../time/clock.js';
 import type { LaneBounds } from './lane.js';
 
 /** Returned by a read that needs a write: the call continues in the write queue. */
-export class Escalate {
+export class Escalate<Kind extends string = string, Payload = unknown> {
   constructor(
-    readonly kind: string,
-    readonly payload: unknown,
+    readonly kind: Kind,
+    readonly payload: Payload,
   ) {}
 }
 
@@ -85,9 +85,9 @@ export interface ActorDefinition {
   readonly bounds?: Partial<ActorBounds>;
 }
 
-export interface ActorBounds {
+export interface ActorBounds<Write = WriteAsk> {
   readonly readLane: LaneBounds;
-  readonly writeLane: LaneBounds;
+  readonly writeLane: LaneBounds<Write>;
   /** Reads per catch-up read. Keeps an event-loop iteration within milliseconds. */
   readonly readBatchMax: number;
   /** Total weight of the writes in one commit. Bounds the time under the stream's lock. */

@@ -102,6 +102,14 @@ export type PayloadOf<C extends ActorContract, Kind extends keyof C['calls']> =
 export type ResultOf<C extends ActorContract, Kind extends keyof C['calls']> =
   C['calls'][Kind] extends ActorCall<'read' | 'write', never, infer Answer> ? Answer : never;
 
+/** A queued call. Checking its `kind` narrows its `payload`. */
+type MessageOf<C extends ActorContract, Kinds extends keyof C['calls']> = {
+  [Kind in Kinds]: { readonly kind: Kind & string; readonly payload: PayloadOf<C, Kind> };
+}[Kinds];
+
+export type ReadOf<C extends ActorContract> = MessageOf<C, KindsOf<C, 'read'>>;
+export type WriteOf<C extends ActorContract> = MessageOf<C, KindsOf<C, 'write'>>;
+
 export type BroadcastOf<C extends ActorContract> =
   C['facts']['broadcast'] extends Broadcast<infer Message> ? Message : never;
 

@@ -24,7 +24,7 @@ export interface Message {
   readonly index: number;
 }
 
-export interface LaneBounds {
+export interface LaneBounds<Call = Pick<Message, 'kind' | 'payload'>> {
   /** Calls beyond this fail immediately with `overloaded`. */
   readonly depthMax: number;
   /** Extra capacity for operator calls, so that the call that ends an overload gets through. */
@@ -34,7 +34,7 @@ export interface LaneBounds {
   /** `waitMaxMs` applies only from this depth on, so that one slow batch cannot fail a burst. */
   readonly burstDepth?: number;
   /** A call's share of the batch limit. Default: 1. */
-  readonly weigh?: (message: Pick<Message, 'kind' | 'payload'>) => number;
+  readonly weigh?: (call: Call) => number;
 }
 
 /** The duration of a smaller batch is mostly fixed overhead, so it cannot predict a wait. */

@@ -7,24 +7,25 @@ import type {
   ActorContext,
   ActorDefinition,
   ActorHandlers,
-  Escalate,
   WriteAsk,
 } from '#runtime/actors/actor.js';
-import {
-  type ActorContract,
-  type BroadcastOf,
-  isWriteOf,
-  type KindsOf,
-  type PayloadOf,
-  type ResultOf,
+import type {
+  ActorContract,
+  BroadcastOf,
+  KindsOf,
+  PayloadOf,
+  ReadOf,
+  ResultOf,
+  WriteOf,
 } from '#runtime/actors/contract.js';
-import { CodedError, type Failure } from '#runtime/failure.js';
+import { type BoundsOf, defineActor, type ReadResult } from '#runtime/actors/definition.js';
+import { CodedError } from '#runtime/failure.js';
 import type { Fence, UnderTerm } from '#runtime/leases/lease.js';
 import type { Log } from '#runtime/log/log.js';
 import { CATCH_UP } from '#runtime/streams/read-ahead.js';
 import { StreamActor } from '#runtime/streams/stream-actor.js';
 import type { Overlay, ReadView, StreamBehavior } from '#runtime/streams/stream-behavior.js';
-import type { RowKey, Store } from '../store.js';
+import type { DocumentKey, RowKey, Store } from '../store.js';
 import type { AcceptedSettings } from './accepted-settings.js';
 import type { EvidenceRecorder } from './audit-recorder.js';
 import { withAuditRef } from './audited-response.js';
@@ -50,7 +51,7 @@ export type Reads<C extends ActorContract, State> = {
     state: State,
     payload: PayloadOf<C, Kind>,
     view: ReadView<StorageTypes>,
-  ) => ResultOf<C, Kind> | Failure | Escalate | Promise<ResultOf<C, Kind> | Failure>;
+  ) => ReadResult<C, Kind>;
 };
 
 /**
@@ -74,23 +75,21 @@ export type Writes<C extends ActorContract, Draft, Settings = undefined> = {
     | DocumentWrite<Draft, PayloadOf<C, Kind>, ResultOf<C, Kind>, Settings>;
 };
 
+/** A read batch can also contain the runtime's own catch-up calls. */
+export type StreamRead<C extends ActorContract> =
+  | ReadOf<C>
+  | { readonly kind: typeof CATCH_UP; readonly payload: undefined };
+
 /** An actor's own logic. `StreamBehavior` documents the inherited members. */
 export interface StreamParts<C extends ActorContract, State, Draft, Settings = undefined>
   extends Pick<
     StreamBehavior<State, StorageTypes>,
-    | 'follows'
-    | 'shares'
-    | 'emptyState'
-    | 'apply'
-    | 'prefetch'
-    | 'background'
-    | 'due'
-    | 'close'
-    | 'problem'
-    | 'inspect'
+    'follows' | 'shares' | 'emptyState' | 'apply' | 'background' | 'close' | 'problem' | 'inspect'
   > {
   /** The streams that the actor appends to. Default: `follows`. */
   readonly appendsTo?: readonly string[];
+  /** Documents that these reads need, fetched together with the catch-up read. */
+  readonly prefetch?: (batch: readonly StreamRead<C>[]) => readonly DocumentKey[] | undefined;
   readonly reads: Reads<C, State>;
   /** Called once per batch, so that its locks and its decisions use the same settings. */
   readonly settings?: () => Settings;
@@ -100,7 +99,9 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
   /**
    * Further rows to read under the lock, in addition to the writes' `rows` and idempotency rows.
    */
-  readonly needs?: (batch: readonly WriteAsk[], state: State) => StorageTypes['needs'];
+  readonly needs?: (batch: readonly WriteOf<C>[], state: State) => StorageTypes['needs'];
+  /** Scheduled writes that are due by the storage clock. Polled in the background. */
+  readonly due?: (state: State, storeTimeMs: number) => readonly WriteOf<C>[];
   /** Called after the whole batch is decided, to add changes that combine its writes. */
   readonly decided?: (draft: Draft) => void;
   /** The changes since the last call, if any, to send to every HTTP thread. */
@@ -121,21 +122,17 @@ export function streamActor<C extends ActorContract, State, Draft, Settings = un
   contract: C,
   environment: StreamEnvironment,
   parts: (context: ActorContext) => StreamParts<C, State, Draft, Settings>,
-  bounds: ActorDefinition['bounds'] = {},
+  bounds: BoundsOf<C> = {},
 ): ActorDefinition {
   const { store, log } = environment;
   if ((bounds.backgroundPeriodMs ?? 0) > BACKGROUND_PERIOD_MAX_MS) {
     throw new RangeError(`The background period of ${contract.name} would delay recovery.`);
   }
-  return {
-    name: contract.name,
-    isWrite: isWriteOf(contract),
-    bounds,
-    create: (context): ActorHandlers => {
-      const behavior = behaviorOf(contract, environment, parts(context));
-      return new StreamActor<State, StorageTypes>(contract.name, behavior, store, log, context);
-    },
+  const create = (context: ActorContext): ActorHandlers => {
+    const behavior = behaviorOf(contract, environment, parts(context));
+    return new StreamActor<State, StorageTypes>(contract.name, behavior, store, log, context);
   };
+  return defineActor(contract, create, bounds);
 }
 
 function behaviorOf<C extends ActorContract, State, Draft, Settings>(
@@ -165,7 +162,8 @@ function behaviorOf<C extends ActorContract, State, Draft, Settings>(
     commitGroup: (ask) => termName(fenceOf(contract, ask)),
     needs: (batch, state) => {
       settings = parts.settings?.() as Settings;
-      const { kv = [], rows = [], ...others } = parts.needs?.(batch, state) ?? {};
+      const typed = batch as readonly WriteOf<C>[];
+      const { kv = [], rows = [], ...others } = parts.needs?.(typed, state) ?? {};
       const all = [...rows];
       for (const { kind, payload } of batch) {
         const write = decisions[kind];
@@ -210,7 +208,7 @@ function hooksOf<C extends ActorContract, State, Draft, Settings>(
   parts: StreamParts<C, State, Draft, Settings>,
 ): Pick<StreamBehavior<State, StorageTypes>, Hook> {
   return {
-    prefetch: (batch) => parts.prefetch?.(batch),
+    prefetch: (batch) => parts.prefetch?.(batch as readonly StreamRead<C>[]),
     background: async (state) => parts.background?.(state),
     due: (state, storeTimeMs) => parts.due?.(state, storeTimeMs) ?? [],
     broadcast: (state, view, routine) => parts.broadcast?.(state, view, routine),

@@ -100,12 +100,12 @@ export class SigningKeys {
     const jws = parseJws(token);
     const key = this.keys.find(({ kid }) => kid === jws?.header['kid']);
     if (jws === undefined || key === undefined || jws.header['typ'] !== TYP) return undefined;
-    const { payload, signature } = jws;
+    const { payload: claims, signature } = jws;
     if (signature.length !== 64 || lowS(signature) !== signature) return undefined;
-    const isComplete = typeof payload['exp'] === 'number' && 'halo' in payload;
-    if (!isComplete || payload['iss'] !== this.issuer) return undefined;
+    const isComplete = typeof claims['exp'] === 'number' && 'halo' in claims;
+    if (!isComplete || claims['iss'] !== this.issuer) return undefined;
     return await compactVerify(token, key.publicKey, { algorithms: [ALG] }).then(
-      () => payload as unknown as Claims,
+      () => claims as unknown as Claims,
       () => undefined,
     );
   }

@@ -1,14 +1,11 @@
 /** Serves the chainer's reads from storage, and reports which records fail verification. */
 
-import type { KindsOf } from '#runtime/actors/contract.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type {
   AuditPage,
-  auditChainer,
   CheckedEvidence,
   EvidenceName,
   ReadAudit,
-  ReadRecords,
   TailAudit,
 } from '../contract.js';
 import type { LogVerification } from '../verification/verification.js';
@@ -20,24 +17,15 @@ export class CheckedReads {
     private readonly verified: LogVerification,
   ) {}
 
-  query(kind: string, payload: unknown): unknown {
-    switch (kind as KindsOf<typeof auditChainer, 'read'>) {
-      case 'find':
-        return this.findChecked(payload as EvidenceName);
-      case 'page':
-        return this.readChecked(readPage, payload as ReadAudit);
-      case 'records': {
-        const { afterSeq, limit } = payload as ReadRecords;
-        return this.chain.page(afterSeq, limit);
-      }
-      case 'tail':
-        return this.readChecked(readTail, payload as TailAudit);
-      default:
-        throw new RangeError(`Unknown audit chainer message kind: ${kind}.`);
-    }
+  page(query: ReadAudit): Promise<AuditPage> {
+    return this.readChecked(readPage, query);
   }
 
-  private async findChecked(name: EvidenceName): Promise<CheckedEvidence | null> {
+  tail(query: TailAudit): Promise<AuditPage> {
+    return this.readChecked(readTail, query);
+  }
+
+  async find(name: EvidenceName): Promise<CheckedEvidence | null> {
     const found = await find(this.chain, name);
     if (found === null || found.pending) return found;
     const [failed] = await this.verified.recheck([found.record], false);
