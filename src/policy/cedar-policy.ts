@@ -24,7 +24,12 @@ import { normalizeRequest, type PolicyQuery, toQuery } from './request/policy-qu
 import { POSTURE_FILE } from './request/posture.js';
 import type { Misfit, PolicyRequest } from './request/request.js';
 import { type Membership, RequestEntities } from './request/request-entities.js';
-import { ResourceAliases, unnamedIds } from './request/resource-aliases.js';
+import {
+  isModelType,
+  modelSpellings,
+  ResourceAliases,
+  unnamedIds,
+} from './request/resource-aliases.js';
 import { ServerContext } from './request/server-context.js';
 import { type Rule, rulesIn } from './rules.js';
 import type { ReadyPolicy } from './validation/check-policy.js';
@@ -53,6 +58,7 @@ export class CedarPolicy implements Policy {
   private readonly server: ServerContext;
   private readonly evaluator: QueryEvaluator;
   private readonly aliases: ResourceAliases;
+  private readonly readsModelName: boolean;
 
   constructor(
     readonly digest: string,
@@ -72,6 +78,9 @@ export class CedarPolicy implements Policy {
     this.classes = new RequestClasses(ready, (query) => this.entities.marksOf(query));
     this.server = new ServerContext(ready.timeZone);
     this.aliases = new ResourceAliases(ready.mentioned);
+    this.readsModelName = ready.policies.some(({ observed }) =>
+      observed.some(({ path }) => path === '["context","modelName"]'),
+    );
     this.evaluator = new QueryEvaluator(cedar, ready, this.entities);
   }
 
@@ -85,13 +94,21 @@ export class CedarPolicy implements Policy {
 
   decide(...[request, ...inputs]: Parameters<Policy['decide']>): Verdict {
     const own = this.decideName([], request, ...inputs);
-    const aliases = this.aliases.of(request);
+    const aliases = this.aliasesOf(request);
     if (aliases.length === 0) return own;
     const { resource } = request;
     const attrs = { ...resource.attrs, ...this.declared.get(entityKey(resource))?.attrs };
     return withAliasRules(own, aliases, unnamedIds(resource), (id, ignored) =>
       this.decideName(ignored, { ...request, resource: { ...resource, id, attrs } }, ...inputs),
     );
+  }
+
+  /** A pattern mentions no model, so it is compared with every spelling. */
+  private aliasesOf(request: PolicyRequest): string[] {
+    const mentioned = this.aliases.of(request);
+    const { type, id } = request.resource;
+    if (!this.readsModelName || !isModelType(type)) return mentioned;
+    return [...new Set([...mentioned, ...modelSpellings(request)])].filter((one) => one !== id);
   }
 
   /** Decides for the resource's exact name, without the `ignored` policies. */

@@ -7,7 +7,9 @@ import { reported } from '#policy/verdict.js';
 
 const SCHEMA = `entity Agent; entity Tier; entity Model in [Tier] { retired?: Bool };
 entity Mcp_Server; entity Tool in [Mcp_Server];
-action "model:call" appliesTo { principal: [Agent], resource: [Model] };
+action "model:call" appliesTo {
+  principal: [Agent], resource: [Model], context: { modelName?: String }
+};
 action "tool:call" appliesTo {
   principal: [Agent], resource: [Tool], context: { arguments: { force?: Bool } }
 };`;
@@ -132,4 +134,36 @@ t.test('where spellings collide, the strictest result applies', async (t) => {
     (rules) => [...new Set(decider(ALL + rules).each('db/a.b', 'db/a-b', 'db/a_b'))],
   );
   t.strictSame(results, [['confirmation_required,ask'], ['needs_approval'], ['no']]);
+});
+
+const named = (pattern: string) =>
+  `{ context has modelName && context.modelName like "${pattern}" }`;
+
+t.test('a ban by pattern sees through aliases, dates and prefixes', async (t) => {
+  for (const pattern of ['claude-opus-*', '*opus-4']) {
+    const { decide, each, isHidden } = decider(ALL + forbid('is Model', `when ${named(pattern)}`));
+    t.strictSame(each(DATED, BEDROCK, 'Claude-4-Opus', 'claude-haiku-4'), [
+      'no',
+      'no',
+      'no',
+      'allow',
+    ]);
+    t.strictSame([decide('smart', [BEDROCK]), decide('smart')], ['no', 'allow']);
+    t.strictSame([isHidden(BEDROCK), isHidden('claude-haiku-4')], [true, false]);
+  }
+});
+
+t.test('other names neither widen nor break an allow list by pattern', async (t) => {
+  const only = named('claude-opus-*');
+  for (const policies of [
+    `@id("opus") permit (principal, action, resource is Model) when ${only};`,
+    ALL + forbid('is Model', `unless ${only}`),
+  ]) {
+    const { decide } = decider(policies);
+    const results = [decide(DATED, [BEDROCK, 'smart']), decide(BEDROCK), decide('smart', [DATED])];
+    t.strictSame(
+      results.map((one) => one === 'allow'),
+      [true, false, false],
+    );
+  }
 });

@@ -8,6 +8,8 @@ import type { AgentCredential } from '../decisions/credential.js';
 export interface Identification extends Omit<Identified, 'budgets'> {
   readonly credential: AgentCredential;
   readonly isPostureExempt?: boolean;
+  /** Rejects the call, but names its caller, so that the gateway can record it. */
+  readonly rejection?: Error;
 }
 
 export interface CredentialKind {

@@ -1,6 +1,7 @@
 /** Identifies the caller of an admission by an API key. */
 import type { AdmissionRequest } from '#client/admissions/admission-types.js';
 import type { RouteContext } from '#http/routes/route.js';
+import { keyLabel } from '#identity/api-keys.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
 import { problemError } from '#runtime/problem.js';
 import { agents } from '../agents/contract.js';
@@ -16,10 +17,25 @@ async function identifyKey(
 ): Promise<Identification> {
   const { credential, audience, recheck: allowsExpired = false } = request;
   if (!isWellFormedSecret(credential, 'key')) throw problemError(apiKeyProblems.api_key_unknown);
-  const key = await ask(apiKeys).authenticate({ digest: digestOf(credential), allowsExpired });
+  const secret = await ask(apiKeys).authenticate({ digest: digestOf(credential), allowsExpired });
+  const { key } = secret;
   const caller = { user: key.user, key: key.id };
   const targets = [{ kind: 'user', id: key.user }];
-  const { teams, watch } = await ask(agents).identify({ caller, key, targets });
+  const known = {
+    identity: key.id,
+    keyLabel: keyLabel(key),
+    credential: { caller },
+    expiresAt: new Date(secret.expiresAtMs).toISOString(),
+  };
+  const standing = ask(agents).identify({ caller, key, targets });
+  if (secret.hasExpired) {
+    const { teams } = await standing.catch(() => ({ teams: [] }));
+    const what = secret.isOld ? 'was rotated, and its old secret expired' : 'expired';
+    const detail = `The API key ${known.keyLabel} ${what} at ${known.expiresAt}.`;
+    const rejection = problemError(apiKeyProblems.api_key_expired, detail);
+    return { caller: { teams, ...caller }, watch: [], rejection, ...known };
+  }
+  const { teams, watch } = await standing;
   if (!key.audiences.includes(audience)) {
     throw problemError(
       agentProblems.audience_mismatch,
@@ -32,11 +48,10 @@ async function identifyKey(
   }
   return {
     caller: { ...caller, teams },
-    identity: key.id,
     watch,
-    credential: { caller },
-    expiresAt: new Date(key.expiresAtMs).toISOString(),
     isPostureExempt: key.postureExempt,
+    ...known,
+    ...(key.models && { modelLists: [{ of: 'key', name: known.keyLabel, models: key.models }] }),
   };
 }
 

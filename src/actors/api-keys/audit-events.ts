@@ -3,6 +3,8 @@
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { apiCall } from '#storage/writes/redo.js';
 
+const MODELS = 'patterns of the models that it may call; null for all';
+
 export const apiKeyAuditEvents = {
   'api-key.created': {
     when: 'An API key was created, or a repeated request replaced its secret.',
@@ -14,6 +16,7 @@ export const apiKeyAuditEvents = {
       audiences: 'audiences',
       postureExempt: 'whether it is exempt from `requirePosture`',
       expiresAt: 'expiration time',
+      models: MODELS,
     },
     sentence: '{by} created the API key {name} for {user}',
     restore: {
@@ -23,6 +26,28 @@ export const apiKeyAuditEvents = {
           what: `${text('key')} of ${text('user')}`,
           advice: 'must be created again',
           grants: true,
+        },
+      ],
+    },
+  },
+  'api-key.rotated': {
+    when: 'An API key got a new secret.',
+    by: ['admin', 'user'],
+    data: {
+      key: 'key ID',
+      user: 'its user',
+      name: 'name',
+      expiresAt: 'expiration time',
+      models: MODELS,
+      oldSecretExpiresAt: 'when the old secret stops working; null if at once',
+    },
+    sentence: '{by} rotated the API key {name} of {user}',
+    restore: {
+      reported: ({ text }) => [
+        {
+          target: text('key'),
+          what: `${text('key')} of ${text('user')}`,
+          advice: 'has its old secret back, and must be rotated again',
         },
       ],
     },

@@ -8,10 +8,18 @@ import { type Column, printable, tableText, timeColumn } from '#cli/program/cons
 import { UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
 import { roundedText } from '#runtime/text/dollars.js';
-import { apiKey, createdApiKey, listedApiKey, TTL_SECONDS_MAX, USAGE_DAYS } from './schemas.js';
+import {
+  apiKey,
+  createdApiKey,
+  listedApiKey,
+  OVERLAP_SECONDS_MAX,
+  TTL_SECONDS_MAX,
+  USAGE_DAYS,
+} from './schemas.js';
 
 const PATH = '/api/v1/api-keys';
 const TTL_BOUNDS = { minMs: 1_000, maxMs: TTL_SECONDS_MAX * 1000 };
+const OVERLAP_BOUNDS = { minMs: 0, maxMs: OVERLAP_SECONDS_MAX * 1000 };
 const PAGE_MAX = 100;
 
 type Listed = Received<typeof listedApiKey>;
@@ -36,6 +44,39 @@ const COLUMNS: readonly Column<Listed>[] = [
       budget ? `${dollars(budget.used)} of ${dollars(budget.limit)} (${budget.period})` : '',
   },
 ];
+
+/** Shown only if a key needs them. */
+const RARE_COLUMNS: readonly Column<Listed>[] = [
+  { heading: 'MODELS', value: ({ models = [] }) => models.join(' ') },
+  { heading: 'NOTE', value: noteOn },
+];
+
+function noteOn({ oldSecret, lastRejectedAt }: Listed): string {
+  if (lastRejectedAt !== undefined) return `expired secret used ${minuteOf(lastRejectedAt)}`;
+  if (oldSecret === undefined) return '';
+  const use = oldSecret.lastUsedAt ? `used ${minuteOf(oldSecret.lastUsedAt)}` : 'unused';
+  return `old secret ${use}, ends ${minuteOf(oldSecret.expiresAt)}`;
+}
+
+function minuteOf(time: string): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC`;
+}
+
+const MODEL = {
+  name: 'model',
+  value: 'PATTERN',
+  help: "Allow only such models, as in 'claude-haiku-*'; repeatable",
+  repeats: true,
+} as const;
+
+function secondsIn(flag: string, text: string | undefined, bounds: typeof TTL_BOUNDS) {
+  return text === undefined ? undefined : Math.floor(parseDurationMs(flag, text, bounds) / 1000);
+}
+
+function pathOf(id: string): string {
+  if (id.startsWith('halo_')) throw new UsageError('specify the key’s ID, from `halo key list`');
+  return `${PATH}/${encodeURIComponent(id)}`;
+}
 
 /** Release 1.3 rejects the parameter for usage. */
 async function fetchKeys(api: Api, query: { user: string | undefined; limit: number }) {
@@ -66,7 +107,9 @@ const LIST: CommandSpec = {
     const query = { user: given.text('user'), limit: limitOf(given) };
     return async (api) => {
       const { items, more } = await fetchKeys(api, query);
-      const table = items.length === 0 ? 'No API keys.\n' : tableText(COLUMNS, items);
+      const needed = RARE_COLUMNS.filter(({ value }) => items.some((key) => value(key) !== ''));
+      const table =
+        items.length === 0 ? 'No API keys.\n' : tableText([...COLUMNS, ...needed], items);
       return { value: { items, more }, text: table + moreText(more, query.limit) };
     };
   },
@@ -89,18 +132,19 @@ const CREATE: CommandSpec = {
       value: 'DOLLARS',
       help: "Its limit in the budget with per: key, such as '$50'",
     },
+    MODEL,
     { name: 'posture-exempt', help: 'Let gateways with requirePosture admit the key' },
   ],
   prepare: ({ words: [user = ''], given }) => {
     const name = given.text('name');
-    const ttl = given.text('ttl');
     const limit = given.text('limit');
     if (name === undefined) throw new UsageError('specify --name NAME, what the key is for');
     const body = {
       user,
       name,
       postureExempt: given.on('posture-exempt'),
-      ttlSeconds: ttl && Math.floor(parseDurationMs('--ttl', ttl, TTL_BOUNDS) / 1000),
+      ttlSeconds: secondsIn('--ttl', given.text('ttl'), TTL_BOUNDS),
+      models: given.text('model')?.split('\n'),
       limit: limit === undefined ? undefined : limitIn(limit),
       audiences: given.text('audience')?.split('\n'),
     };
@@ -116,13 +160,48 @@ const CREATE: CommandSpec = {
   },
 };
 
+const ROTATE: CommandSpec = {
+  usage: 'rotate <id>',
+  description: 'Give an API key a new secret and expiry, and print the secret',
+  options: [
+    {
+      name: 'overlap',
+      value: 'DURATION',
+      help: 'How long the old secret works, from 0 to 30d (default 24h)',
+    },
+    { name: 'ttl', value: 'DURATION', help: 'Key lifetime, up to 366d (default: as before)' },
+    { ...MODEL, help: "Replace its list of models; '*' allows all; repeatable" },
+  ],
+  prepare: ({ words: [id = ''], given }) => {
+    const path = `${pathOf(id)}/rotate`;
+    const overlap = given.text('overlap');
+    const body = {
+      overlapSeconds: overlap === '0' ? 0 : secondsIn('--overlap', overlap, OVERLAP_BOUNDS),
+      ttlSeconds: secondsIn('--ttl', given.text('ttl'), TTL_BOUNDS),
+      models: given.text('model')?.split('\n'),
+    };
+    return async (api, { isJson, err }) => {
+      const value = readAs(createdApiKey, await api.post(path, body));
+      const { name, user, oldSecret, expiresAt } = value;
+      const old = oldSecret ? `works until ${minuteOf(oldSecret.expiresAt)}` : 'no longer works';
+      const lines = [
+        `Rotated ${name} of ${user}.`,
+        `The old secret ${old}.`,
+        `The new one expires at ${minuteOf(expiresAt)}. It is shown once:`,
+      ];
+      if (!isJson) err(`${lines.map(printable).join('\n')}\n`);
+      return { value, text: `${printable(value.key)}\n` };
+    };
+  },
+};
+
 const REVOKE: CommandSpec = {
   usage: 'revoke <id>',
   description: 'Permanently revoke an API key on every replica',
   prepare: ({ words: [id = ''] }) => {
-    if (id.startsWith('halo_')) throw new UsageError('specify the key’s ID, from `halo key list`');
+    const path = pathOf(id);
     return async (api) => {
-      const value = readAs(apiKey, await api.delete(`${PATH}/${encodeURIComponent(id)}`));
+      const value = readAs(apiKey, await api.delete(path));
       return { value, text: `${printable(`Revoked ${value.name} of ${value.user}.`)}\n` };
     };
   },
@@ -130,6 +209,6 @@ const REVOKE: CommandSpec = {
 
 export const KEY_COMMANDS: CommandGroup = {
   name: 'key',
-  description: 'List, create and revoke API keys for gateway calls',
-  commands: [LIST, CREATE, REVOKE],
+  description: 'List, create, rotate and revoke API keys for gateway calls',
+  commands: [LIST, CREATE, ROTATE, REVOKE],
 };

@@ -3,21 +3,52 @@ import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type {
+  AdminBudgetChange,
+  BudgetSubject,
+  SetLimit,
+  SubjectView,
+} from '../budgets/contract.js';
 import type { CreatedCredential, NamedKey } from '../directory/receipt.js';
 import type { apiKey, createdApiKey } from './schemas.js';
 
 export type ApiKey = View<typeof apiKey>;
 
+export type IssuedKey = View<typeof createdApiKey>;
+
 export interface CreateKey
   extends ByAdmin,
     Pick<ApiKey, 'user' | 'name' | 'audiences' | 'postureExempt'> {
   readonly ttlSeconds: number;
+  readonly models?: readonly string[] | undefined;
 }
 
 export interface RevokeKey extends ByAdmin {
   readonly id: string;
-  /** Set for a user who may revoke only their own keys. */
+  /** Set for a user who may change only their own keys. */
   readonly ofUser?: string | undefined;
+}
+
+export interface RotateKey extends RevokeKey, Pick<CreateKey, 'models'> {
+  /** Default: the key's last lifetime. */
+  readonly ttlSeconds?: number | undefined;
+  readonly overlapSeconds: number;
+}
+
+/** A call with an old or expired secret. */
+export interface SecretUse {
+  readonly id: string;
+  readonly digest: string;
+  readonly atMs: number;
+}
+
+export interface PresentedSecret {
+  readonly key: KnownKey;
+  readonly expiresAtMs: number;
+  /** The call must be rejected. */
+  readonly hasExpired: boolean;
+  /** A rotation has replaced it. */
+  readonly isOld: boolean;
 }
 
 export interface KnownKey extends ApiKey {
@@ -25,6 +56,8 @@ export interface KnownKey extends ApiKey {
   readonly generation: number;
   /** Whether `createdBy` is a user or an admin token. */
   readonly creatorType: string;
+  /** The budget in which its limit was last set, if it has one. */
+  readonly limitedIn?: string;
 }
 
 /** On the thread of the devices actor, whose view of the user directory it shares. */
@@ -36,30 +69,44 @@ export const apiKeys = actor(
      * Checks only the key itself; the agents actor checks its user and teams. `allowsExpired` is
      * for rechecks of a call that is already running.
      */
-    authenticate: read<{ readonly digest: string; readonly allowsExpired: boolean }, KnownKey>(),
+    authenticate: read<
+      { readonly digest: string; readonly allowsExpired: boolean },
+      PresentedSecret
+    >(),
+    get: read<string, KnownKey>(),
     /** Sorted by ID. Omits keys that are revoked, ended by a deprovisioning or long expired. */
     list: read<
       KeyPage & { readonly user?: string | undefined; readonly search?: string | undefined },
-      readonly ApiKey[]
+      readonly KnownKey[]
     >(),
-    /** Includes keys that no longer work, until new ones replace them. */
-    names: read<readonly string[], readonly (readonly [id: string, name: string])[]>(),
+    /** Includes keys that no longer work, for as long as their spend is kept. */
+    names: read<readonly string[], readonly Pick<ApiKey, 'id' | 'name' | 'user'>[]>(),
     /**
      * Working keys that expire within 14 days and were made to last longer, soonest first. `of`
-     * selects the keys that this user has or created.
+     * selects the keys that this user has, created or last rotated.
      */
     expiring: read<{ readonly of?: string | undefined }, readonly ApiKey[]>(),
+    /** Keys that were called with an expired secret within about a day. */
+    stillCalled: read<void, readonly ApiKey[]>(),
+    /** Working keys that have a limit. */
+    limited: read<void, readonly ApiKey[]>(),
     /** Users who have a key that is not revoked. */
     userNames: read<PrefixPage, readonly string[]>(),
-    /** Working keys that this user created. */
+    /** Keys with a working secret that this user received, by creating or rotating them. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Users who have working keys but are not provisioned through SCIM. */
     unprovisioned: read<void, readonly string[]>(),
-    /** The keys that the user's last deprovisioning ended. New keys replace those over time. */
+    /** The keys that the user's last deprovisioning ended. */
     endedOf: read<string, readonly NamedKey[]>(),
     /** The keys that a deprovisioning would end now. */
     heldBy: read<string, readonly NamedKey[]>(),
-    create: write<CreateKey, View<typeof createdApiKey>>({ replaysItself: true }),
+    create: write<CreateKey, IssuedKey>({ replaysItself: true }),
+    rotate: write<RotateKey, IssuedKey>({ replaysItself: true, revokes: true }),
+    noteUse: write<SecretUse, void>(),
+    setLimit: write<SetLimit, SubjectView>({ operator: true }),
+    removeLimit: write<AdminBudgetChange, SubjectView>({ operator: true }),
+    /** Copies a key's overrides from its budget's row to its record. */
+    copyLimits: write<BudgetSubject, void>(),
     revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true, usesReserve: true }),
   },
 );

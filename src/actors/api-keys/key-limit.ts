@@ -6,28 +6,34 @@ import { problemError } from '#runtime/problem.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import { type BudgetView, budgets } from '../budgets/contract.js';
+import { budgetOfKey } from '../budgets/key-subjects.js';
+import { apiKeys } from './contract.js';
 import { apiKeyProblems } from './problems.js';
-import type { keyBudget } from './schemas.js';
+import { INITIAL_LIMIT_REASON, type keyBudget } from './schemas.js';
 
-const EXAMPLE = '{name: keys, per: key, unit: microusd, period: month, limit: $500}';
+const KEY_ID = /^key_[\da-f-]{36}$/;
+export const BUDGET_EXAMPLE = '{name: keys, per: key, unit: microusd, period: month, limit: $500}';
 
 /** A limit that was checked before its key is created. */
-export interface KeyLimit {
+export interface CheckedLimit {
   readonly budget: string;
   readonly limit: number;
   readonly onlyLowers: boolean;
 }
 
 export async function findKeyBudget(ask: Ask): Promise<BudgetView | undefined> {
-  const all = await ask(budgets).list();
-  return all.find(({ per, unit, models }) => per === 'key' && unit === 'microusd' && !models);
+  return budgetOfKey(await ask(budgets).list());
 }
 
 /** Rejects with `api_key_budget_missing` or `role_missing`. */
-export async function checkedLimit(ask: Ask, limit: number, isAdmin: boolean): Promise<KeyLimit> {
+export async function checkedLimit(
+  ask: Ask,
+  limit: number,
+  isAdmin: boolean,
+): Promise<CheckedLimit> {
   const budget = await findKeyBudget(ask);
   if (budget === undefined) {
-    const detail = `An administrator must first add a budget to budgets.yaml, such as ${EXAMPLE}.`;
+    const detail = `An administrator must first add a budget to budgets.yaml, such as ${BUDGET_EXAMPLE}.`;
     throw problemError(apiKeyProblems.api_key_budget_missing, detail);
   }
   if (!isAdmin && limit > budget.limit) {
@@ -42,11 +48,16 @@ export async function checkedLimit(ask: Ask, limit: number, isAdmin: boolean): P
 export async function applyLimit(
   ask: Ask,
   id: string,
-  limit: KeyLimit,
+  limit: CheckedLimit,
   by: ByAdmin['by'],
 ): Promise<void> {
-  const reason = 'The limit with which the API key was created.';
-  await ask(budgets).setLimit({ subject: id, reason, by, isInitial: true, ...limit });
+  const reason = INITIAL_LIMIT_REASON;
+  await ask(apiKeys).setLimit({ subject: id, reason, by, isInitial: true, ...limit });
+}
+
+/** The actor that changes this subject's limits. */
+export function limitWriterOf(ask: Ask, subject: string) {
+  return KEY_ID.test(subject.trim()) ? ask(apiKeys) : ask(budgets);
 }
 
 export async function standingIn(

@@ -7,7 +7,15 @@ export const apiKeysModule = defineModule({
   settings: [],
   stored: { journal: ['api-keys'] },
   auditEvents: apiKeyAuditEvents,
-  writes: { create: ['api-key.created'], revoke: ['api-key.revoked'] },
+  writes: {
+    create: ['api-key.created'],
+    rotate: ['api-key.rotated'],
+    revoke: ['api-key.revoked'],
+    noteUse: 'It stores only the time of a call, which has its own record.',
+    setLimit: ['budget.limit-set'],
+    removeLimit: ['budget.limit-removed'],
+    copyLimits: 'It changes no limit.',
+  },
 });
 
 declare module '#identity/secrets.js' {

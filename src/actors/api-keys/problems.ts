@@ -6,13 +6,13 @@ export const apiKeyProblems = problems({
     title: 'API key is unknown or revoked',
     failedAttempt: 'device',
     meaning: 'An admission presented an API key that Halos does not have.',
-    usualCause: 'The key was revoked, truncated, or created by another installation.',
+    usualCause: 'The key was revoked, rotated, truncated, or created by another installation.',
   },
   api_key_expired: {
     status: 401,
     title: 'API key has expired',
-    meaning: 'The key’s expiry has passed on the storage clock.',
-    usualCause: 'Keys cannot renew themselves. Create another with `halo key create`.',
+    meaning: 'The key has expired, or the overlap of a secret that a rotation replaced has ended.',
+    usualCause: 'Keys cannot renew themselves. Deploy the secret from `halo key rotate`.',
   },
   api_key_audience_denied: {
     status: 403,
@@ -31,7 +31,7 @@ export const apiKeyProblems = problems({
   api_key_not_found: {
     status: 404,
     title: 'API key not found',
-    meaning: 'No key that the caller may revoke has this ID.',
+    meaning: 'No key that the caller may change has this ID.',
     usualCause: 'It is already revoked. `halo key list` shows the others.',
   },
   api_key_limit_reached: {

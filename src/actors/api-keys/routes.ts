@@ -1,4 +1,4 @@
-/** Creating, listing and revoking API keys. No route accepts a key as its credential. */
+/** Creating, rotating, listing and revoking API keys. No route accepts a key as its credential. */
 import { array, optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
@@ -10,6 +10,7 @@ import {
   type RouteCaller,
   type RouteContext,
   requirePermanentAdmin,
+  temporaryRoles,
 } from '#http/routes/route.js';
 import {
   fields,
@@ -22,6 +23,7 @@ import {
 } from '#http/schema/schema.js';
 import type { View } from '#http/schema/view.js';
 import { mayActAs } from '#identity/roles.js';
+import { LISTED_MODELS_MAX, MODEL_PATTERN } from '#policy/files/teams-file.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
@@ -33,8 +35,10 @@ import { deviceProblems } from '../devices/problems.js';
 import { directoryProblems } from '../directory/problems.js';
 import type { KnowsUser, ListCreated, UserSources } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
+import { requireUpgradedReplicas } from '../leader/older-replicas.js';
+import { leaderProblems } from '../leader/problems.js';
 import { sessions } from '../sessions/contract.js';
-import { type ApiKey, apiKeys } from './contract.js';
+import { apiKeys, type KnownKey } from './contract.js';
 import { applyLimit, checkedLimit } from './key-limit.js';
 import { MODEL_AUDIENCE, requireOwnAudiences } from './own-audiences.js';
 import { apiKeyProblems } from './problems.js';
@@ -42,6 +46,8 @@ import {
   apiKey,
   createdApiKey,
   listedApiKey,
+  OVERLAP_SECONDS_DEFAULT,
+  OVERLAP_SECONDS_MAX,
   TTL_SECONDS_DEFAULT,
   TTL_SECONDS_MAX,
 } from './schemas.js';
@@ -53,6 +59,17 @@ const audience = textLike(
   'halo:gateway, halo:egress, or the URL of an MCP server at a gateway',
   `What the key can call. Default: \`${MODEL_AUDIENCE}\`, for models.`,
 );
+
+const modelList = listOf(
+  textLike(
+    MODEL_PATTERN,
+    'a model’s name or a pattern such as claude-haiku-*',
+    'A pattern of the models that the key may call. `*` alone allows all.',
+  ),
+  1,
+  LISTED_MODELS_MAX,
+);
+const byId = fields({ id: name('The key ID.') });
 
 const createKey = defineRoute({
   operationId: 'createApiKey',
@@ -67,6 +84,7 @@ const createKey = defineRoute({
       ttlSeconds: optional(integerBetween(1, TTL_SECONDS_MAX, 'Lifetime.', TTL_SECONDS_DEFAULT)),
       audiences: optional(listOf(audience, 1, AUDIENCES_MAX)),
       postureExempt: optional(apiKey.schema.postureExempt),
+      models: optional(modelList),
       limit: optional(
         integerBetween(
           0,
@@ -88,6 +106,7 @@ const createKey = defineRoute({
     directoryProblems.user_inactive,
     httpProblems.permanent_role_needed,
     idempotencyProblems.replay_superseded,
+    leaderProblems.replica_outdated,
   ],
   handle: async (call, { ask }) => {
     const { ttlSeconds = TTL_SECONDS_DEFAULT, postureExempt = false } = call.body;
@@ -97,16 +116,68 @@ const createKey = defineRoute({
     if (call.caller.kind === 'person' && call.caller.user === user) {
       await requireOwnAudiences(ask, user, audiences);
     }
-    const { name, limit: wantedLimit } = call.body;
+    const { name, models, limit: wantedLimit } = call.body;
+    await requireListsKnown(ask, models);
     const isAdmin = onlyUser(call.caller) === undefined;
     const limit =
       wantedLimit === undefined ? undefined : await checkedLimit(ask, wantedLimit, isAdmin);
-    const wanted = { user, name, ttlSeconds, audiences, postureExempt, ...asAdmin(call) };
+    const wanted = { user, name, ttlSeconds, audiences, postureExempt, models, ...asAdmin(call) };
     const created = await ask(apiKeys).create(wanted);
     if (limit !== undefined) await applyLimit(ask, created.id, limit, wanted.by);
     return { status: 201, view: created };
   },
 });
+
+const rotateKey = defineRoute({
+  operationId: 'rotateApiKey',
+  summary: 'Give an API key a new secret and expiry; its name, limit and usage continue',
+  method: 'POST',
+  path: '/api/v1/api-keys/{id}/rotate',
+  callers: ['session', 'admin'],
+  pathParameters: byId,
+  body: {
+    struct: fields({
+      ttlSeconds: optional(integerBetween(1, TTL_SECONDS_MAX, 'Lifetime. Default: as before.')),
+      overlapSeconds: optional(
+        integerBetween(
+          0,
+          OVERLAP_SECONDS_MAX,
+          'How long the old secret works, but not past its own expiry.',
+          OVERLAP_SECONDS_DEFAULT,
+        ),
+      ),
+      models: optional(modelList),
+    }),
+    example: { overlapSeconds: 3_600 },
+    optional: true,
+  },
+  answers: [{ status: 200, description: 'The key, with its new secret.', body: createdApiKey }],
+  problems: [
+    apiKeyProblems.api_key_not_found,
+    deviceProblems.self_enrollment_denied,
+    directoryProblems.user_inactive,
+    httpProblems.permanent_role_needed,
+    idempotencyProblems.replay_superseded,
+    leaderProblems.replica_outdated,
+  ],
+  handle: async (call, { ask }) => {
+    const { caller } = call;
+    const { ttlSeconds, models, overlapSeconds = OVERLAP_SECONDS_DEFAULT } = call.body;
+    const { id, user, postureExempt } = await ask(apiKeys).get(call.path.id);
+    if ((onlyUser(caller) ?? user) !== user) throw problemError(apiKeyProblems.api_key_not_found);
+    await requireMayCreate(caller, user, postureExempt, ask);
+    await requireListsKnown(ask, models);
+    if (overlapSeconds > 0) await requireUpgradedReplicas(ask, 'an overlap other than 0');
+    const isTemporary = temporaryRoles(caller).temporary?.adminUntilMs !== undefined;
+    const ofUser = isTemporary ? user : onlyUser(caller);
+    const wanted = { id, ofUser, ttlSeconds, overlapSeconds, models, ...asAdmin(call) };
+    return { status: 200, view: await ask(apiKeys).rotate(wanted) };
+  },
+});
+
+async function requireListsKnown(ask: Ask, models: readonly string[] = ['*']): Promise<void> {
+  if (!models.includes('*')) await requireUpgradedReplicas(ask, 'a list of models');
+}
 
 /** A temporary admin role does not count, because the key would outlast the role. */
 async function requireMayCreate(
@@ -124,14 +195,17 @@ async function requireMayCreate(
   }
   if (mayActAs(caller.roles, 'admin')) return requirePermanentAdmin(caller);
   if (isOwn) throw problemError(deviceProblems.self_enrollment_denied);
-  const detail = 'Only an administrator can create a key for another user, or exempt one.';
+  const detail = 'Only an administrator can issue another user’s key, or an exempt one.';
   throw problemError(httpProblems.role_missing, detail);
 }
 
 const pages = paging('API keys', BY_KEY);
 
 /** Injected, because the module with the call totals depends on this one. */
-export type AddUsage = (ask: Ask, keys: readonly ApiKey[]) => Promise<View<typeof listedApiKey>[]>;
+export type AddUsage = (
+  ask: Ask,
+  keys: readonly KnownKey[],
+) => Promise<View<typeof listedApiKey>[]>;
 
 const listKeys = (withUsage: AddUsage): Route =>
   defineRoute({
@@ -179,7 +253,7 @@ const revokeKey = defineRoute({
   method: 'DELETE',
   path: '/api/v1/api-keys/{id}',
   callers: ['session', 'admin'],
-  pathParameters: fields({ id: name('The key ID.') }),
+  pathParameters: byId,
   answers: [{ status: 200, description: 'The revoked key.', body: apiKey }],
   problems: [apiKeyProblems.api_key_not_found],
   handle: async (call, { ask }) => {
@@ -208,5 +282,5 @@ export const knownByKeys: KnowsUser = async (ask, user) => {
 export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 
 export function apiKeyRoutes(withUsage: AddUsage): readonly Route[] {
-  return [createKey, listKeys(withUsage), revokeKey];
+  return [createKey, rotateKey, listKeys(withUsage), revokeKey];
 }

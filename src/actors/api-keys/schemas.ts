@@ -8,6 +8,12 @@ export const TTL_SECONDS_DEFAULT = 90 * DAY_SECONDS;
 /** A forgotten key stops working within about a year. */
 export const TTL_SECONDS_MAX = 366 * DAY_SECONDS;
 
+export const OVERLAP_SECONDS_DEFAULT = DAY_SECONDS;
+export const OVERLAP_SECONDS_MAX = 30 * DAY_SECONDS;
+
+/** Stored. It identifies the limits of keys that release 1.4 created. */
+export const INITIAL_LIMIT_REASON = 'The limit with which the API key was created.';
+
 /** The period of a key's listed spend. A key with a call in it counts as in use. */
 export const USAGE_DAYS = 30;
 
@@ -20,10 +26,19 @@ export const apiKey = fields({
   createdBy: name('The admin token or user that created it.'),
   createdAt: time('When it was created.'),
   expiresAt: time('When it stops working.'),
+  models: optional(array(name('A pattern of the models that it may call. Absent: all.'))),
+  rotatedAt: optional(time('When it last got a new secret.')),
+  oldSecret: optional(
+    fields({
+      expiresAt: time('When the secret from before the last rotation stops working.'),
+      lastUsedAt: optional(time('Its last call since the rotation, to within a minute.')),
+    }),
+  ),
+  lastRejectedAt: optional(time('The last call with an expired secret, to within ten minutes.')),
 });
 
 export const keyBudget = fields({
-  name: name('The first money budget with `per: key` that covers every model.'),
+  name: name('The money budget with `per: key` in which the key’s limit applies.'),
   period: name('Its period.'),
   limit: count('The key’s limit, in millionths of a US dollar.'),
   used: count('Its current usage, including holds.'),

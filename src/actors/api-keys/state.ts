@@ -1,85 +1,67 @@
-/**
- * The `api-keys` stream. Keys are not devices, so a release that predates them sees none and can
- * grant them nothing. An ended key's slot is reused, so the stream stays small.
- */
+/** What the API keys actor knows of a key, in addition to its record. */
+import type { StoredKey } from '#identity/api-keys.js';
+import { DAY_MS } from '#runtime/time/units.js';
+import { unexpired } from '../budgets/key-subjects.js';
+import { KeyStanding } from '../directory/views/key-standing.js';
+import type { KnownKey, SecretUse } from './contract.js';
 
-import { KeyIndex } from '#runtime/collections/key-index.js';
-import type { Followed } from '#runtime/streams/followed.js';
-import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
-import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
-import type { Append, StoredRecord } from '#storage/store.js';
-import { StoreError } from '#storage/store-error.js';
-import type { Views } from '#storage/writes/storage-types.js';
-import { type DirectoryState, directoryView } from '../directory/views/state.js';
-import type { KnownKey } from './contract.js';
+/** An expired key stays listed, so that its user can see why calls fail. */
+const EXPIRED_KEPT_MS = 30 * DAY_MS;
 
-export const API_KEYS_STREAM = 'api-keys';
+export class ApiKeysState extends KeyStanding {
+  /** Calls with old or expired secrets that are not stored yet, by digest. */
+  readonly unsavedUses = new Map<string, SecretUse>();
 
-export interface StoredKey extends KnownKey {
-  readonly slot: number;
-  readonly digest: string;
-  readonly isRevoked: boolean;
-}
+  /** A key that is not listed can never work again. */
+  isListed(key: StoredKey, nowMs: number): boolean {
+    return !this.isRevoked(key) && nowMs < key.expiresAtMs + EXPIRED_KEPT_MS;
+  }
 
-const FIELDS = [
-  'slot',
-  'id',
-  'user',
-  'name',
-  'audiences',
-  'postureExempt',
-  'createdBy',
-  'creatorType',
-  'createdAtMs',
-  'expiresAtMs',
-  'generation',
-  'digest',
-  'isRevoked',
-] as (keyof StoredKey)[];
+  listed(nowMs: number): StoredKey[] {
+    return [...this.keys.byId.values()].filter((key) => this.isListed(key, nowMs));
+  }
 
-export class ApiKeysState {
-  readonly bySlot = new Map<number, StoredKey>();
-  /** `byId` and `byDigest` omit revoked keys. */
-  readonly byId = new Map<string, StoredKey>();
-  readonly byDigest = new Map<string, StoredKey>();
-  /** The number of keys in `byId` for each user who has had one. */
-  readonly countByUser = new Map<string, number>();
-  readonly userIndex = new KeyIndex(this.countByUser);
-  readonly directory: Followed<DirectoryState>;
-  nextSlot = 1;
-
-  constructor(views: Views = EMPTY_VIEWS) {
-    this.directory = views.use(directoryView);
+  working(nowMs: number): StoredKey[] {
+    return [...this.keys.byId.values()].filter((key) => this.isWorking(key, nowMs));
   }
 }
 
-export function keyRecord(key: StoredKey, format: Format): Append {
-  const fields = Object.fromEntries(FIELDS.map((field) => [field, key[field]]));
-  const body = encodeFields(format, 'key', fields);
-  return { stream: API_KEYS_STREAM, key: `slot/${key.slot}`, body };
+export function creatorOf({ creatorType, createdBy }: StoredKey): string | undefined {
+  return creatorType === 'user' ? createdBy : undefined;
 }
 
-export function applyKeyRecord(state: ApiKeysState, record: StoredRecord): void {
-  const envelope = decodeEnvelope(record.body);
-  if (envelope.type !== 'key') {
-    throw new StoreError('incompatible', 'The api-keys stream contains an unknown record.');
-  }
-  const values = decodedFields(envelope, FIELDS);
-  const entries = FIELDS.map((field, at) => [field, values[at]]);
-  const key = Object.fromEntries(entries) as StoredKey;
-  const replaced = state.bySlot.get(key.slot);
-  if (replaced !== undefined) {
-    if (state.byId.delete(replaced.id)) addToCount(state, replaced.user, -1);
-    state.byDigest.delete(replaced.digest);
-  }
-  state.bySlot.set(key.slot, key);
-  state.nextSlot = Math.max(state.nextSlot, key.slot + 1);
-  if (key.isRevoked) return;
-  state.byId.set(key.id, key);
-  state.byDigest.set(key.digest, key);
-  addToCount(state, key.user, 1);
+/** The user who received the current secret, unless an admin token did. */
+export function recipientOf(key: StoredKey): string | undefined {
+  return key.rotation === undefined ? creatorOf(key) : key.rotation.user;
 }
 
-function addToCount({ countByUser }: ApiKeysState, user: string, change: number): void {
-  countByUser.set(user, (countByUser.get(user) ?? 0) + change);
+export function lifetimeMsOf({ rotation, expiresAtMs, createdAtMs }: StoredKey): number {
+  return rotation?.ttlMs ?? expiresAtMs - createdAtMs;
+}
+
+/** Has no digests, because a response can be stored for a repeated request. */
+export function keyView(key: StoredKey, nowMs: number): KnownKey {
+  const {
+    slot,
+    digest,
+    isRevoked,
+    models,
+    limits,
+    rotation,
+    oldSecret,
+    lastRejectedAtMs,
+    ...rest
+  } = key;
+  const { expiresAtMs = 0, lastUsedAtMs } = oldSecret ?? {};
+  const hasLimit = limits !== undefined && unexpired(limits.overrides, nowMs).length > 0;
+  return {
+    ...rest,
+    ...(models && { models }),
+    ...(hasLimit && { limitedIn: limits.budget }),
+    ...(rotation && { rotatedAtMs: rotation.atMs }),
+    ...(nowMs < expiresAtMs && {
+      oldSecret: { expiresAtMs, ...(lastUsedAtMs && { lastUsedAtMs }) },
+    }),
+    ...(lastRejectedAtMs && { lastRejectedAtMs }),
+  };
 }

@@ -155,12 +155,13 @@ async function requestNotice(data: Data, { statuses }: Source): Promise<Notice |
   };
 }
 
-function budgetNotice(title: string, { budget, subject, unit, used, limit }: Data): Notice {
+function budgetNotice(title: string, data: Data): Notice {
+  const { budget, subject, label = subject, unit, used, limit } = data;
   const isMoney = unit === 'microusd';
   const text = (amount: unknown): string =>
     isMoney ? fixedDollars(Number(amount), 2) : String(amount);
   const amounts = `${text(used)} of ${text(limit)}${isMoney ? '' : ` ${unit}`}`;
-  const detail = `${subject} has used ${amounts} in the budget ${budget}`;
+  const detail = `${label} has used ${amounts} in the budget ${budget}`;
   return { title, path: pathOf('budgets', budget, subject), detail };
 }
 

@@ -18,6 +18,7 @@ import type { Followed } from '#runtime/streams/followed.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '#storage/store.js';
 import { type SettingsEnvironment, type StreamRead, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { KeyStanding } from '../directory/views/key-standing.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
@@ -55,7 +56,11 @@ const ROWS_MAX = 4_096;
 
 export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
   const { store, settings } = environment;
-  const teamBudgets = new TeamBudgets(settings);
+  let standing = new KeyStanding();
+  const teamBudgets = new TeamBudgets(settings, {
+    find: (id) => standing.find(id),
+    isWorking: (key, nowMs) => standing.isWorking(key, nowMs),
+  });
   const known = (): KnownBudgets => {
     if (settings.isAwaited) throw problemError(budgetProblems.budgets_awaited);
     return teamBudgets.known;
@@ -68,9 +73,10 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
       return {
         follows: [GATEWAYS_STREAM],
         appendsTo: [],
-        shares: [linksView, groupsView],
+        shares: [linksView, groupsView, ...KeyStanding.views],
         emptyState: (views) => {
           teamBudgets.use({ links: views.use(linksView), groups: views.use(groupsView) });
+          standing = new KeyStanding(views);
           return new GatewaysState();
         },
         apply: (state, record) => state.follow(record),

@@ -19,6 +19,7 @@ export function alertOnce(
   // A costly prompt is normal, so only a stopped one is reported.
   const mayWarn = use.budget.per !== 'prompt' && isNearly(use.used);
   if (!mayWarn && deniedAmount === undefined) return [];
+  if (use.isOfEndedKey) return [];
   const { held } = use;
   const settled = use.used - held;
   const due: AlertKind[] = [];
@@ -29,12 +30,13 @@ export function alertOnce(
   }
   return due.map((alert) => {
     const { limit, used, resetAtMs } = use.status();
-    const { name: budget, unit } = use.budget;
+    const { name: budget, unit, keys } = use.budget;
+    const label = keys?.labelOf(use.subject) ?? use.subject;
     const resetAt = eventTime(resetAtMs ?? undefined);
     return {
       kind: alert === 'alerted' ? 'budget.nearly-used' : 'budget.refused',
       by: SERVER,
-      data: { budget, subject: use.subject, unit, limit, used, held, resetAt },
+      data: { budget, subject: use.subject, label, unit, limit, used, held, resetAt },
     };
   });
 }

@@ -7,6 +7,7 @@ const SUBJECT = 'budget subject';
 const BUDGET_STANDING = {
   budget: BUDGET,
   subject: SUBJECT,
+  label: 'an API key’s name and owner, or else the subject',
   unit: '`microusd`, `tokens` or `requests`',
   limit: 'in that unit',
   used: 'in that unit',

@@ -32,6 +32,10 @@ export class BudgetUsage {
     return this.use.subject;
   }
 
+  get isOfEndedKey(): boolean {
+    return this.budget.keys?.hasEnded(this.subject, this.nowMs) === true;
+  }
+
   get limit(): number {
     const own = this.use.ownLimit(this.budget);
     if (own !== undefined && !own.onlyLowers) return own.limit;
@@ -164,7 +168,9 @@ export class BudgetUsage {
       return { fromMs, untilMs, used, held };
     });
     const own = this.use.ownLimit(this.budget) ?? null;
-    return { subject: this.subject, ...this.status(), held: this.held, own, slots };
+    const label = this.budget.keys?.labelOf(this.subject);
+    const view = { subject: this.subject, ...this.status(), held: this.held, own, slots };
+    return label === undefined ? view : { label, ...view };
   }
 
   protected charge(slot: string, used: number, held: number): void {

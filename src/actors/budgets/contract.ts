@@ -229,6 +229,8 @@ export interface SlotView {
 /** A subject's full status, including its override and slots. */
 export interface SubjectView extends BudgetStatus {
   readonly subject: string;
+  /** For an API key: its name and owner. */
+  readonly label?: string;
   readonly held: number;
   readonly own: LimitOverride | null;
   /** The slots that count toward the limit, newest first. */

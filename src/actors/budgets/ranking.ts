@@ -66,8 +66,10 @@ export class Rankings {
     for (let isFull = true; isFull; ) {
       const documents = await this.store.listDocuments(kind, subjects.at(-1)?.subject ?? '', PAGE);
       for (const { id, body } of documents) {
-        const { subject, used, held, limit } = new UsageRow(id, body, nowMs).of(budget).view();
-        subjects.push({ subject, used, held, limit });
+        const { subject, label, used, held, limit } = new UsageRow(id, body, nowMs)
+          .of(budget)
+          .view();
+        subjects.push({ subject, used, held, limit, ...(label && { label }) });
       }
       isFull = documents.length === PAGE;
     }
@@ -78,8 +80,13 @@ export class Rankings {
         Number.MAX_SAFE_INTEGER,
       );
     const inState = (state: string): BudgetSummary['exhausted'] => {
-      const found = subjects.filter((one) => subjectState(budget, one) === state);
-      return { count: found.length, first: found.slice(0, TOP).map(({ subject }) => subject) };
+      const found = subjects.filter(
+        (one) => subjectState(budget, one) === state && !budget.keys?.hasEnded(one.subject, nowMs),
+      );
+      return {
+        count: found.length,
+        first: found.slice(0, TOP).map(({ subject, label = subject }) => label),
+      };
     };
     const summary = {
       used: total('used'),

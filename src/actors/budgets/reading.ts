@@ -163,6 +163,7 @@ function budgetView(whole: Budget): BudgetView {
     models,
     teamLimits,
     payingTeamOf: _,
+    keys: __,
     ...budget
   } = whole;
   const isWeek = budget.period === 'week';

@@ -103,6 +103,7 @@ export const madeHold = fields({
 /** A subject's full status, including its override and slots. */
 export const explainedSubject = fields({
   subject: nameWithText('The subject to charge. Surrounding whitespace is ignored.'),
+  label: optional(opaque(1_024, 'For an API key: its name and owner.')),
   limit: count('The subject’s effective limit.'),
   used: standing.used,
   held: count('The part of the usage that is held and not yet settled.'),
@@ -188,12 +189,12 @@ export const budgetHistory = fields({
   days: array(budgetDay),
 });
 
-const { subject, used, held, limit } = explainedSubject.schema;
+const { subject, label, used, held, limit } = explainedSubject.schema;
 
 export const budgetSpend = fields({
   budget,
   used,
   held,
   subjects: count('The number of subjects.'),
-  top: array(fields({ subject, used, held, limit })),
+  top: array(fields({ subject, label, used, held, limit })),
 });

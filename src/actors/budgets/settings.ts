@@ -8,6 +8,7 @@ import { parseDollars } from '#runtime/text/amount.js';
 import { unitWarning } from '#runtime/text/dollars.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
+import type { KeySubjects } from './key-subjects.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';
 
@@ -68,6 +69,8 @@ export interface Budget
   readonly teamLimits?: ReadonlyMap<string, number>;
   /** Finds the team whose `teamLimits` entry applies to a user. Set by `team-budgets.ts`. */
   readonly payingTeamOf?: (user: string, nowMs: number) => PayingTeam | undefined;
+  /** With `per: key`. Set by `withKeys`. */
+  readonly keys?: KeySubjects;
 }
 
 export interface PayingTeam {

@@ -57,6 +57,7 @@ export class UsageRow implements CountedRow {
   private readonly usedOn: number | undefined;
   private retainDays: number | undefined;
   private changed = false;
+  private hasKeyLimits = false;
 
   constructor(
     readonly subject: string,
@@ -80,12 +81,23 @@ export class UsageRow implements CountedRow {
   }
 
   ownLimit(budget: Budget): LimitOverride | undefined {
-    return this.overrides.length === 0 ? undefined : activeOverride(this.overrides, budget.unit);
+    const all = this.overridesIn(budget);
+    return all.length === 0 ? undefined : activeOverride(all, budget.unit);
+  }
+
+  /** In the order in which they apply. The row's next write stores those that a key brings. */
+  overridesIn({ keys }: Budget): StoredLimit[] {
+    if (keys !== undefined && !this.hasKeyLimits) {
+      this.overrides = keys.overridesOf(this.subject, this.overrides, this.nowMs);
+      this.hasKeyLimits = true;
+    }
+    return this.overrides;
   }
 
   /** Undefined removes all overrides. */
-  setOverride(own: LimitOverride | undefined, { unit }: Budget): void {
-    this.overrides = own === undefined ? [] : withOverride(this.overrides, { ...own, unit });
+  setOverride(own: LimitOverride | undefined, budget: Budget): void {
+    const before = this.overridesIn(budget);
+    this.overrides = own === undefined ? [] : withOverride(before, { ...own, unit: budget.unit });
     this.changed = true;
   }
 

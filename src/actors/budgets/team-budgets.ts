@@ -12,13 +12,17 @@ import {
   unconfirmedTeamsOf,
 } from '../directory/views/teams.js';
 import type { KnownBudgets } from './draft.js';
+import { type KeySource, withKeys } from './key-subjects.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
 
 export class TeamBudgets {
   private views: TeamViews | undefined;
   private readonly connected = new WeakMap<KnownBudgets, KnownBudgets>();
 
-  constructor(private readonly settings: AcceptedSettings) {}
+  constructor(
+    private readonly settings: AcceptedSettings,
+    private readonly keys?: KeySource,
+  ) {}
 
   use(views: TeamViews): void {
     this.views = views;
@@ -47,6 +51,7 @@ export class TeamBudgets {
         };
       };
       known = new Map([...written].map(([name, budget]) => [name, { ...budget, payingTeamOf }]));
+      if (this.keys !== undefined) known = withKeys(known, this.keys);
       this.connected.set(written, known);
     }
     return known;

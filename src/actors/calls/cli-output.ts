@@ -109,8 +109,9 @@ function groupColumn(name: string): Column<Item> {
 }
 
 /** Names are not unique, and a whole ID would fill half of a terminal. */
-function keyText({ key = '', keyName }: Item): string | undefined {
-  return keyName && `${keyName} (…${key.slice(-KEY_END_LENGTH)})`;
+function keyText({ key = '', keyName, keyOwner }: Item): string | undefined {
+  const owner = keyOwner === undefined ? '' : ` of ${keyOwner}`;
+  return keyName && `${keyName}${owner} (…${key.slice(-KEY_END_LENGTH)})`;
 }
 
 export function spendText({ from, to, zone, items, total }: Report, by: readonly string[]): string {

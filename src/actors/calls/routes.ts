@@ -20,10 +20,9 @@ import {
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
-import type { Ask } from '#runtime/actors/contract.js';
-import { apiKeys } from '../api-keys/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
-import { calls, type SpendReport } from './contract.js';
+import { calls } from './contract.js';
+import { withKeyNames } from './keys/key-names.js';
 import { callProblems } from './problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping } from './records/call-store.js';
 import { searchCalls, withSummaries } from './records/review.js';
@@ -130,17 +129,6 @@ const { key, provider, tier, repository, client } = dimensions;
 /** The report for team leads, which must have the filter `team`. */
 export function teamSpendRoute(requireLead: RequireLead): Route {
   return getSpend(ledScope(), requireLead);
-}
-
-async function withKeyNames(report: SpendReport, ask: Ask): Promise<SpendReport> {
-  const ids = new Set(report.items.flatMap((item) => item.key ?? []));
-  if (ids.size === 0) return report;
-  const names = new Map(await ask(apiKeys).names([...ids]));
-  const items = report.items.map((item) => {
-    const keyName = names.get(item.key ?? '');
-    return keyName === undefined ? item : { ...item, keyName };
-  });
-  return { ...report, items };
 }
 
 const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
@@ -255,12 +243,14 @@ const listCalls = (scope: Scope): Route =>
         const { last, unsearched } = found;
         const items = found.items.map((one) => scope.shown(one, isWhole));
         const next = last && BY_TIME.write(last);
-        return { status: 200, view: { items, next, searchedToMs: last?.atMs, unsearched } };
+        const page = { items, next, searchedToMs: last?.atMs, unsearched };
+        return { status: 200, view: await withKeyNames(page, ask) };
       }
       const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
       const { items, next } = pages.pageOf(found, limit, (one) => one);
       const all = scope.isOwn ? items : await withSummaries(ask, items, isWhole);
-      return { status: 200, view: { items: all.map((one) => scope.shown(one, isWhole)), next } };
+      const page = { items: all.map((one) => scope.shown(one, isWhole)), next };
+      return { status: 200, view: await withKeyNames(page, ask) };
     },
   });
 

@@ -102,8 +102,13 @@ export const call = fields({
   ),
 });
 
+const keyNames = {
+  keyName: optional(name('The name of the API key, unless it has been forgotten.')),
+  keyOwner: optional(name('The user of that key.')),
+};
+
 /** `summary` is from the call's audit record. Never below `/me`, nor together with `command`. */
-export const listedCall = fields({ ...call.schema, summary: optional(callSummary) });
+export const listedCall = fields({ ...call.schema, ...keyNames, summary: optional(callSummary) });
 
 export const callSession = fields({
   session: name('The session ID that the client sent.'),
@@ -155,7 +160,7 @@ export const spendReport = fields({
     fields({
       day: optional(date('The day.')),
       ...dimensions,
-      keyName: optional(name('The name of the API key, unless it has been forgotten.')),
+      ...keyNames,
       other: optional(yesOrNo('The item sums the values that `top` left out.')),
       ...measures,
     }),

@@ -24,6 +24,8 @@ export type ReplicaStatus = View<typeof replicaStatus> & {
   readonly provisions?: Provisions;
   /** The digests of its last five minutes. Absent in its first five, and up to release 1.4. */
   readonly recentPolicies?: readonly string[];
+  /** It knows lists of models, and API keys with two secrets. Absent up to release 1.4. */
+  readonly hasModelLists?: true;
 };
 export type VanishedReplica = View<typeof vanishedReplica>;
 

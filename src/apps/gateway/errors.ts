@@ -12,6 +12,7 @@ export const ERROR_STATUS = {
   posture_unknown: 403,
   client_version_denied: 403,
   policy_denied: 403,
+  model_not_allowed: 403,
   approval_pending: 403,
   provider_tool_denied: 403,
   price_missing: 403,
@@ -115,11 +116,19 @@ export function unavailable(check: string): Rejection {
   });
 }
 
+/** `keyLabel` is that of the caller's API key, if it has one. */
+export function subjectText(subject: string, keyLabel: string | undefined): string {
+  return keyLabel !== undefined && subject.startsWith('key_') ? `the API key ${keyLabel}` : subject;
+}
+
 /** During an outage, the call does not fit what the gateway last knew to be left of a budget. */
-export function allowanceUsed({ budget, subject }: { budget: string; subject: string }): Rejection {
+export function allowanceUsed(
+  { budget, subject }: { budget: string; subject: string },
+  keyLabel?: string,
+): Rejection {
   const message =
     'Halos is unavailable, and this call exceeds what was last known to be left of the budget ' +
-    `${budget} of ${subject}.`;
+    `${budget} of ${subjectText(subject, keyLabel)}.`;
   return new Rejection('control_plane_unavailable', message, { 'retry-after': '1' });
 }
 

@@ -10,6 +10,7 @@ import type { JsonObject } from '#audit/format/canonical-json.js';
 import { loadConfigFile, USAGE_ERRORS } from '#cli/files/config-file.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
+import { modelDenial } from '#client/admissions/model-lists.js';
 import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
 import type { Loss } from '#coding-agents/hooks/files.js';
 import { assumedRepositories } from '#coding-agents/hooks/git.js';
@@ -26,7 +27,7 @@ import {
 import { builtInCall, mcpCall } from '#coding-agents/hooks/tool-calls.js';
 import { CODING_AGENTS, isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
-import { teamsFile } from '#policy/files/teams-file.js';
+import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
 import type { Policy } from '#policy/policy.js';
 import { isAgentType } from '#policy/request/agent-context.js';
 import { canonicalHost, isEgress } from '#policy/request/egress.js';
@@ -36,6 +37,7 @@ import {
   canonicalRequest,
   type PolicyRequest,
 } from '#policy/request/request.js';
+import { isModelType } from '#policy/request/resource-aliases.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { reported } from '#policy/verdict.js';
 import { CodedError } from '#runtime/failure.js';
@@ -242,6 +244,9 @@ function decide(
     teams: one.teams ?? listed(user, isAgent ? [id] : []),
     teamsOf: (other: string) => (other === user && one.teams) || listed(other),
   };
+  const lists = modelListsOf(policy.settings(teamsFile), membership.teams);
+  const unlisted = isModelType(request.resource.type) && modelDenial(lists, request.resource.id);
+  if (unlisted) return { result: 'deny', reasons: [unlisted], request };
   const atMs = one.at === undefined ? systemClock.wallMs() : instantMs(one.at);
   const evaluation = new Evaluation(state, policy, atMs, { membership, posture: one.posture });
   const isHook = one.action === undefined;

@@ -60,6 +60,7 @@ export function replicaStatusOf(
     ...(HOST === '' ? {} : { host: HOST }),
     version: status.version,
     backend: status.backend,
+    hasModelLists: true,
     ready,
     reasons: [...reasons],
     startedAtMs: Number.parseInt(high + low, 16),

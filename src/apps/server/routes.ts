@@ -8,6 +8,7 @@ import { agentAuthentication } from '#actors/agents/http/authentication-route.js
 import { AGENT_CALLER_PROBLEMS } from '#actors/agents/http/bearer.js';
 import { agentRoutes } from '#actors/agents/http/routes.js';
 import { apiKeyCredential } from '#actors/api-keys/admission.js';
+import { limitWriterOf } from '#actors/api-keys/key-limit.js';
 import {
   apiKeyRoutes,
   apiKeysCreatedBy,
@@ -115,7 +116,9 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
     unprovisioned: unprovisionedWithDevices,
   },
   decisions: { routes: [...decisionRoutes, ...mandateRoutes, ...policyRoutes] },
-  budgets: { routes: [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes] },
+  budgets: {
+    routes: [...budgetRoutes, ...budgetLimitRoutes(limitWriterOf), ...budgetCleanupRoutes],
+  },
   'audit-chainer': { routes: auditRoutes(locateArchived, explain) },
   retention: { routes: retentionRoutes },
   'audit-export': { routes: auditSinkRoutes },

@@ -20,8 +20,12 @@ const TURNS_MIN = 2;
  * restarted.
  */
 const EXTRA_ATTEMPTS = 2;
-/** The request fields that servers up to release 1.2 reject, and then those of release 1.0. */
-const NEWER_FIELDS = [['likely'], ['likely', 'aliases', 'requireAgent', 'prompt', 'withUsage']];
+/** The request fields that servers reject: up to release 1.4, up to 1.2, and in 1.0. */
+const NEWER_FIELDS = [
+  ['appliesModelLists'],
+  ['appliesModelLists', 'likely'],
+  ['appliesModelLists', 'likely', 'aliases', 'requireAgent', 'prompt', 'withUsage'],
+];
 /** After a server rejects one of those fields, requests omit them for this long. */
 const NEWER_FIELDS_PAUSE_MS = 60_000;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };

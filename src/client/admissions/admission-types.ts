@@ -119,6 +119,8 @@ export interface AdmissionRequest {
   readonly requirePosture?: boolean | undefined;
   /** Admit a self-made API key for models only if its user may run an agent that calls them. */
   readonly requireAgent?: boolean | undefined;
+  /** The gateway applies `modelLists`. Otherwise they must allow the model and all its aliases. */
+  readonly appliesModelLists?: boolean | undefined;
   /** Checks a running call, so an expired token is accepted. Not with `decision` or `hold`. */
   readonly recheck?: boolean | undefined;
   /** Budgets to charge in addition to those with `per` in `budgets.yaml`. */
@@ -141,6 +143,14 @@ export interface Decision {
   readonly message?: string;
 }
 
+/** The models to which a team or an API key is limited. */
+export interface ModelList {
+  readonly of: 'team' | 'key';
+  readonly name: string;
+  /** Patterns, as in a budget's `models`. */
+  readonly models: readonly string[];
+}
+
 /** The identity and budgets of a caller with a valid credential. */
 export interface Identified {
   readonly caller: Caller;
@@ -151,6 +161,10 @@ export interface Identified {
   /** A kill of any of these must end the call. */
   readonly watch: readonly KillTarget[];
   readonly budgets: readonly CallerBudget[];
+  /** Each of these must allow a model. */
+  readonly modelLists?: readonly ModelList[] | undefined;
+  /** The name and owner of the API key, for messages. */
+  readonly keyLabel?: string | undefined;
 }
 
 /** The versions of each coding agent that a device's profile allows. Both bounds are included. */

@@ -22,6 +22,8 @@ export interface ActionFacts {
   readonly requiredAttributes: ReadonlyMap<string, readonly string[]>;
   /** Server-supplied context names, by the action's `entityKey`. */
   readonly serverNames: ReadonlyMap<string, readonly ServerName[]>;
+  /** The actions whose context declares `modelName` as a string. */
+  readonly modelNames: ReadonlySet<string>;
   /** All declared context names, by the action's `entityKey`. */
   readonly contextNames: ReadonlyMap<string, readonly string[]>;
   /** `entityKey` of actions whose `context.agent` the server supplies. */
@@ -57,6 +59,7 @@ export function actionFacts(
   const schemaTypes = new SchemaTypes(schema);
   const serverNames = new Map<string, readonly ServerName[]>();
   const contextNames = new Map<string, readonly string[]>();
+  const modelNames = new Set<string>();
   const agentContexts = new Set<string>();
   const toolArguments = new Map<string, SchemaType>();
   const plainContexts = new Set<string>();
@@ -72,6 +75,8 @@ export function actionFacts(
       if (parents.length > 0) groups.set(key, parents);
       const context = (appliesTo?.context as SchemaType | undefined) ?? NO_ATTRIBUTES;
       contextNames.set(key, Object.keys(schemaTypes.resolve(context).attributes ?? {}));
+      const { modelName } = schemaTypes.resolve(context).attributes ?? {};
+      if (schemaTypes.is(modelName, 'String')) modelNames.add(key);
       const { declared, faults } = serverNamesOf(schemaTypes, context);
       if (declared.length > 0) serverNames.set(key, declared);
       for (const [fault, message] of faults) {
@@ -95,7 +100,7 @@ export function actionFacts(
     ancestorTypes: ancestorTypesOf(schema),
     ...entityTypesOf(schema, schemaTypes),
   };
-  return { ...ofActions, contextNames, toolArguments, ...ofEntities };
+  return { ...ofActions, contextNames, modelNames, toolArguments, ...ofEntities };
 }
 
 function ancestorTypesOf(schema: SchemaJson<string>): Map<string, Set<string>> {

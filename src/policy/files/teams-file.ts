@@ -6,6 +6,10 @@ import { canonicalUser } from '../request/user-name.js';
 import type { SettingsFile } from './settings-file.js';
 
 const TEAMS_MAX = 1_000;
+/** Every admission carries its caller's lists. */
+export const LISTED_MODELS_MAX = 100;
+/** An entry of a list of models. Spaces and commas mean that several were written as one. */
+export const MODEL_PATTERN = /^[!-+\--~]{1,256}$/;
 const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;
 
 /**
@@ -24,6 +28,8 @@ export interface Team extends Members {
   readonly name: string;
   /** They see the team's spend and decide its members' budget requests. Not members as such. */
   readonly leads?: readonly string[];
+  /** Patterns of the only models that its members may call. */
+  readonly models?: readonly string[] | undefined;
 }
 
 export interface Teams {
@@ -47,11 +53,22 @@ const maxAge = define<string>('days', (value) => {
   const isDays = typeof value === 'string' && /^[1-9]\d{0,2}d$/.test(value);
   return isDays || 'must be a number of days from 1d to 999d';
 });
+const modelPattern = define<string>('model', (value) => {
+  const isPattern = typeof value === 'string' && MODEL_PATTERN.test(value);
+  return isPattern || 'must be one model’s name, or a pattern such as claude-haiku-*';
+});
 const file = object({
   signInGroups: optional(flag),
   signInMaxAge: optional(maxAge),
   teams: array(
-    object({ name: teamName, groups: names, users: names, agents: names, leads: names }),
+    object({
+      name: teamName,
+      groups: names,
+      users: names,
+      agents: names,
+      leads: names,
+      models: optional(array(modelPattern)),
+    }),
   ),
 });
 
@@ -82,6 +99,10 @@ export const teamsFile: SettingsFile<Teams> = {
           yaml.warnAt(['teams', index, kind, at], message);
         }
       }
+      if (team.models?.length === 0 || (team.models?.length ?? 0) > LISTED_MODELS_MAX) {
+        const message = `models: list 1 to ${LISTED_MODELS_MAX}, or remove the key to allow all`;
+        yaml.atPath(['teams', index, 'models'], message);
+      }
       if (keysOf(team).length === 0) yaml.warnAt(['teams', index], `${team.name} has no members`);
     }
     const age = signInMaxAge && { maxAgeMs: Number.parseInt(signInMaxAge, 10) * DAY_MS };
@@ -89,7 +110,8 @@ export const teamsFile: SettingsFile<Teams> = {
   },
   defines: ({ all }) => all.map(({ name }) => ({ kind: 'team', name })),
   references: ({ all }) =>
-    all.flatMap(({ groups, agents }, at) => [
+    all.flatMap(({ groups, agents, models }, at) => [
+      ...referencesIn(['teams', at, 'models'], models, { kind: 'model', usage: 'pattern' }),
       ...referencesIn(['teams', at, 'groups'], groups, { kind: 'group' }),
       ...referencesIn(['teams', at, 'agents'], agents, { kind: 'agent' }),
     ]),
@@ -107,6 +129,13 @@ export function indexTeams(all: readonly Team[]): Teams {
 export function teamsWith({ all, byMember }: Teams, members: Members): string[] {
   const indexes = new Set(keysOf(members).flatMap((key) => byMember.get(key) ?? []));
   return [...indexes].sort((one, other) => one - other).flatMap((at) => all[at]?.name ?? []);
+}
+
+/** The lists of models that these teams have. */
+export function modelListsOf({ all }: Teams, teams: readonly string[]) {
+  return all
+    .filter(({ name, models }) => models !== undefined && teams.includes(name))
+    .map(({ name, models = [] }) => ({ of: 'team' as const, name, models }));
 }
 
 function keysOf(members: Members): string[] {

@@ -34,14 +34,18 @@ export interface ModelName {
   readonly snapshot: string | undefined;
 }
 
-export function parseModelName(name: string): ModelName {
-  if (name.length > NAME_LENGTH_MAX) return { key: name, snapshot: undefined };
+/** In lower case, and without what a cloud, a router or a client adds. */
+export function withoutPrefix(name: string): string {
+  if (name.length > NAME_LENGTH_MAX) return name;
   // Claude Code appends `[1m]` to select the long context window.
   const plain = name.toLowerCase().replace(/\[\d+[km]\]$/, '');
   const id = plain.replace(ROUTER, '').replace(RESOURCE_PATH, '');
-  const own = BEDROCK_VENDOR.test(id)
-    ? id.replace(BEDROCK_VENDOR, '').replace(BEDROCK_VERSION, '')
-    : id;
+  return BEDROCK_VENDOR.test(id) ? id.replace(BEDROCK_VENDOR, '').replace(BEDROCK_VERSION, '') : id;
+}
+
+export function parseModelName(name: string): ModelName {
+  if (name.length > NAME_LENGTH_MAX) return { key: name, snapshot: undefined };
+  const own = withoutPrefix(name);
   const dated = SNAPSHOT.exec(own);
   const key = own
     .slice(0, dated?.index)

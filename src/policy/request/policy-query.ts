@@ -7,6 +7,7 @@ import { type AgentContext, withAgent } from './agent-context.js';
 import { withArguments } from './arguments.js';
 import type { Granted } from './grants.js';
 import type { PolicyRequest } from './request.js';
+import { isModelType } from './resource-aliases.js';
 import { type ServerName, withoutServerNames } from './server-context.js';
 
 /** Plain JSON with every input of the decision except the policy. */
@@ -71,7 +72,10 @@ export function toQuery(
   const action = resolvedAction(actions, request.action);
   const actionKey = entityKey(action);
   const all = normalizedContext(actions, actionKey, request);
-  const supplied = request.hidesUndeclared ? only(all, actions.contextNames.get(actionKey)) : all;
+  const given = request.hidesUndeclared ? only(all, actions.contextNames.get(actionKey)) : all;
+  // The caller's own value stays, because a schema may have declared the name for that.
+  const isNamed = actions.modelNames.has(actionKey) && isModelType(resource.type);
+  const supplied = isNamed ? { modelName: resource.id, ...given } : given;
   const names = actions.serverNames.get(actionKey);
   return {
     principal: uidOf(principal),

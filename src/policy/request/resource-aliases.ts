@@ -2,7 +2,13 @@
 
 import { fromJson } from '#runtime/json.js';
 import type { EntityUid } from '../entity-uid.js';
-import { AliasIndex, mostSpecific, toolSplits } from '../names/aliases.js';
+import {
+  AliasIndex,
+  mostSpecific,
+  parseModelName,
+  toolSplits,
+  withoutPrefix,
+} from '../names/aliases.js';
 import type { PolicyRequest } from './request.js';
 import { serverTypeOf } from './resource-groups.js';
 
@@ -16,6 +22,18 @@ const UNNAMED = '\u0001';
 
 function kindOf(type: string): string | undefined {
   return KINDS.get(type.slice(type.lastIndexOf(':') + 1));
+}
+
+export function isModelType(type: string): boolean {
+  return kindOf(type) === 'model';
+}
+
+/** Each name of a model as it is written, without a cloud's prefix, and also without its date. */
+export function modelSpellings(request: Pick<PolicyRequest, 'resource' | 'aliases'>): string[] {
+  return [request.resource.id, ...(request.aliases ?? [])].flatMap((name) => {
+    const { key, snapshot } = parseModelName(name);
+    return [name, withoutPrefix(name), key, ...(snapshot ? [`${key}-${snapshot}`] : [])];
+  });
 }
 
 /** The names of a request's resource that kills and rules are compared with. */

@@ -9,6 +9,7 @@ permit (principal, action == Action::"mcp:use", resource is Mcp_Server);
 @id("call-tools")
 permit (principal, action == Action::"tool:call", resource is Tool);
 
-// For example, keep a team and its agents from a model and its dated aliases:
+// For example, keep a team and its agents from a family of models:
 // @id("no-opus-for-contractors")
-// forbid (principal in Team::"contractors", action, resource == Model::"claude-opus-4-1");
+// forbid (principal in Team::"contractors", action == Action::"model:call", resource)
+// when { context has modelName && context.modelName like "*opus*" };

@@ -103,6 +103,109 @@ t.test('a key’s limit holds in an outage, although other budgets fail open', a
   proxy.heal();
 });
 
+t.test('a key that a new gateway saw exhausted stays so in an outage', async (t) => {
+  const { key } = await create('emma', { limit: COST });
+  await outcomes(key, 1);
+  const [proxy, url] = await site.proxy(t);
+  const config = { onOutage: { credentials: '15m', budgets: 'allow' } };
+  const gateway = await site.gateway(t, { config, serverUrls: [url], isPatient: true });
+  t.teardown(() => proxy.heal());
+  const named = containing('budget keys of the API key report of emma');
+  matches(t, await gateway.call(key, SMALL), { status: 429, text: named });
+  proxy.refuse();
+  matches(t, await gateway.call(key, SMALL), { status: 503, text: named });
+  proxy.heal();
+});
+
+const titles = async (code: string): Promise<string> =>
+  JSON.stringify(
+    (await server.admin('GET', '/api/v1/overview')).json.problems.filter(
+      (one: any) => one.code === code,
+    ),
+  );
+
+t.test('an exhausted key is named, until it is revoked', async (t) => {
+  const { id, key } = await create('nora', { limit: COST });
+  await outcomes(key, 1);
+  const isReported = async () => (await titles('budget_exhausted')).includes('report of nora');
+  await eventually(isReported, WITHIN_MS, 'the problem');
+  matches(t, await halo('budget', 'show', 'keys'), /report of nora/);
+  await server.admin('DELETE', `${PATH}/${id}`);
+  await eventually(async () => !(await isReported()), WITHIN_MS, 'the end of the problem');
+});
+
+t.test('a rotation under load fails no call', async (t) => {
+  const { id, key: first } = await create('rita', { limit: 1e8 });
+  let key = first;
+  let isDone = false;
+  const results: string[] = [];
+  const callers = [0, 1, 0, 1].map(async (at) => {
+    while (!isDone) results.push((await gateways[at]!.call(key, SMALL)).outcome);
+  });
+  const moreCalls = async (): Promise<void> => {
+    const wanted = results.length + 20;
+    await eventually(() => results.length >= wanted, WITHIN_MS, 'calls');
+  };
+  await moreCalls();
+  const said = await halo('key', 'rotate', id);
+  matches(t, said, /^Rotated report of rita\.\nThe old secret works until/);
+  await moreCalls();
+  key = /halo_key_\S+/.exec(said)![0];
+  await moreCalls();
+  isDone = true;
+  await Promise.all(callers);
+  for (const gateway of gateways) await gateway.settled();
+  t.strictSame([...new Set(results)], ['200']);
+  matches(t, await listed('rita'), [{ id, budget: { limit: 1e8, used: results.length * COST } }]);
+  const isShown = async () => (await halo('key', 'list', '--user', 'rita')).includes('secret used');
+  await eventually(isShown, WITHIN_MS, 'the use of the old secret');
+  await halo('key', 'rotate', id, '--overlap', '0');
+  for (const one of [first, key]) t.strictSame(await outcomes(one, 1), ['401 credential_invalid']);
+});
+
+t.test('an expired key that no gateway has seen shows up with its name', async (t) => {
+  const { id, key, expiresAt } = await create('eve', { ttlSeconds: 1 });
+  await eventually(() => Date.now() > Date.parse(expiresAt), WITHIN_MS, 'the expiry');
+  matches(t, await gateways[1]!.call(key), { status: 401, text: /report of eve expired at/ });
+  const isReported = async () => (await titles('api_key_expired_in_use')).includes('report of eve');
+  await eventually(isReported, WITHIN_MS, 'the problem');
+  const calls = async () => (await server.admin('GET', '/api/v1/calls?user=eve')).json.items;
+  await eventually(async () => (await calls()).length > 0, WITHIN_MS, 'the record');
+  matches(t, await calls(), [{ key: id, keyName: 'report', outcome: 'credential_invalid' }]);
+  const rotated = await server.admin('POST', `${PATH}/${id}/rotate`, { ttlSeconds: DAY_SECONDS });
+  t.strictSame(await outcomes(rotated.json.key, 1), ['200']);
+  await eventually(async () => !(await isReported()), WITHIN_MS, 'the end of the problem');
+});
+
+t.test('an owner’s rotation neither extends nor widens an administrator’s key', async (t) => {
+  const secret = await storeSession(openStore(t, site.cluster!.database.url), 2, 'owen', ['staff']);
+  const owen = userWith(server, `__Host-halo_session=${secret}`);
+  const rotate = (id: string, body = {}) => owen('POST', `/api-keys/${id}/rotate`, body);
+  const { id, expiresAt } = await create('owen', { models: ['mini', 'claude'] });
+  for (const body of [{ ttlSeconds: 91 * DAY_SECONDS }, { models: ['*'] }, { models: ['opus'] }]) {
+    matches(t, await rotate(id, body), { status: 403, json: { detail: /administrator/ } });
+  }
+  matches(t, (await rotate(id, { models: ['mini'] })).json, { expiresAt, models: ['mini'] });
+  t.equal((await rotate((await create('other')).id)).status, 404);
+  t.equal((await rotate((await create('owen', { postureExempt: true })).id)).status, 403);
+  const own = (await owen('POST', '/api-keys', { user: 'owen', name: 'own' })).json;
+  const longer = { ttlSeconds: 100 * DAY_SECONDS };
+  t.equal((await rotate(own.id, longer)).status, 200);
+  await server.admin('POST', `${PATH}/${own.id}/rotate`, { ttlSeconds: DAY_SECONDS });
+  t.equal((await rotate(own.id)).status, 200);
+  t.equal((await rotate(own.id, longer)).status, 403, 'the administrator’s expiry stays');
+});
+
+t.test('a repeated rotation keeps the deployed secret', async (t) => {
+  const { id, key } = await create('rena');
+  const once = { 'idempotency-key': 'one-rotation-for-rena' };
+  const rotate = async (at: number) =>
+    (await site.servers[at]!.admin('POST', `${PATH}/${id}/rotate`, {}, once)).json.key;
+  const secrets = [key, await rotate(0), await rotate(1)];
+  const statuses = secrets.map(async (one) => (await gateways[0]!.call(one)).status);
+  t.strictSame(await Promise.all(statuses), [200, 401, 200]);
+});
+
 t.test('an owner cannot raise what an administrator set', async (t) => {
   const secret = await storeSession(openStore(t, site.cluster!.database.url), 1, 'olga', ['staff']);
   const olga = userWith(server, `__Host-halo_session=${secret}`);

@@ -3,6 +3,7 @@
  * backends.
  */
 import root from 'tap';
+import { limitWriterOf } from '#actors/api-keys/key-limit.js';
 import { budgetCleanupRoutes } from '#actors/budgets/admin/cleanup-routes.js';
 import { budgetLimitRoutes } from '#actors/budgets/admin/limit-routes.js';
 import { budgets, type UsageRecord } from '#actors/budgets/contract.js';
@@ -47,7 +48,7 @@ async function rowOf({ store }: BackendReplica, budget: string) {
 }
 
 root.test('gateways spend, viewers read, and only administrators change limits', async (t) => {
-  const routes = [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes];
+  const routes = [...budgetRoutes, ...budgetLimitRoutes(limitWriterOf), ...budgetCleanupRoutes];
   t.strictSame(Object.fromEntries(routes.map((one) => [one.operationId, one.callers.join()])), {
     checkBudget: 'gateway,admin',
     makeHold: 'gateway,admin',

@@ -55,6 +55,26 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await page.evaluate(overflow), 0, 'the table fits its card');
   });
 
+  t.test('an application’s key is created and rotated on the API keys screen', async (t) => {
+    const tab = await ConsoleTab.signIn(chromium, server, 'root', 'admin');
+    const { page } = tab;
+    const dialog = page.getByRole('dialog');
+    await tab.load('/api-keys');
+    await page.getByRole('button', { name: 'Create an API key' }).click();
+    await dialog.getByLabel('Owner').fill('svc-billing');
+    await dialog.getByLabel('Name').fill('invoices');
+    await dialog.getByLabel('Models').fill('claude-haiku-*');
+    await dialog.getByRole('button', { name: 'Create key' }).click();
+    await tab.sees('shows how to use it');
+    await page.reload();
+    const row = page.getByRole('row', { name: /invoices/ });
+    await row.getByRole('button', { name: 'Rotate' }).click();
+    await dialog.getByRole('button', { name: 'Rotate' }).click();
+    await tab.sees('Rotated invoices');
+    await page.reload();
+    matches(t, await row.textContent(), /svc-billing.*Only claude-haiku-\*.*Old secret unused/s);
+  });
+
   t.test('a key is found among more than one request returns', async (t) => {
     const keys: { id: string; name: string }[] = [];
     for (let at = 0; at <= 500; at += 1) {

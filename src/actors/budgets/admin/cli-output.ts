@@ -91,6 +91,7 @@ export async function listSubjects(api: Api, budget: string): Promise<CommandOut
   const rows = value.items;
   const more = value.more ? `More than ${SUBJECTS_MAX} subjects. Specify one to explain.\n` : '';
   const columns = subjectColumns(await unitOf(api, budget));
+  if (rows.some(({ label }) => label !== undefined)) columns.push(cell('API KEY', 'label'));
   const text = rows.length === 0 ? 'No usage yet.\n' : tableText(columns, rows);
   return { value, text: text + more };
 }
@@ -149,6 +150,7 @@ function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
   const nextEnd = next?.until === undefined ? '' : ` until ${next.until}`;
   const facts: (readonly [string, string])[] = [
     ['subject', subject],
+    ...(status.label === undefined ? [] : [['API key', status.label] as const]),
     ['limit', `${text(limit)}${unitName}, ${ownLimit ? overrideText(ownLimit) : usual}`],
     ...(next === undefined ? [] : [['reverts to', text(next.limit) + nextEnd] as const]),
     ['used', `${text(used)}, of which ${text(held)} is held and not yet settled`],

@@ -5,12 +5,15 @@ import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, instant, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { viewOf } from '#http/schema/view.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {
+  type AdminBudgetChange,
   type BudgetSubject,
   budgets,
   HISTORY_DAYS,
   type RankSubjects,
+  type SetLimit,
   type SubjectView,
 } from '../contract.js';
 import { budgetProblems } from '../problems.js';
@@ -157,49 +160,67 @@ const limitBody = fields({
   reason,
 });
 
-const setBudgetLimit = defineRoute({
-  operationId: 'setBudgetLimit',
-  summary: 'Override a subject’s limit (idempotent)',
-  method: 'PUT',
-  path: '/api/v1/budgets/{name}/limits/{subject}',
-  callers: ['admin'],
-  pathParameters: bySubject,
-  body: {
-    struct: limitBody,
-    example: { limit: 100_000_000, reason: 'a demo' },
-  },
-  answers: [
-    { status: 200, description: 'The subject’s status with the override.', body: explainedSubject },
-  ],
-  problems: [budgetProblems.budget_unknown, budgetProblems.limit_already_expired],
-  handle: async (call, { ask }) => {
-    const set = { ...asAdmin(call), ...subjectIn(call.path), ...viewOf(limitBody)(call.body) };
-    return { status: 200, view: subjectView(await ask(budgets).setLimit(set)) };
-  },
-});
+/** The actor that changes a subject's limit. That of an API key also changes the key's record. */
+type LimitWriter = (
+  ask: Ask,
+  subject: string,
+) => {
+  setLimit(request: SetLimit): Promise<SubjectView>;
+  removeLimit(request: AdminBudgetChange): Promise<SubjectView>;
+};
 
-const removeBudgetLimit = defineRoute({
-  operationId: 'removeBudgetLimit',
-  summary: 'Remove all limit overrides of a subject',
-  method: 'DELETE',
-  path: '/api/v1/budgets/{name}/limits/{subject}',
-  callers: ['admin'],
-  pathParameters: bySubject,
-  answers: [
-    {
-      status: 200,
-      description: 'The subject’s status under the budget’s default limit.',
-      body: explainedSubject,
+const setBudgetLimit = (writerOf: LimitWriter) =>
+  defineRoute({
+    operationId: 'setBudgetLimit',
+    summary: 'Override a subject’s limit (idempotent)',
+    method: 'PUT',
+    path: '/api/v1/budgets/{name}/limits/{subject}',
+    callers: ['admin'],
+    pathParameters: bySubject,
+    body: {
+      struct: limitBody,
+      example: { limit: 100_000_000, reason: 'a demo' },
     },
-  ],
-  problems: [budgets_awaited, budgetProblems.budget_unknown],
-  handle: async (call, { ask }) => ({
-    status: 200,
-    view: subjectView(
-      await ask(budgets).removeLimit({ ...asAdmin(call), ...subjectIn(call.path) }),
-    ),
-  }),
-});
+    answers: [
+      {
+        status: 200,
+        description: 'The subject’s status with the override.',
+        body: explainedSubject,
+      },
+    ],
+    problems: [budgetProblems.budget_unknown, budgetProblems.limit_already_expired],
+    handle: async (call, { ask }) => {
+      const set = { ...asAdmin(call), ...subjectIn(call.path), ...viewOf(limitBody)(call.body) };
+      return { status: 200, view: subjectView(await writerOf(ask, set.subject).setLimit(set)) };
+    },
+  });
+
+const removeBudgetLimit = (writerOf: LimitWriter) =>
+  defineRoute({
+    operationId: 'removeBudgetLimit',
+    summary: 'Remove all limit overrides of a subject',
+    method: 'DELETE',
+    path: '/api/v1/budgets/{name}/limits/{subject}',
+    callers: ['admin'],
+    pathParameters: bySubject,
+    answers: [
+      {
+        status: 200,
+        description: 'The subject’s status under the default limit, or an API key’s own.',
+        body: explainedSubject,
+      },
+    ],
+    problems: [budgets_awaited, budgetProblems.budget_unknown],
+    handle: async (call, { ask }) => ({
+      status: 200,
+      view: subjectView(
+        await writerOf(ask, call.path.subject).removeLimit({
+          ...asAdmin(call),
+          ...subjectIn(call.path),
+        }),
+      ),
+    }),
+  });
 
 const adjustBudget = defineRoute({
   operationId: 'adjustBudget',
@@ -244,11 +265,11 @@ function subjectView({ own, ...view }: SubjectView): object {
   return { ...view, remaining: Math.max(0, view.limit - view.used), ownLimit: own };
 }
 
-export const budgetLimitRoutes: readonly Route[] = [
+export const budgetLimitRoutes = (writerOf: LimitWriter): readonly Route[] => [
   listBudgets,
   getBudget,
   getBudgetHistory,
-  setBudgetLimit,
-  removeBudgetLimit,
+  setBudgetLimit(writerOf),
+  removeBudgetLimit(writerOf),
   adjustBudget,
 ];

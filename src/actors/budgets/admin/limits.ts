@@ -43,7 +43,10 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
   return draft.use(budget, subject).view();
 }
 
-/** Also removes the overrides that a temporary one hides, so that the default limit applies. */
+/**
+ * Also removes the overrides that a temporary one hides, so that the default limit applies. An API
+ * key returns to the limit with which it was created.
+ */
 export function removeLimit(
   draft: BudgetsDraft,
   request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
@@ -51,18 +54,23 @@ export function removeLimit(
   const { budget, subject } = resolveSubject(draft.known, request);
   const row = draft.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
-  if (removed !== null) {
+  const kept = budget.keys?.ownLimitOf(subject);
+  const isKept =
+    removed?.until === null &&
+    removed.limit === kept?.limit &&
+    row.ownLimit(budget)?.onlyLowers === kept.onlyLowers;
+  if (removed !== null && !isKept) {
     draft.unit.evidence.record({
       kind: 'budget.limit-removed',
       by: request.by,
       data: {
         budget: budget.name,
         subject,
-        limit: defaultLimit(budget, subject, draft.unit.nowMs),
+        limit: kept?.limit ?? defaultLimit(budget, subject, draft.unit.nowMs),
         removed,
       },
     });
-    row.setOverride(undefined, budget);
+    row.setOverride(kept && { ...kept, atMs: draft.unit.nowMs }, budget);
   }
   return draft.use(budget, subject).view();
 }

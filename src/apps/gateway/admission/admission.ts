@@ -66,7 +66,10 @@ export interface AdmissionOptions {
 }
 
 /** The checks that a call must pass in addition to authentication. */
-export type Needs = Pick<AdmissionRequest, 'decision' | 'hold' | 'list' | 'callerTokenFor'>;
+export type Needs = Pick<
+  AdmissionRequest,
+  'decision' | 'hold' | 'list' | 'callerTokenFor' | 'appliesModelLists'
+>;
 
 /** `unheld`: the items to charge without a hold, for a call that was allowed during an outage. */
 export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
@@ -174,13 +177,17 @@ export class Admission {
       });
     const first = await attempt(needs);
     if (first !== undefined) return first;
+    const { appliesModelLists } = needs;
     // Polls leave out the decision, because each would add an audit record.
-    const poll = () => attempt({ hold: needs.hold });
+    const poll = () => attempt({ hold: needs.hold, appliesModelLists });
     const grant = await this.waiting.until((busy as BudgetBusy).item, pass, isWanted, poll);
     if (grant === undefined) throw busy;
     if (needs.decision === undefined) return grant;
     try {
-      return { ...grant, ...(await this.admit(pass, { decision: needs.decision })) };
+      return {
+        ...grant,
+        ...(await this.admit(pass, { decision: needs.decision, appliesModelLists })),
+      };
     } catch (error) {
       if (grant.hold !== undefined) this.options.client.release(grant.hold);
       throw error;
@@ -198,7 +205,7 @@ export class Admission {
     for (let first = 0; first < items.length; first += LISTED_MAX) {
       const some = items.slice(first, first + LISTED_MAX);
       const list = { action, resources: some.map(resourceOf) };
-      const { denied = [] } = await this.admit(pass, { list });
+      const { denied = [] } = await this.admit(pass, { list, appliesModelLists: true });
       for (const index of denied) found.add(some[index] as Item);
     }
     return found;
@@ -274,7 +281,7 @@ export class Admission {
       if (result !== undefined) this.outage.suspect();
       return this.duringOutage(asker, needs, result);
     }
-    this.balances.learnDenial(result.refusedBy ?? [], sentBefore);
+    this.balances.learnDenial(result.refusedBy ?? [], sentBefore, result.caller?.key);
     if (rejectsCredential(result)) this.accepted.delete(key);
     // A denied caller may have new teams and budgets too.
     else if (result.caller !== undefined) this.accepted.add(key, result as Identified);
@@ -312,13 +319,13 @@ export class Admission {
     });
     if (decision instanceof Rejection) throw decision;
     const { identified, unheld } = decision;
-    const { caller, identity, watch, budgets } = identified;
+    const { caller, identity, watch, budgets, modelLists, keyLabel } = identified;
     // Claimed in the same step as the check, so that concurrent calls share one allowance.
     if (needs.hold !== undefined) {
       const report = this.outageReports.add(caller, needs.hold.amounts.microusd ?? 0);
       claims?.push(this.balances.claim(unheld), report);
     }
-    return { admitted: true, caller, identity, watch, budgets, unheld };
+    return { admitted: true, caller, identity, watch, budgets, modelLists, keyLabel, unheld };
   }
 
   private sweep(): void {

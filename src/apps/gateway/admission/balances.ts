@@ -61,11 +61,15 @@ export class Balances {
     }
   }
 
-  /** A denial tells of budgets that other callers share too. */
-  learnDenial(refusedBy: readonly FullBudget[], sentBefore: number): void {
+  /**
+   * A denial tells of budgets that other callers share too. The caller's API key may have run out
+   * before this process started, so its balance is added if it is unknown.
+   */
+  learnDenial(refusedBy: readonly FullBudget[], sentBefore: number, apiKey?: string): void {
     for (const full of refusedBy) {
       const { limit, used, held = 0, resetAt } = full;
-      const balance = this.balances.get(keyOf(full));
+      const balance =
+        full.subject === apiKey ? this.touch(keyOf(full)) : this.balances.get(keyOf(full));
       if (balance) this.adopt(balance, { limit, settled: used - held, resetAt }, sentBefore);
     }
   }
@@ -126,8 +130,9 @@ export class Balances {
     const most = told.settled + chargedAfter(sentBefore);
     balance.spent = Math.min(Math.max(balance.spent, least), most);
     balance.limit = told.limit;
-    const isCalendar = CALENDAR_PERIODS.has(period) && told.resetAt !== undefined;
-    balance.renewsAtMs = isCalendar ? Date.parse(told.resetAt ?? '') : this.afterPeriod(period);
+    // A denial does not name the period.
+    const usesReset = (period === '' || CALENDAR_PERIODS.has(period)) && told.resetAt !== undefined;
+    balance.renewsAtMs = usesReset ? Date.parse(told.resetAt ?? '') : this.afterPeriod(period);
     const first = unsent.findIndex(({ place }) => place > sentBefore);
     unsent.splice(0, first < 0 ? unsent.length : first);
   }

@@ -54,5 +54,7 @@ export function decideDuringOutage(
   const isOfKey = ({ budget }: HoldItem): boolean =>
     identified.budgets.some(({ name, per }) => name === budget && per === 'key');
   const exceeded = findExceeded(allowsUnbudgeted ? unheld.filter(isOfKey) : unheld);
-  return exceeded === undefined ? { identified, unheld } : allowanceUsed(exceeded);
+  return exceeded === undefined
+    ? { identified, unheld }
+    : allowanceUsed(exceeded, identified.keyLabel);
 }

@@ -4,7 +4,7 @@ import { isBlockedByHolds } from '#client/admissions/hold-plan.js';
 import type { FullBudget, HoldItem } from '#client/budgets/hold-types.js';
 import { fixedDollars, MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
-import { type ErrorCode, Rejection, SEE_MY_ACCESS } from '../errors.js';
+import { type ErrorCode, Rejection, SEE_MY_ACCESS, subjectText } from '../errors.js';
 
 /** Carries the ref of an approval, in both directions. */
 export const APPROVAL_HEADER = 'x-halo-approval';
@@ -61,7 +61,8 @@ export function rejectionOf(
   }
   if (code === 'posture_noncompliant' || code === 'posture_unknown')
     return noncompliant(code, result);
-  if (code === 'budget_subject_missing') return new Rejection(code, detail);
+  if (code === 'budget_subject_missing' || code === 'model_not_allowed')
+    return new Rejection(code, detail);
   if (code === 'budget_exhausted') {
     return (
       promptCapReached(result) ??
@@ -139,7 +140,7 @@ export class BudgetBusy extends Rejection {
 
 /** `hold` is the kind that was denied; `cut` is a further hold of a running streamed response. */
 export function budgetExhausted(
-  { refusedBy = [], items = [] }: Pick<NotAdmitted, 'refusedBy' | 'items'>,
+  { refusedBy = [], items = [], keyLabel }: Pick<NotAdmitted, 'refusedBy' | 'items' | 'keyLabel'>,
   hold: 'maximum' | 'metered' | 'cut',
   nowMs: number,
 ): Rejection {
@@ -155,7 +156,8 @@ export function budgetExhausted(
     else waitMs = Math.max(waitMs, canFit ? Date.parse(resetAt) - nowMs : Infinity);
     const text = unit === 'microusd' ? dollars : String;
     return (
-      `The budget ${budget} of ${subject} is full: ${text(used - held)} of ${text(limit)}` +
+      `The budget ${budget} of ${subjectText(subject, keyLabel)} is full: ` +
+      `${text(used - held)} of ${text(limit)}` +
       `${unit === 'microusd' ? '' : ` ${unit}`} are spent` +
       (held > 0 ? `, and running calls hold ${text(held)}.` : '.') +
       (isExact ? ` This call needs up to ${text(amount)}.` : '') +

@@ -1,6 +1,6 @@
 /** The models of a configuration: those that it names, and those that its patterns match. */
 import { ALIAS_SUFFIX } from '#client/catalog.js';
-import { isSameModel } from '#policy/names/aliases.js';
+import { isSameModel, parseModelName } from '#policy/names/aliases.js';
 import type { CatalogData } from '#pricing/catalog-data.js';
 import { type Estimates, Price } from '#pricing/price.js';
 import type { Prices } from '#pricing/price-file.js';
@@ -14,6 +14,9 @@ import type { ConfigFile } from './config-file.js';
 import { type Model, offered, type Provider, perApi } from './model.js';
 import { ModelAliases } from './model-aliases.js';
 import { type FoundPrice, ModelPrices, ownName } from './model-prices.js';
+
+/** Recognizes a model that is newer than the catalog. */
+const MAKERS_NAME = /^(?:claude-[a-z]+|gpt|gemini)-\d+(?:-\d+)*$/;
 
 /** One provider of a model. `model` is its name there; `*` stands for the requested name. */
 interface Server {
@@ -219,6 +222,16 @@ export class ModelTable extends Map<string, Model> {
     return this.named.has(own) ? own : this.undated(other, [provider.dialect]);
   }
 
+  /** A deployment's name says nothing of its model, so the entry's name stands for it. */
+  private realNameOf(provider: Provider, name: string, providerModel: string, own = providerModel) {
+    const isPrefixed = ['.', '/'].some((mark) => own.endsWith(mark + providerModel));
+    const isModel = (id: string): boolean =>
+      id === name ||
+      MAKERS_NAME.test(parseModelName(id).key) ||
+      this.modelPrices.modelNamed(provider, id) !== undefined;
+    return (isPrefixed ? [providerModel] : [own, providerModel]).find(isModel);
+  }
+
   private servedBy(server: Server, whole: Entry, matched?: Entry, isAlias = false): Model {
     const { servers: _, ...entry } = whole;
     const { name, providerModel = name } = entry;
@@ -258,6 +271,7 @@ export class ModelTable extends Map<string, Model> {
       provider,
       cloudId,
       servedAs,
+      realName: this.realNameOf(provider, name, providerModel, own),
       unavailable: unlisted,
       maxInputTokens: entry.maxInputTokens ?? contextWindow ?? INPUT_TOKENS_DEFAULT,
       contextWindow: entry.maxInputTokens ?? contextWindow,

@@ -25,6 +25,8 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly otherApi?: Model | undefined;
   /** The other model that this fallback serves. Its calls are priced and recorded as that one. */
   readonly servedAs?: string | undefined;
+  /** The model that its provider runs, as far as names show it. Default: `name`. */
+  readonly realName?: string | undefined;
   /** The ID that the catalog lists for it at a cloud with `catalogIds`. */
   readonly cloudId?: string | undefined;
   /** Why its provider does not serve it; its calls are then rejected. */

@@ -10,6 +10,7 @@ import type { ModelTable } from '../config/model-table.js';
 import { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
 import { sendJson } from '../http/respond.js';
+import { isAllowed } from './allowed-models.js';
 import { contextWindowOf, currentModels } from './current-models.js';
 import { MODEL_ACTION, resourceOf } from './model-resource.js';
 import { providerTargets } from './providers/failover.js';
@@ -32,7 +33,7 @@ export async function listModels(
   sendJson(response, 200, modelListBody(distinct, models, wanted, request.headers));
 }
 
-/** Omits the models that are killed, or that the policy always denies to the caller. */
+/** Omits the models that are killed, or that the policy or a list always denies to the caller. */
 async function usableModels(
   options: ModelRoutesOptions,
   request: IncomingMessage,
@@ -53,7 +54,7 @@ async function usableModels(
     const denied = await admission.alwaysDenied(pass, MODEL_ACTION, decided, (model) =>
       resourceOf(config, model),
     );
-    return models.filter((model) => !denied.has(model));
+    return models.filter((model) => !denied.has(model) && isAllowed(pass, model));
   } finally {
     admission.release(pass);
   }

@@ -5,7 +5,7 @@ import { versionRejection } from '../admission/client-versions.js';
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import { needsBalances } from '../admission/outage-decision.js';
 import { APPROVAL_HEADER } from '../admission/rejections.js';
-import { forApi } from '../config/model.js';
+import { forApi, type Model } from '../config/model.js';
 import { Rejection } from '../errors.js';
 import { setBudgetHeaders } from '../http/budget-headers.js';
 import { clientSession } from '../http/client-session.js';
@@ -13,6 +13,7 @@ import { adapterOf } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import type { Handler } from '../http/listener.js';
 import { promptIdOf } from '../http/prompt-id.js';
+import { isAllowed, modelRejection } from './allowed-models.js';
 import { reportCall } from './call-report.js';
 import type {
   AdmittedCall,
@@ -137,7 +138,8 @@ export class ModelRoutes {
     const sticky = clientSession(call.request) && routed.candidates && call.session;
     const caller = pass.owner;
     const { retriesRateLimits = true, repeatsReasoning } = adapterOf(call.request) ?? {};
-    const host = { state, admission, clock: this.options.clock, caller, retriesRateLimits };
+    const allows = (candidate: Model): boolean => isAllowed(pass, candidate);
+    const host = { state, admission, clock: this.options.clock, caller, retriesRateLimits, allows };
     const failover = new Failover(host, routed, sticky, (candidate) => {
       const body = source.take();
       if (model.name !== requested.name && !candidate.providerModel) body.set('model', model.name);
@@ -163,11 +165,20 @@ export class ModelRoutes {
     const { request } = failover;
     const { admission, config } = this.options;
     const approval = (call.request.headers[APPROVAL_HEADER] as string | undefined) || undefined;
+    if (modelRejection(call, request.otherModels) !== undefined) {
+      // The lists are from the caller's last admission, and may have changed since.
+      await admission.admit(pass, {});
+      const rejection = modelRejection(call, request.otherModels);
+      if (rejection !== undefined) throw rejection;
+    }
     for (const written of config.decide ? request.otherModels : []) {
       const other = config.models.get(written);
       const served = other && forApi(other, call.endpoint.dialect);
       const resource = served ? resourceOf(config, served) : { type: 'Model', id: written };
-      await admission.admit(pass, { decision: { action: MODEL_ACTION, resource } });
+      await admission.admit(pass, {
+        decision: { action: MODEL_ACTION, resource },
+        appliesModelLists: true,
+      });
     }
     const isMetered = config.holds === 'metered';
     const { held, hold } = firstHold(request, model.candidates, config);
@@ -175,6 +186,7 @@ export class ModelRoutes {
     const withUsage =
       showsBudgets(call.request) || needsBalances(config.onOutage, pass.identified) || undefined;
     const needs = {
+      appliesModelLists: true,
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
       hold: hold && { aliases: resource.aliases, prompt, withUsage, ...hold },
     };
@@ -188,9 +200,11 @@ export class ModelRoutes {
   }
 
   /** Chooses the first provider. If it throws or the client has left, the hold is released. */
-  private begin({ request, response, pass, grant, failover }: AdmittedCall): boolean {
+  private begin(call: AdmittedCall): boolean {
+    const { request, response, pass, grant, failover } = call;
     const { budgets } = this.options;
-    const excluded = versionRejection(request, grant);
+    const excluded =
+      versionRejection(request, grant) ?? modelRejection(call, failover.request.otherModels);
     if (excluded !== undefined) {
       settle(budgets, grant, NO_CHARGE);
       throw excluded;
@@ -198,6 +212,9 @@ export class ModelRoutes {
     if (showsBudgets(request) && grant.usage) setBudgetHeaders(response, grant.usage);
     failover.first();
     pass.endIfKilled(failover.targets);
+    // If every allowed provider is killed, a fallback from before the admission can be left.
+    const unlisted = modelRejection(call, [], failover.request.model);
+    if (unlisted !== undefined) pass.end(unlisted);
     if (!pass.hasEnded && !response.destroyed) return true;
     settle(budgets, grant, NO_CHARGE);
     pass.throwIfEnded();

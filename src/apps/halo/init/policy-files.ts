@@ -17,7 +17,9 @@ entity Mcp_Server;
 entity Tool in [Mcp_Server];
 entity Host;
 
-action "model:call" appliesTo { principal: [User, Agent], resource: [Model] };
+action "model:call" appliesTo {
+  principal: [User, Agent], resource: [Model], context: { modelName?: String }
+};
 action "mcp:use" appliesTo { principal: [User, Agent], resource: [Mcp_Server] };`;
 
 const SCHEMA = `// The entities and actions that policies can name.

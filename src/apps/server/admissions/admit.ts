@@ -27,14 +27,17 @@ import type {
   Decision,
   Intent,
   NotAdmitted,
+  Resource,
 } from '#client/admissions/admission-types.js';
 import { planHold } from '#client/admissions/hold-plan.js';
+import { modelDenial } from '#client/admissions/model-lists.js';
 import type { HoldItem } from '#client/budgets/hold-types.js';
 import { parseJsonBody } from '#http/request/json-body.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { timeText } from '#http/schema/schema.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { canonicalRequest } from '#policy/request/request.js';
+import { isModelType } from '#policy/request/resource-aliases.js';
 import { WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
 import type { ActorContract } from '#runtime/actors/contract.js';
 import { isRecord } from '#runtime/json.js';
@@ -105,6 +108,7 @@ export async function admit(
       context.agentTokens.keys.requireEnabled();
     }
     found = await identify(request, context, kinds);
+    if (found.rejection !== undefined) throw found.rejection;
     return await new Steps(sent.id, request, found, gateway, context).run();
   } catch (error) {
     const report =
@@ -135,6 +139,11 @@ class Steps {
     const { requirePosture, hold, decision: intent, list, callerTokenFor } = this.request;
     const { identified } = this.found;
     if (requirePosture && !this.found.isPostureExempt) await this.requireCompliance();
+    const model = hold
+      ? { type: 'Model', id: hold.model, aliases: hold.aliases }
+      : intent?.resource;
+    const unlisted = model && this.modelDenial(model);
+    if (unlisted !== undefined) throw new Denial('model_not_allowed', unlisted);
     const { items = [], lacking } = hold ? planHold(identified.budgets, hold) : {};
     if (lacking !== undefined) throw new Denial('budget_subject_missing', lacking);
     this.items = items;
@@ -165,6 +174,14 @@ class Steps {
         callerToken: await callerToken(identified.caller, callerTokenFor, this.id, this.context),
       }),
     };
+  }
+
+  /** Only the gateway knows which of a model's names are real, so here each must be allowed. */
+  private modelDenial({ type, id, aliases = [] }: Resource): string | undefined {
+    const { modelLists } = this.found.identified;
+    if (modelLists === undefined || this.request.appliesModelLists || !isModelType(type))
+      return undefined;
+    return [id, ...aliases].map((name) => modelDenial(modelLists, name)).find(Boolean);
   }
 
   private clientVersions(): Promise<Admitted['clientVersions']> | undefined {
@@ -251,12 +268,14 @@ class Steps {
     ]);
   }
 
-  private listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {
+  private async listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {
     const [resource = { type: '', id: '' }] = resources;
-    return listDenied(this.context.ask, {
+    const byPolicy = await listDenied(this.context.ask, {
       ...this.decisionRequest({ action, resource }),
       resources,
     });
+    const denied = new Set(byPolicy);
+    return resources.flatMap((one, at) => (denied.has(at) || this.modelDenial(one) ? at : []));
   }
 
   /** Passing arguments, even empty ones, lets the server find the approval of an identical call. */

@@ -18,6 +18,7 @@ import type {
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
+import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
 import { problemError } from '#runtime/problem.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 
@@ -25,6 +26,7 @@ export interface Found {
   readonly identified: Identified;
   readonly credential: AgentCredential;
   readonly isPostureExempt?: boolean;
+  readonly rejection?: Error | undefined;
 }
 
 type Identifier = Pick<CredentialKind, 'identify' | 'reads'>;
@@ -45,9 +47,17 @@ export async function identify(
 ): Promise<Found> {
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const kind = kindOf(request.credential, kinds);
-  const { credential, isPostureExempt = false, ...found } = await kind.identify(request, context);
+  const {
+    credential,
+    isPostureExempt = false,
+    rejection,
+    ...found
+  } = await kind.identify(request, context);
   const budgets = budgetsOf(found.caller, request, context.settings);
-  return { identified: { budgets, ...found }, credential, isPostureExempt };
+  const ofTeams = modelListsOf(context.settings.of(teamsFile), found.caller.teams);
+  const identified = { budgets, ...found };
+  if (ofTeams.length > 0) identified.modelLists = [...(found.modelLists ?? []), ...ofTeams];
+  return { identified, credential, isPostureExempt, rejection };
 }
 
 async function identifyDevice(

@@ -46,6 +46,9 @@ export const admissionRequest = fields({
   clientAddress: opaque(1_024, 'The client’s address, after any `X-Forwarded-For` hops.'),
   requireAgent: optional(yesOrNo('A self-made API key needs a user whose agents may call models.')),
   requirePosture: optional(yesOrNo('Admit only a compliant device and its agents.')),
+  appliesModelLists: optional(
+    yesOrNo('The gateway applies `modelLists`. Otherwise they must allow each name of the model.'),
+  ),
   recheck: optional(yesOrNo('For a running call: accept an expired token. Takes nothing else.')),
   budgets: optional(listOf(fields(budgetRule), 0, LISTED_BUDGETS_MAX)),
   decision: optional(
@@ -107,6 +110,16 @@ export const admission = fields({
       }),
     ),
   ),
+  modelLists: optional(
+    array(
+      fields({
+        of: word(['team', 'key'], 'What has the list.'),
+        name: string(),
+        models: array(name('A pattern of the models that it allows.')),
+      }),
+    ),
+  ),
+  keyLabel: optional(opaque(1_024, 'The name and owner of the API key.')),
   decision: optional(fields(decision)),
   hold: optional(fields({ id: name('The hold ID.'), items: array(holdItem) })),
   usage: optional(

@@ -1,8 +1,10 @@
 /** What the call records and the budgets know about API keys. */
 
-import { type ApiKey, apiKeys } from '#actors/api-keys/contract.js';
-import { findKeyBudget, standingIn } from '#actors/api-keys/key-limit.js';
+import { type ApiKey, apiKeys, type KnownKey } from '#actors/api-keys/contract.js';
+import { standingIn } from '#actors/api-keys/key-limit.js';
 import { type listedApiKey, USAGE_DAYS } from '#actors/api-keys/schemas.js';
+import { budgets } from '#actors/budgets/contract.js';
+import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { calls } from '#actors/calls/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -18,20 +20,23 @@ const knownUse = new RecentMap<string, { isUsed: boolean; untilMs: number }>(CAC
 
 export async function withUsage(
   ask: Ask,
-  keys: readonly ApiKey[],
+  keys: readonly KnownKey[],
 ): Promise<View<typeof listedApiKey>[]> {
   const ids = keys.map(({ id }) => id);
-  const [usage, budget] = await Promise.all([
+  const [usage, defined] = await Promise.all([
     ask(calls).keyUsage({ ids, days: USAGE_DAYS, findsEarlierUse: true }),
-    findKeyBudget(ask),
+    ask(budgets).list(),
   ]);
   const byId = new Map(usage.map(({ id, ...used }) => [id, used]));
-  const each = keys.map(async (key) => ({
-    ...key,
-    microusd: 0,
-    ...byId.get(key.id),
-    ...(budget && { budget: await standingIn(ask, budget, key.id) }),
-  }));
+  const each = keys.map(async (key) => {
+    const budget = budgetOfKey(defined, key.limitedIn);
+    return {
+      ...key,
+      microusd: 0,
+      ...byId.get(key.id),
+      ...(budget && { budget: await standingIn(ask, budget, key.id) }),
+    };
+  });
   return Promise.all(each);
 }
 

@@ -221,10 +221,11 @@ async function checkBudgets({ ask }: OverviewContext): Promise<Findings> {
 
 function budgetProblems({ budget, exhausted, nearlyExhausted }: BudgetSummary): Problem[] {
   const shared = { severity: 'warning', subject: { kind: 'budget', id: budget.name } } as const;
+  const others = budget.per === 'key' ? 'API keys' : 'subjects';
   const who = ({ count, first }: BudgetSummary['exhausted']): string =>
     count === 1
       ? `${first[0]} has`
-      : `${count} ${budget.subjects === 'user' ? 'users' : 'subjects'} have`;
+      : `${count} ${budget.subjects === 'user' ? 'users' : others} have`;
   const names = ({ count, first }: BudgetSummary['exhausted']): string =>
     first.join(', ') + (count > first.length ? ` and ${count - first.length} more` : '');
   const over = {

@@ -1,31 +1,75 @@
-/** The overview's problems about API keys that are in use and will soon expire. */
+/** The overview's problems about API keys. */
 
+import { apiKeys } from '#actors/api-keys/contract.js';
+import { BUDGET_EXAMPLE, findKeyBudget } from '#actors/api-keys/key-limit.js';
 import type { View } from '#http/schema/view.js';
+import { keyLabel } from '#identity/api-keys.js';
 import { durationText } from '#runtime/text/duration-text.js';
+import { MINUTE_MS } from '#runtime/time/units.js';
 import { expiringKeys } from '../api-keys/key-usage.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
 
-/** The others follow as these are replaced. */
+/** The others follow as these are resolved. */
 const NAMED_MAX = 10;
 
-export async function checkKeys({
-  ask,
-  clock,
-}: Pick<OverviewContext, 'ask' | 'clock'>): Promise<{ problems: Problem[] }> {
+type Context = Pick<OverviewContext, 'ask' | 'clock'>;
+
+export async function checkKeys(context: Context): Promise<{ problems: Problem[] }> {
+  const found = await Promise.all([stillCalled, unenforced, expiring].map((one) => one(context)));
+  return { problems: found.flat() };
+}
+
+async function stillCalled({ ask, clock }: Context): Promise<Problem[]> {
+  const keys = await ask(apiKeys).stillCalled();
+  return keys.slice(0, NAMED_MAX).map((key) => {
+    const { id, expiresAtMs, lastRejectedAtMs = 0 } = key;
+    const isRotated = lastRejectedAtMs < expiresAtMs;
+    const what = isRotated ? 'old secret of the' : 'expired';
+    const age = durationText(Math.max(MINUTE_MS, clock.wallMs() - lastRejectedAtMs));
+    return {
+      code: 'api_key_expired_in_use',
+      severity: 'warning',
+      title: `An application still uses the ${what} API key ${keyLabel(key)}`,
+      detail: `A call was rejected about ${age} ago. This is reported for a day afterward.`,
+      nextStep: isRotated ? 'Give the application the key’s new secret.' : rotationStep(id),
+      subject: { kind: 'key', id },
+    };
+  });
+}
+
+async function unenforced({ ask }: Context): Promise<Problem[]> {
+  const keys = await ask(apiKeys).limited();
+  if (keys.length === 0 || (await findKeyBudget(ask)) !== undefined) return [];
+  const named = keys.slice(0, NAMED_MAX).map(keyLabel).join(', ');
+  return [
+    {
+      code: 'api_key_limit_unenforced',
+      severity: 'warning',
+      title: 'No budget enforces the limits of API keys',
+      detail: `This affects ${named}${keys.length > NAMED_MAX ? ' and others' : ''}.`,
+      nextStep: `Add a budget to budgets.yaml, such as \`${BUDGET_EXAMPLE}\`.`,
+    },
+  ];
+}
+
+function rotationStep(id: string): string {
+  return `Run \`halo key rotate ${id}\`, and give the application the new secret.`;
+}
+
+async function expiring({ ask, clock }: Context): Promise<Problem[]> {
   const keys = await expiringKeys(ask, clock.monotonicMs());
   const others = keys.length > NAMED_MAX ? ` ${keys.length} keys expire within 14 days.` : '';
-  const problems = keys.slice(0, NAMED_MAX).map(
+  return keys.slice(0, NAMED_MAX).map(
     ({ id, name, user, expiresAtMs }): Problem => ({
       code: 'api_key_expiring',
       severity: 'warning',
       title: `The API key ${name} of ${user} expires soon`,
       detail: `It stops working in ${durationText(expiresAtMs - clock.wallMs())}.${others}`,
-      nextStep: `Give its application a new key, and then run \`halo key revoke ${id}\`.`,
+      nextStep: rotationStep(id),
       subject: { kind: 'key', id },
     }),
   );
-  return { problems };
 }

@@ -16,13 +16,13 @@ const PLAIN_NAME = /^[\w.@-]{1,64}$/;
 /** Empty if the call totals cannot be read, which must not suppress the other notices. */
 export async function keyNotices(ask: Ask, user: string, clock: Clock): Promise<Notice[]> {
   const keys = await expiringKeys(ask, clock.monotonicMs(), user).catch(() => []);
-  return keys.slice(0, KEYS_MAX).map(({ id, name, user: owner, expiresAtMs }) => {
+  return keys.slice(0, KEYS_MAX).map(({ id, name, user: owner, expiresAtMs, rotatedAtMs }) => {
     const leftMs = expiresAtMs - clock.wallMs();
     const step = REPEATED_AT_DAYS.filter((days) => leftMs <= days * DAY_MS).length;
     const shown = PLAIN_NAME.test(name) ? `“${name}”` : id;
     return {
-      id: `key ${id} ${step}`,
-      text: `The API key ${shown} stops working in ${durationText(leftMs)}. Replace it:`,
+      id: `key ${id} ${step}${rotatedAtMs ? ` ${rotatedAtMs}` : ''}`,
+      text: `The API key ${shown} stops working in ${durationText(leftMs)}. Rotate it:`,
       path: owner === user ? '/console/me' : '/console/api-keys',
       expiresAtMs,
     };

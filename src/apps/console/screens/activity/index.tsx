@@ -146,7 +146,7 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             'First byte': firstByteMs !== undefined && seconds(firstByteMs),
             Duration: call.durationMs !== undefined && seconds(call.durationMs),
             Device: device && (may('viewer') ? <DeviceLink id={device} /> : device),
-            'API key': call.key,
+            'API key': call.keyName ? `${call.keyName} (${call.key})` : call.key,
             Gateway: gateway,
             'Allowed by': !call.reason && !!call.decision && <CauseLinks call={call} />,
           }}

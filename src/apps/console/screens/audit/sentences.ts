@@ -32,6 +32,8 @@ export function fieldOf({ data }: Pick<AuditRecord, 'data'>, dotted: string): st
 
 function templateOf(kind: string, record: AuditRecord): string {
   const general = SENTENCES[kind] ?? sentenceCase(kind.replace(/^chain/, 'audit log'));
+  // Events of release 1.4 have only the ID of an API key.
+  if (fieldOf(record, 'label')) return general.replace('{subject}', '{label}');
   if (kind !== 'decision.made') return general;
   const template = DECIDED[fieldOf(record, 'decision')] ?? general;
   return fieldOf(record, 'caller.agent') && fieldOf(record, 'caller.user')

@@ -25,8 +25,11 @@ const SUBJECT_HINTS = {
 
 const unitName = ({ unit }: Budget): string => (unit === 'microusd' ? 'US dollars' : unit);
 
-function targetOf({ name, unit }: Budget, { subject, used, limit }: Subject): [string, string] {
-  return [subject, `${amount(used, unit)} of ${amount(limit, unit)} used in ${name}`];
+function targetOf(
+  { name, unit }: Budget,
+  { subject, label = subject, used, limit }: Subject,
+): [string, string] {
+  return [label, `${amount(used, unit)} of ${amount(limit, unit)} used in ${name}`];
 }
 
 function subjectField(budget: Budget): Field {
@@ -111,21 +114,22 @@ export function override(budget: Budget, of?: Subject): Action<Subject> {
       const body = { limit: typedAmount(limit, unit), until, reason };
       return { method: 'PUT', url: path`/budgets/${name}/limits/${subject}`, body };
     },
-    done: ({ subject = of?.subject, label = subject, limit = '' }) =>
+    done: ({ subject = of?.subject, label = of?.label ?? subject, limit = '' }) =>
       `The limit of ${label} is now ${amount(typedAmount(limit, unit), unit)}`,
   };
 }
 
 export function removeOverride(budget: Budget, of: Subject): Action {
+  const first = of.label ? 'The limit with which the key was created, or else the' : 'The';
   const covered = of.ownLimit?.revertsTo ? ', because earlier overrides are removed too' : '';
   return {
     title: 'Remove this override',
     verb: 'Remove override',
     isDestructive: true,
     target: targetOf(budget, of),
-    effect: `The default limit (${defaultLimit(budget)}) applies again${covered}.`,
+    effect: `${first} default limit (${defaultLimit(budget)}) applies again${covered}.`,
     request: () => ({ method: 'DELETE', url: path`/budgets/${budget.name}/limits/${of.subject}` }),
-    done: `Removed the override of ${of.subject}`,
+    done: `Removed the override of ${of.label ?? of.subject}`,
   };
 }
 
@@ -155,7 +159,7 @@ export function adjust(budget: Budget, of: Subject): Action<{ applied: number; u
       };
       return { method: 'POST', url: path`/budgets/${name}/adjust`, body };
     },
-    done: `Adjusted the usage of ${of.subject}`,
+    done: `Adjusted the usage of ${of.label ?? of.subject}`,
     result: ({ applied, used }) => (
       <p>
         Applied {amount(applied, unit)}. Usage is now {amount(used, unit)}.

@@ -95,9 +95,9 @@ function columnsOf(budget: Budget): Column<Subject>[] {
   return [
     [
       'Subject',
-      ({ subject, ownLimit }) => (
+      ({ subject, label, ownLimit }) => (
         <Named sub={ownLimit && 'Limit overridden'}>
-          <SubjectLink budget={budget} subject={subject} />
+          <SubjectLink budget={budget} subject={subject} label={label} />
         </Named>
       ),
     ],
@@ -191,7 +191,7 @@ function OneBudget({ name }: { readonly name: string }): VNode {
               sorting={SORTING}
               search={{
                 placeholder: 'Name',
-                textsOf: ({ subject }) => [deviceName(subject), subject],
+                textsOf: ({ subject, label }) => [label ?? deviceName(subject), subject],
               }}
               label="Subjects"
               columns={columnsOf(budget)}
@@ -276,8 +276,8 @@ function SubjectScreen({ name, subject }: { name: string; subject: string }): VN
   );
   return (
     <Page
-      title={device?.name ?? subject}
-      lead={device && `Device ${subject} of ${device.user}`}
+      title={device?.name ?? data?.label ?? subject}
+      lead={device ? `Device ${subject} of ${device.user}` : data?.label && `API key ${subject}`}
       back={[name, budgetHref(name)]}
       badge={badge}
       actions={actions}

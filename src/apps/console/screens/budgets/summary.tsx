@@ -51,7 +51,7 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
                 {top.map((usage) => (
                   <li key={usage.subject}>
                     <Named>
-                      <SubjectLink budget={budget} subject={usage.subject} />
+                      <SubjectLink budget={budget} subject={usage.subject} label={usage.label} />
                     </Named>
                     <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
                   </li>

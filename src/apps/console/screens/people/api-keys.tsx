@@ -2,122 +2,25 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { readAmount } from '#runtime/text/amount.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
-import { path, withQuery } from '../../api/client.js';
+import { withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
-import { type Action, ActionButton, type Field } from '../../components/action.js';
+import { ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Page, Tags } from '../../components/layout.js';
 import { List, type Sorts, timeOf, WHOLE_ROWS } from '../../components/list.js';
-import { Secret } from '../../components/secret.js';
 import type { Column, CursorName, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import { amount, period } from '../../text/format.js';
+import { period } from '../../text/format.js';
 import { budgetHref } from '../budgets/feature.js';
 import { UserLink } from '../links.js';
 import { REPORT_POLL_MS } from '../spend/report.js';
+import { create, dollars, revoke, rotate } from './api-key-actions.js';
 
 const CURSOR = 'keys-cursor';
 const EXPIRES_SOON_MS = 14 * DAY_SECONDS * 1000;
-
-const dollars = (microusd: number): string => amount(microusd, 'microusd');
-
-const FIELDS: readonly Field[] = [
-  { name: 'name', label: 'Name', hint: 'What it is for, such as nightly-report.' },
-  {
-    name: 'days',
-    label: 'Expires',
-    initial: '90',
-    choices: ['7', '30', '90', '365'].map((days) => [days, `In ${days} days`] as const),
-  },
-];
-
-const LIMIT: Field = {
-  name: 'limit',
-  label: 'Limit in dollars',
-  hint: 'Optional. It applies in the budget for API keys, in addition to the user’s budgets.',
-  isOptional: true,
-  check: (text) => {
-    const read = readAmount(text, true);
-    if ('error' in read) return read;
-    if (read.value < 0) return { error: 'The amount must be zero or more.' };
-    return { meaning: `The key can spend ${dollars(read.value)} in each period of that budget.` };
-  },
-};
-
-function limitIn(text = ''): { limit?: number } {
-  const read = readAmount(text, true);
-  return 'value' in read ? { limit: read.value } : {};
-}
-
-const POSTURE: Field = {
-  name: 'posture',
-  label: 'Gateways that require a compliant device',
-  choices: [
-    ['required', 'Reject this key'],
-    ['exempt', 'Admit this key'],
-  ],
-};
-
-/** No field if models are the only choice. */
-function audienceFields(catalogs: readonly Catalog[]): Field[] {
-  const servers = new Map(catalogs.flatMap(({ mcp }) => mcp.map(({ name, url }) => [url, name])));
-  if (servers.size === 0) return [];
-  const choices = [...servers].map(([url, name]) => [url, `The MCP server ${name}`] as const);
-  return [{ name: 'audience', label: 'For', choices: [['', 'Models'], ...choices] }];
-}
-
-const create = (
-  user: string,
-  isAdmin: boolean,
-  catalogs: readonly Catalog[],
-): Action<{ key: string }> => ({
-  title: 'Create an API key',
-  verb: 'Create key',
-  target: [user],
-  effect: 'The key can make calls through a gateway, within this user’s budgets and policies.',
-  fields: [...FIELDS, LIMIT, ...audienceFields(catalogs), ...(isAdmin ? [POSTURE] : [])],
-  request: ({ name, days, posture, audience, limit }) => ({
-    method: 'POST',
-    url: '/api-keys',
-    body: {
-      user,
-      name,
-      ttlSeconds: Number(days) * DAY_SECONDS,
-      postureExempt: posture === 'exempt',
-      ...limitIn(limit),
-      ...(audience && { audiences: [audience] }),
-    },
-  }),
-  done: 'Created an API key',
-  result: ({ key }, { audience }) => (
-    <>
-      <Secret label="API key" text={key} />
-      {audience ? (
-        <p>
-          Send it as a bearer token to <code>{audience}</code>.
-        </p>
-      ) : (
-        <p>
-          The <a href="/console/models">Models</a> screen shows how to use it.
-        </p>
-      )}
-    </>
-  ),
-});
-
-const revoke = ({ id, name, user }: ApiKey): Action => ({
-  title: 'Revoke this API key',
-  verb: 'Revoke',
-  isDestructive: true,
-  target: [name, `${user} · ${id}`],
-  effect: 'Its next call is rejected. This cannot be undone.',
-  request: () => ({ method: 'DELETE', url: path`/api-keys/${id}` }),
-  done: `Revoked ${name}`,
-});
 
 function Expiry({ expiresAt }: ApiKey): VNode {
   const leftMs = Date.parse(expiresAt) - nowMs();
@@ -127,6 +30,31 @@ function Expiry({ expiresAt }: ApiKey): VNode {
       <Time at={expiresAt} />
       {leftMs <= EXPIRES_SOON_MS && <Badge tone="warning">Soon</Badge>}
     </>
+  );
+}
+
+/** Whether an application still has to get the newest secret. */
+function OldSecretUse({ oldSecret, lastRejectedAt }: ApiKey): VNode | null {
+  if (lastRejectedAt)
+    return (
+      <div class="muted small">
+        Expired secret used <Time at={lastRejectedAt} />
+      </div>
+    );
+  if (!oldSecret) return null;
+  const { lastUsedAt, expiresAt } = oldSecret;
+  return (
+    <div class="muted small">
+      Old secret{' '}
+      {lastUsedAt ? (
+        <>
+          used <Time at={lastUsedAt} />
+        </>
+      ) : (
+        'unused'
+      )}
+      , ends <Time at={expiresAt} />
+    </div>
   );
 }
 
@@ -174,15 +102,36 @@ function columns(whose: 'all' | 'user' | 'own'): Column<ApiKey>[] {
       ({ name, postureExempt }) => <Named sub={postureExempt && 'Posture exempt'}>{name}</Named>,
     ],
     ...(whose === 'all' ? [OWNER] : []),
-    ['Audiences', ({ audiences }) => <Tags names={audiences} />],
+    [
+      'Audiences',
+      ({ audiences, models }) => (
+        <Named sub={models && `Only ${models.join(', ')}`}>
+          <Tags names={audiences} />
+        </Named>
+      ),
+    ],
     ...(whose === 'all' ? [] : [CREATED]),
     ['Expires', (key) => <Expiry {...key} />],
     [
       'Last used',
-      ({ lastUsedOn }) => (lastUsedOn ? <span class="nowrap">{lastUsedOn}</span> : 'No calls'),
+      (key) => (
+        <>
+          <span class="nowrap">{key.lastUsedOn ?? 'No calls'}</span>
+          <OldSecretUse {...key} />
+        </>
+      ),
     ],
     ['Last 30 days', (key) => <Spend {...key} />],
-    ['Actions', (key) => <ActionButton needs={needs} action={revoke(key)} />, 'actions'],
+    [
+      'Actions',
+      (key) => (
+        <>
+          <ActionButton needs={needs} action={rotate(key)} />
+          <ActionButton needs={needs} action={revoke(key)} />
+        </>
+      ),
+      'actions',
+    ],
   ];
 }
 
@@ -217,10 +166,16 @@ export function ApiKeys({ user, title }: { readonly user: string; readonly title
 }
 
 export function AllApiKeys(): VNode {
+  const catalogs = useResource<{ items: Catalog[] }>('/catalog', 0).data?.items ?? [];
   return (
     <Page
       title="API keys"
-      lead="The keys of scripts and applications. Create one on its user’s page."
+      lead="The keys of scripts and applications."
+      actions={
+        <ActionButton needs="admin" action={create(undefined, true, catalogs)}>
+          Create an API key
+        </ActionButton>
+      }
     >
       <Card>
         <List

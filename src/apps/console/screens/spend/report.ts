@@ -42,7 +42,8 @@ export function useSpend(scope: Scope, query: Query): Resource<SpendReport> {
 export function nameOf(item: SpendItem, by: Dimension): string {
   if (item.other) return 'Others';
   // Names are not unique, so the end of the ID tells keys apart.
-  if (by === 'key' && item.keyName) return `${item.keyName} (…${item.key?.slice(-6)})`;
+  const owner = item.keyOwner ? ` of ${item.keyOwner}` : '';
+  if (by === 'key' && item.keyName) return `${item.keyName}${owner} (…${item.key?.slice(-6)})`;
   return item[by] ?? `No ${nounOf(by)}`;
 }
 

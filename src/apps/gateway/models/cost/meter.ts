@@ -166,7 +166,11 @@ export class Meter {
     if (!this.wasDenied) add(this.held, amounts, 1);
     if (this.wasDenied && this.lacks(0)) {
       this.call.pass.end(
-        budgetExhausted({ refusedBy, items }, 'cut', clock.wallMs()).because({ refusedBy }),
+        budgetExhausted(
+          { refusedBy, items, keyLabel: this.call.pass.identified.keyLabel },
+          'cut',
+          clock.wallMs(),
+        ).because({ refusedBy }),
       );
     } else if (hold !== undefined) {
       this.source?.proceed();

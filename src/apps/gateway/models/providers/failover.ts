@@ -25,6 +25,8 @@ export interface FailoverHost {
   readonly caller: string;
   /** Whether the client retries status 429. */
   readonly retriesRateLimits: boolean;
+  /** Whether the caller may use what this provider serves. Default: yes. */
+  readonly allows?: (candidate: Model) => boolean;
 }
 
 /**
@@ -225,7 +227,7 @@ export class Failover {
     let best: Model | undefined;
     let bestRank: number = Infinity;
     for (const model of this.untried) {
-      if (this.isKilled(model, tools)) continue;
+      if (this.isKilled(model, tools) || this.host.allows?.(model) === false) continue;
       const pausedMs = this.pausedForMs(model);
       if (pausedMs > 0 && this.hasTriedPaused) continue;
       const { name } = model.provider;

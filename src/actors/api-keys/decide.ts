@@ -1,0 +1,183 @@
+/** Creating, rotating and revoking keys. */
+import { httpProblems } from '#http/problems/problems.js';
+import type { StoredKey } from '#identity/api-keys.js';
+import { digestOf, mintSecret } from '#identity/secrets.js';
+import { problemError } from '#runtime/problem.js';
+import { uuidV7 } from '#runtime/random.js';
+import { DAY_MS, SECOND_MS } from '#runtime/time/units.js';
+import { eventTime } from '#storage/writes/audit-event-kinds.js';
+import { superseded } from '#storage/writes/idempotency.js';
+import { directoryProblems } from '../directory/problems.js';
+import { userIn } from '../directory/views/state.js';
+import { isDeprovisioned } from '../directory/views/user-block.js';
+import type { ApiKey, CreateKey, IssuedKey, RevokeKey, RotateKey, SecretUse } from './contract.js';
+import type { KeysDraft } from './draft.js';
+import { apiKeyProblems } from './problems.js';
+import { creatorOf, keyView, lifetimeMsOf, recipientOf } from './state.js';
+
+/** Creating and listing scan the keys, which takes milliseconds at this size. */
+const KEYS_MAX = 100_000;
+const USER_KEYS_MAX = 100;
+/** An ended key's record names its spend, whose daily totals are kept for 400 days. */
+const NAME_KEPT_MS = 402 * DAY_MS;
+
+export function create(draft: KeysDraft, input: CreateKey): IssuedKey {
+  const { unit } = draft;
+  const before = unit.values.answered<Pick<StoredKey, 'id'>>(input.idempotency);
+  requireActive(draft, input.user);
+  // The first response was lost, and only a digest is stored, so the key gets a new secret.
+  const created = before === undefined ? newKey(draft, input) : draft.findListed(before.id);
+  if (created === undefined || created.rotation !== undefined) throw superseded();
+  const { id, audiences, postureExempt } = created;
+  const data = {
+    ...eventData(created),
+    name: input.name,
+    audiences: [...audiences],
+    postureExempt,
+  };
+  unit.evidence.record({ kind: 'api-key.created', by: input.by, data });
+  unit.values.storeResponse(input.idempotency, { id });
+  return issue(draft, { ...created, name: unit.evidence.mask('name', input.name) });
+}
+
+function newKey(draft: KeysDraft, input: CreateKey): Omit<StoredKey, 'digest'> {
+  const { nowMs } = draft.unit;
+  const { user, name, audiences, postureExempt, by } = input;
+  return {
+    slot: freeSlot(draft, user),
+    id: `key_${uuidV7(draft.random, nowMs)}`,
+    user,
+    name,
+    audiences,
+    postureExempt,
+    models: restrictionOf(input.models),
+    createdBy: by.id,
+    creatorType: by.type,
+    createdAtMs: nowMs,
+    isRevoked: false,
+    expiresAtMs: nowMs + input.ttlSeconds * SECOND_MS,
+    generation: userIn(draft.state.directory, user).generation,
+  };
+}
+
+/** Reuses an ended key's slot once nothing needs its name, or earlier if no other is left. */
+function freeSlot(draft: KeysDraft, user: string): number {
+  const { state, unit } = draft;
+  let oldest: StoredKey | undefined;
+  let own = 0;
+  let slot = 1;
+  for (; slot < state.keys.nextSlot || draft.at(slot) !== undefined; slot += 1) {
+    const key = draft.at(slot);
+    if (key === undefined) continue;
+    if (state.isListed(key, unit.nowMs)) own += Number(key.user === user);
+    else if (key.expiresAtMs < (oldest?.expiresAtMs ?? Infinity)) oldest = key;
+  }
+  if (oldest && (slot > KEYS_MAX || unit.nowMs >= oldest.expiresAtMs + NAME_KEPT_MS)) {
+    slot = oldest.slot;
+  }
+  if (own < USER_KEYS_MAX && slot <= KEYS_MAX) return slot;
+  throw problemError(apiKeyProblems.api_key_limit_reached);
+}
+
+export function rotate(draft: KeysDraft, input: RotateKey): IssuedKey {
+  const { unit } = draft;
+  const before = unit.values.answered<{ readonly atMs: number }>(input.idempotency);
+  const key = requireKey(draft, input);
+  requireActive(draft, key.user);
+  if (before !== undefined && before.atMs !== key.rotation?.atMs) throw superseded();
+  // A repeated request replaces only the secret that was lost, so the old one keeps working.
+  const rotated = before === undefined ? afterRotation(key, input, unit.nowMs) : key;
+  const oldSecretExpiresAt = eventTime(rotated.oldSecret?.expiresAtMs);
+  const data = { ...eventData(rotated), oldSecretExpiresAt };
+  unit.evidence.record({ kind: 'api-key.rotated', by: input.by, data });
+  unit.values.storeResponse(input.idempotency, { atMs: rotated.rotation?.atMs });
+  return issue(draft, rotated);
+}
+
+function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredKey {
+  const { by, ttlSeconds, overlapSeconds } = input;
+  const user = by.type === 'user' ? by.id : undefined;
+  const isManaged = key.rotation?.isManaged || creatorOf(key) !== key.user || user !== key.user;
+  const isBound = isManaged && input.ofUser !== undefined;
+  if (isBound) requireNoMore(key, input, nowMs);
+  const ttlMs = ttlSeconds === undefined ? lifetimeMsOf(key) : ttlSeconds * SECOND_MS;
+  const expiresAtMs = Math.min(nowMs + ttlMs, isBound ? key.expiresAtMs : Infinity);
+  const oldSecret = {
+    digest: key.digest,
+    expiresAtMs: Math.min(nowMs + overlapSeconds * SECOND_MS, key.expiresAtMs, expiresAtMs),
+    user: recipientOf(key),
+  };
+  // The time identifies the rotation to a repeated request, so no two may share it.
+  const atMs = Math.max(nowMs, (key.rotation?.atMs ?? 0) + 1);
+  return {
+    ...key,
+    expiresAtMs,
+    models: restrictionOf(input.models ?? key.models),
+    rotation: { atMs, user, ttlMs, isManaged },
+    // A forgotten secret also ends its running calls, which an expired one does not.
+    oldSecret: overlapSeconds === 0 ? undefined : oldSecret,
+    lastRejectedAtMs: undefined,
+  };
+}
+
+/** For the owner of a key whose terms an administrator set. */
+function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKey, nowMs: number) {
+  if (nowMs + ttlSeconds * SECOND_MS >= key.expiresAtMs) {
+    const detail = `Only an administrator can extend this key past ${eventTime(key.expiresAtMs)}.`;
+    throw problemError(httpProblems.role_missing, detail);
+  }
+  const wider = models.find((one) => key.models?.includes(one) === false);
+  if (wider !== undefined) {
+    throw problemError(httpProblems.role_missing, `Only an administrator can add ${wider}.`);
+  }
+}
+
+export function revoke(draft: KeysDraft, input: RevokeKey): ApiKey {
+  const key = requireKey(draft, input);
+  const data = { key: key.id, user: key.user, name: key.name };
+  draft.unit.evidence.record({ kind: 'api-key.revoked', by: input.by, data });
+  const revoked = { ...key, isRevoked: true, oldSecret: undefined };
+  draft.put(revoked);
+  return keyView(revoked, draft.unit.nowMs);
+}
+
+export function noteUse(draft: KeysDraft, { id, digest, atMs }: SecretUse): void {
+  const key = draft.findListed(id);
+  // A rotation since the call has made it irrelevant.
+  if (key === undefined || atMs < (key.rotation?.atMs ?? 0)) return;
+  const old = digest === key.oldSecret?.digest ? key.oldSecret : undefined;
+  if (atMs >= (old ?? key).expiresAtMs) draft.put({ ...key, lastRejectedAtMs: atMs });
+  else if (old !== undefined) draft.put({ ...key, oldSecret: { ...old, lastUsedAtMs: atMs } });
+}
+
+function issue(draft: KeysDraft, terms: Omit<StoredKey, 'digest'>): IssuedKey {
+  const secret = mintSecret('key', draft.random);
+  const key = { ...terms, digest: digestOf(secret) };
+  draft.put(key);
+  return { key: secret, ...keyView(key, draft.unit.nowMs) };
+}
+
+function restrictionOf(models: StoredKey['models']): StoredKey['models'] {
+  return models?.includes('*') ? undefined : models;
+}
+
+function eventData({ id, user, name, models, expiresAtMs }: Omit<StoredKey, 'digest'>) {
+  return {
+    key: id,
+    user,
+    name,
+    models: models ? [...models] : null,
+    expiresAt: eventTime(expiresAtMs),
+  };
+}
+
+function requireKey(draft: KeysDraft, { id, ofUser }: RevokeKey): StoredKey {
+  const key = draft.findListed(id);
+  if (key !== undefined && (ofUser ?? key.user) === key.user) return key;
+  throw problemError(apiKeyProblems.api_key_not_found);
+}
+
+function requireActive({ state }: KeysDraft, user: string): void {
+  if (isDeprovisioned(state.directory.get(user)))
+    throw problemError(directoryProblems.user_inactive);
+}

@@ -1,0 +1,40 @@
+import { keyRecord, type StoredKey } from '#identity/api-keys.js';
+import type { Random } from '#runtime/random.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { KnownBudgets } from '../budgets/draft.js';
+import type { ApiKeysState } from './state.js';
+
+/** The keys with one batch's changes. */
+export class KeysDraft {
+  private readonly changed = new Map<number, StoredKey>();
+
+  /** `budgets` is undefined until the policy is loaded. */
+  constructor(
+    readonly state: ApiKeysState,
+    readonly unit: OpenUnitOfWork,
+    readonly random: Random,
+    readonly budgets: KnownBudgets | undefined,
+  ) {}
+
+  at(slot: number): StoredKey | undefined {
+    return this.changed.get(slot) ?? this.state.keys.bySlot.get(slot);
+  }
+
+  /** Includes ended keys. */
+  find(id: string): StoredKey | undefined {
+    const known =
+      this.state.keys.byId.get(id) ?? [...this.changed.values()].find((one) => one.id === id);
+    const key = known && this.at(known.slot);
+    return key?.id === id ? key : undefined;
+  }
+
+  findListed(id: string): StoredKey | undefined {
+    const key = this.find(id);
+    return key && this.state.isListed(key, this.unit.nowMs) ? key : undefined;
+  }
+
+  put(key: StoredKey): void {
+    this.changed.set(key.slot, key);
+    this.unit.append(keyRecord(key, this.unit.format));
+  }
+}

@@ -1,0 +1,133 @@
+/** Changes a key's overrides in its budget's row, and their copy in its record, in one commit. */
+import { isDeepStrictEqual } from 'node:util';
+import type { KeyLimits, StoredKey } from '#identity/api-keys.js';
+import { problemError } from '#runtime/problem.js';
+import { MINUTE_MS } from '#runtime/time/units.js';
+import type { Store } from '#storage/store.js';
+import { removeLimit, setLimit } from '../budgets/admin/limits.js';
+import type { AdminBudgetChange, BudgetSubject, SetLimit } from '../budgets/contract.js';
+import { BudgetsDraft, type KnownBudgets } from '../budgets/draft.js';
+import { budgetOfKey, unexpired, withKeys } from '../budgets/key-subjects.js';
+import { budgetProblems } from '../budgets/problems.js';
+import type { Budget } from '../budgets/settings.js';
+import { UsageRow, usageKey } from '../budgets/state.js';
+import { GatewaysState } from '../gateways/views/state.js';
+import type { KeysDraft } from './draft.js';
+import { INITIAL_LIMIT_REASON } from './schemas.js';
+import type { ApiKeysState } from './state.js';
+
+/** Rows per round of background work. */
+const SCANNED_MAX = 200;
+const SCAN_PAUSE_MS = MINUTE_MS;
+
+const rows = ({ budget, subject }: BudgetSubject) => [usageKey(budget, subject.trim())];
+
+export const LIMIT_WRITES = {
+  setLimit: {
+    rows,
+    decide: (draft: KeysDraft, request: SetLimit) =>
+      change(draft, request, (budgets) => setLimit(budgets, request)),
+  },
+  removeLimit: {
+    rows,
+    decide: (draft: KeysDraft, request: AdminBudgetChange) =>
+      change(draft, request, (budgets) => removeLimit(budgets, request)),
+  },
+  copyLimits: {
+    rows,
+    decide: (draft: KeysDraft, request: BudgetSubject) => change(draft, request, () => undefined),
+  },
+};
+
+function change<Result>(
+  draft: KeysDraft,
+  request: BudgetSubject & Pick<SetLimit, 'isInitial'>,
+  apply: (budgets: BudgetsDraft) => Result,
+): Result {
+  const { unit, budgets: defined } = draft;
+  if (defined === undefined) throw problemError(budgetProblems.budgets_awaited);
+  const stored = draft.findListed(request.subject.trim());
+  let key = stored;
+  const known = withKeys(defined, {
+    find: (id) => key ?? draft.find(id),
+    isWorking: (one, nowMs) => draft.state.isWorking(one, nowMs),
+  });
+  const budgets = new BudgetsDraft(unit, known, new GatewaysState());
+  const budget = budgetOfKey(known.values(), key?.limits?.budget);
+  const copy = (findsOwn: boolean): void => {
+    if (key === undefined || budget?.name !== request.budget) return;
+    const row = budgets.row(budget.name, key.id);
+    const limits = changedLimits(key, budget, row, { nowMs: unit.nowMs, findsOwn });
+    if (limits === undefined) return;
+    key = { ...key, limits };
+    row.touch();
+  };
+  // The change could replace a limit that release 1.4 has stored only in the row.
+  copy(true);
+  const result = apply(budgets);
+  copy(request.isInitial === true);
+  budgets.finish();
+  if (key !== undefined && key !== stored) draft.put(key);
+  return result;
+}
+
+/** Undefined if the key's copy is current. */
+function changedLimits(
+  { limits }: StoredKey,
+  budget: Budget,
+  row: UsageRow,
+  { nowMs, findsOwn }: { readonly nowMs: number; readonly findsOwn: boolean },
+): KeyLimits | undefined {
+  const overrides = row.overridesIn(budget);
+  if (isDeepStrictEqual(overrides, unexpired(limits?.overrides ?? [], nowMs))) return undefined;
+  // In release 1.4, a permanent raise erases the initial limit, so it takes that one's place.
+  const first = overrides.find(
+    ({ untilMs, reason, limit }) =>
+      untilMs === null && (reason === INITIAL_LIMIT_REASON || (limit > 0 && limit < budget.limit)),
+  );
+  const own = limits === undefined && findsOwn ? first : limits?.own;
+  return { budget: budget.name, atMs: nowMs, overrides, own };
+}
+
+/** Finds the limits that release 1.4 has set, before an upgrade or beside this replica. */
+export class LimitScan {
+  private waiting: string[] = [];
+  private found: BudgetSubject[] = [];
+  /** On the storage clock, as of the last `take`. */
+  private nowMs = 0;
+  private nextAtMs = 1;
+
+  constructor(private readonly store: Pick<Store, 'documents'>) {}
+
+  async advance(state: ApiKeysState, defined: KnownBudgets | undefined): Promise<void> {
+    const { nowMs } = this;
+    if (defined === undefined || budgetOfKey(defined.values()) === undefined) return;
+    if (this.waiting.length === 0) {
+      if (nowMs < this.nextAtMs) return;
+      this.waiting = state.listed(nowMs).map(({ id }) => id);
+    }
+    this.nextAtMs = nowMs + SCAN_PAUSE_MS;
+    const known = withKeys(defined, state);
+    const page = this.waiting.splice(0, SCANNED_MAX).flatMap((id) => {
+      const key = state.find(id);
+      const budget = budgetOfKey(known.values(), key?.limits?.budget);
+      return key && budget ? { key, budget } : [];
+    });
+    if (page.length === 0) return;
+    const documents = await this.store.documents(
+      page.map(({ key, budget }) => usageKey(budget.name, key.id)),
+    );
+    const bodies = new Map(documents.map(({ id, body }) => [id, body]));
+    this.found = page.flatMap(({ key, budget }) => {
+      const row = new UsageRow(key.id, bodies.get(key.id), nowMs);
+      const isOutdated = changedLimits(key, budget, row, { nowMs, findsOwn: false }) !== undefined;
+      return isOutdated ? { budget: budget.name, subject: key.id } : [];
+    });
+  }
+
+  /** The keys whose copies are outdated. */
+  take(nowMs: number): BudgetSubject[] {
+    this.nowMs = nowMs;
+    return this.found.splice(0);
+  }
+}

@@ -1,0 +1,103 @@
+import type { StoredKey } from '#identity/api-keys.js';
+import { problemFailure } from '#runtime/problem.js';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '#runtime/time/units.js';
+import type { Reads } from '#storage/writes/stream.js';
+import { userIn } from '../directory/views/state.js';
+import type { apiKeys } from './contract.js';
+import { apiKeyProblems } from './problems.js';
+import { type ApiKeysState, creatorOf, keyView, lifetimeMsOf, recipientOf } from './state.js';
+
+/** Enough to rotate a key after a vacation. */
+const EXPIRY_NOTICE_MS = 14 * DAY_MS;
+/** The usage of each is looked up, as for one page of the list. */
+const REPORTED_MAX = 500;
+/** A secret's use is stored this often. Rejected calls can go on for weeks. */
+const SAVE_EVERY_MS = { accepted: MINUTE_MS, rejected: 10 * MINUTE_MS };
+/** Spans two runs of a daily job. */
+const STILL_CALLS_MS = 25 * HOUR_MS;
+
+export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
+  authenticate: (state, { digest, allowsExpired }, { storeTimeMs: nowMs }) => {
+    const key = state.keys.byDigest.get(digest);
+    if (key === undefined) return problemFailure(apiKeyProblems.api_key_unknown);
+    const old = digest === key.digest ? undefined : key.oldSecret;
+    const { expiresAtMs } = old ?? key;
+    const hasExpired = !allowsExpired && nowMs >= expiresAtMs;
+    const isDue = hasExpired
+      ? nowMs - (key.lastRejectedAtMs ?? 0) >= SAVE_EVERY_MS.rejected
+      : old !== undefined && nowMs - (old.lastUsedAtMs ?? 0) >= SAVE_EVERY_MS.accepted;
+    if (isDue && !allowsExpired && state.isListed(key, nowMs)) {
+      state.unsavedUses.set(digest, { id: key.id, digest, atMs: nowMs });
+    }
+    return { key: keyView(key, nowMs), expiresAtMs, hasExpired, isOld: old !== undefined };
+  },
+  get: (state, id, { storeTimeMs }) => {
+    const key = state.keys.byId.get(id);
+    if (key !== undefined && state.isListed(key, storeTimeMs)) return keyView(key, storeTimeMs);
+    return problemFailure(apiKeyProblems.api_key_not_found);
+  },
+  list: (state, { user, search, after, limit }, { storeTimeMs }) =>
+    state
+      .listed(storeTimeMs)
+      .filter((key) => (user ?? key.user) === key.user && key.id > after)
+      .filter((key) => search === undefined || mentions(key, search.toLowerCase()))
+      .sort((one, other) => (one.id < other.id ? -1 : 1))
+      .slice(0, limit)
+      .map((key) => keyView(key, storeTimeMs)),
+  names: ({ keys }, ids) =>
+    ids.flatMap((id) => keys.byId.get(id) ?? []).map(({ id, name, user }) => ({ id, name, user })),
+  createdBy: (state, creator, { storeTimeMs }) =>
+    state
+      .working(storeTimeMs)
+      .filter((key) => hasWorkingSecret(key, creator, storeTimeMs))
+      .map(({ id, name, user }) => ({ kind: 'api-key', id, name, user })),
+  unprovisioned: (state, _none, { storeTimeMs }) => {
+    const users = state.working(storeTimeMs).map(({ user }) => user);
+    return [...new Set(users)].filter((user) => !state.directory.named.get(user)?.isProvisioned);
+  },
+  endedOf: (state, user) => {
+    const { generation, endedAtMs } = userIn(state.directory, user);
+    return [...state.keys.byId.values()]
+      .filter((key) => key.user === user && key.generation === generation - 1)
+      .filter((key) => !key.isRevoked && endedAtMs < key.expiresAtMs)
+      .map(({ id, name }) => ({ id, name }));
+  },
+  heldBy: (state, user, { storeTimeMs }) =>
+    state
+      .working(storeTimeMs)
+      .filter((key) => key.user === user)
+      .map(({ id, name }) => ({ id, name })),
+  expiring: (state, { of }, { storeTimeMs }) =>
+    state
+      .working(storeTimeMs)
+      .filter(({ expiresAtMs }) => expiresAtMs - storeTimeMs <= EXPIRY_NOTICE_MS)
+      .filter((key) => lifetimeMsOf(key) > EXPIRY_NOTICE_MS)
+      .filter(
+        (key) => of === undefined || [key.user, creatorOf(key), recipientOf(key)].includes(of),
+      )
+      .sort((one, other) => one.expiresAtMs - other.expiresAtMs)
+      .slice(0, REPORTED_MAX)
+      .map((key) => keyView(key, storeTimeMs)),
+  stillCalled: (state, _none, { storeTimeMs }) =>
+    state
+      .listed(storeTimeMs)
+      .filter(({ lastRejectedAtMs = 0 }) => storeTimeMs - lastRejectedAtMs < STILL_CALLS_MS)
+      .slice(0, REPORTED_MAX)
+      .map((key) => keyView(key, storeTimeMs)),
+  limited: (state, _none, { storeTimeMs }) =>
+    state
+      .working(storeTimeMs)
+      .filter(({ limits }) => limits !== undefined)
+      .map((key) => keyView(key, storeTimeMs))
+      .filter(({ limitedIn }) => limitedIn !== undefined)
+      .slice(0, REPORTED_MAX),
+};
+
+function mentions({ name, user, id }: StoredKey, part: string): boolean {
+  return [name, user, id].some((text) => text.toLowerCase().includes(part));
+}
+
+function hasWorkingSecret(key: StoredKey, user: string, nowMs: number): boolean {
+  const { oldSecret } = key;
+  return recipientOf(key) === user || (oldSecret?.user === user && nowMs < oldSecret.expiresAtMs);
+}

@@ -1,0 +1,87 @@
+/**
+ * API keys as the subjects of budgets. A key's overrides are in its usage row, where release 1.4
+ * enforces them. Its record has a copy, so that they outlast the budget's name.
+ */
+import { type KeyLimits, keyLabel, type StoredKey } from '#identity/api-keys.js';
+import type { StoredLimit } from './overrides.js';
+
+interface Definition {
+  readonly name: string;
+  readonly unit: string;
+  readonly per?: string | undefined;
+  readonly models?: readonly string[] | undefined;
+}
+
+export interface KeySource {
+  find(id: string): StoredKey | undefined;
+  isWorking(key: StoredKey, nowMs: number): boolean;
+}
+
+/** The budget in which a key's limits apply: the one that has them, or else the first that can. */
+export function budgetOfKey<One extends Definition>(
+  budgets: Iterable<One>,
+  last?: string,
+): One | undefined {
+  const able = [...budgets].filter(
+    ({ per, unit, models }) => per === 'key' && unit === 'microusd' && !models,
+  );
+  return able.find(({ name }) => name === last) ?? able[0];
+}
+
+/** The subjects of one budget with `per: key`. */
+export class KeySubjects {
+  constructor(
+    private readonly budget: string,
+    private readonly budgets: ReadonlyMap<string, Definition>,
+    private readonly keys: KeySource,
+  ) {}
+
+  labelOf(id: string): string | undefined {
+    const key = this.keys.find(id);
+    return key && keyLabel(key);
+  }
+
+  /** An ended key can spend nothing more, so its usage needs no warning. */
+  hasEnded(id: string, nowMs: number): boolean {
+    const key = this.keys.find(id);
+    return key === undefined ? id.startsWith('key_') : !this.keys.isWorking(key, nowMs);
+  }
+
+  ownLimitOf(id: string): StoredLimit | undefined {
+    return this.limitsOf(id)?.own;
+  }
+
+  /** The overrides that apply, given those in the key's usage row. */
+  overridesOf(id: string, inRow: StoredLimit[], nowMs: number): StoredLimit[] {
+    const limits = this.limitsOf(id);
+    if (limits === undefined) return inRow;
+    // Release 1.4 changes only the row.
+    const isRowCurrent =
+      limits.budget === this.budget || inRow.some(({ atMs }) => atMs > limits.atMs);
+    const all = isRowCurrent ? inRow : unexpired(limits.overrides, nowMs);
+    const hasPermanent = all.some(({ untilMs }) => untilMs === null);
+    return hasPermanent || limits.own === undefined ? all : [...all, limits.own];
+  }
+
+  private limitsOf(id: string): KeyLimits | undefined {
+    const limits = this.keys.find(id)?.limits;
+    const budget = limits && budgetOfKey(this.budgets.values(), limits.budget);
+    return budget?.name === this.budget ? limits : undefined;
+  }
+}
+
+export function unexpired(all: readonly StoredLimit[], nowMs: number): StoredLimit[] {
+  return all.filter(({ untilMs }) => untilMs === null || untilMs > nowMs);
+}
+
+/** Gives each budget with `per: key` its `keys`. */
+export function withKeys<One extends Definition>(
+  budgets: ReadonlyMap<string, One>,
+  source: KeySource,
+): ReadonlyMap<string, One> {
+  const connected = (budget: One): One =>
+    budget.per === 'key'
+      ? { ...budget, keys: new KeySubjects(budget.name, budgets, source) }
+      : budget;
+  return new Map([...budgets].map(([name, budget]) => [name, connected(budget)]));
+}

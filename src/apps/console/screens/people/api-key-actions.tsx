@@ -1,0 +1,177 @@
+/** The dialogs that create, rotate and revoke an API key. */
+
+import { readAmount } from '#runtime/text/amount.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
+import { path } from '../../api/client.js';
+import type { ApiKey, Catalog } from '../../api/types.js';
+import type { Action, Field } from '../../components/action.js';
+import { Facts } from '../../components/layout.js';
+import { listIn, modelsField } from '../../components/list-field.js';
+import { Secret } from '../../components/secret.js';
+import { Time } from '../../components/time.js';
+import { amount } from '../../text/format.js';
+
+export const dollars = (microusd: number): string => amount(microusd, 'microusd');
+
+const LIFETIMES = ['7', '30', '90', '365'].map((days) => [days, `In ${days} days`] as const);
+
+const OWNER: Field = {
+  name: 'owner',
+  label: 'Owner',
+  hint: 'For an application, a user who is not a person, such as svc-report.',
+};
+
+const FIELDS: readonly Field[] = [
+  { name: 'name', label: 'Name', hint: 'What it is for, such as nightly-report.' },
+  {
+    name: 'days',
+    label: 'Expires',
+    initial: '90',
+    choices: LIFETIMES,
+  },
+];
+
+const LIMIT: Field = {
+  name: 'limit',
+  label: 'Limit in dollars',
+  hint: 'Optional. It applies in the budget for API keys, in addition to the user’s budgets.',
+  isOptional: true,
+  check: (text) => {
+    const read = readAmount(text, true);
+    if ('error' in read) return read;
+    if (read.value < 0) return { error: 'The amount must be zero or more.' };
+    return { meaning: `The key can spend ${dollars(read.value)} in each period of that budget.` };
+  },
+};
+
+function limitIn(text = ''): { limit?: number } {
+  const read = readAmount(text, true);
+  return 'value' in read ? { limit: read.value } : {};
+}
+
+const POSTURE: Field = {
+  name: 'posture',
+  label: 'Gateways that require a compliant device',
+  choices: [
+    ['required', 'Reject this key'],
+    ['exempt', 'Admit this key'],
+  ],
+};
+
+/** No field if models are the only choice. */
+function audienceFields(catalogs: readonly Catalog[]): Field[] {
+  const servers = new Map(catalogs.flatMap(({ mcp }) => mcp.map(({ name, url }) => [url, name])));
+  if (servers.size === 0) return [];
+  const choices = [...servers].map(([url, name]) => [url, `The MCP server ${name}`] as const);
+  return [{ name: 'audience', label: 'For', choices: [['', 'Models'], ...choices] }];
+}
+
+/** Without `user`, the dialog asks for one. */
+export const create = (
+  user: string | undefined,
+  isAdmin: boolean,
+  catalogs: readonly Catalog[],
+): Action<{ key: string }> => ({
+  title: 'Create an API key',
+  verb: 'Create key',
+  ...(user && { target: [user] }),
+  effect: 'The key can make calls through a gateway, within its owner’s budgets and policies.',
+  fields: [
+    ...(user ? [] : [OWNER]),
+    ...FIELDS,
+    LIMIT,
+    modelsField(),
+    ...audienceFields(catalogs),
+    ...(isAdmin ? [POSTURE] : []),
+  ],
+  request: ({ name, days, posture, audience, limit, models, owner = user }) => ({
+    method: 'POST',
+    url: '/api-keys',
+    body: {
+      user: owner,
+      name,
+      ttlSeconds: Number(days) * DAY_SECONDS,
+      postureExempt: posture === 'exempt',
+      ...limitIn(limit),
+      ...(models && { models: listIn(models) }),
+      ...(audience && { audiences: [audience] }),
+    },
+  }),
+  done: 'Created an API key',
+  result: ({ key }, { audience }) => (
+    <>
+      <Secret label="API key" text={key} />
+      {audience ? (
+        <p>
+          Send it as a bearer token to <code>{audience}</code>.
+        </p>
+      ) : (
+        <p>
+          The <a href="/console/models">Models</a> screen shows how to use it.
+        </p>
+      )}
+    </>
+  ),
+});
+
+const ROTATION: readonly Field[] = [
+  {
+    name: 'overlapDays',
+    label: 'The old secret stops working',
+    choices: [
+      ['1', 'In 24 hours'],
+      ['7', 'In 7 days'],
+      ['30', 'In 30 days'],
+      ['0', 'Now, because it has leaked'],
+    ],
+  },
+  {
+    name: 'days',
+    label: 'The new secret expires',
+    choices: [['', 'After the same time as before'], ...LIFETIMES],
+  },
+];
+
+export const rotate = (key: ApiKey): Action<ApiKey & { key: string }> => ({
+  title: 'Rotate this API key',
+  verb: 'Rotate',
+  target: [key.name, `${key.user} · ${key.id}`],
+  effect: (
+    <>
+      It gets a new secret. Its name, limit and usage continue.
+      {key.oldSecret && <strong> The secret from before its last rotation stops now.</strong>}
+    </>
+  ),
+  fields: [...ROTATION, modelsField(key.models)],
+  request: ({ overlapDays, days, models }) => ({
+    method: 'POST',
+    url: path`/api-keys/${key.id}/rotate`,
+    body: {
+      overlapSeconds: Number(overlapDays) * DAY_SECONDS,
+      ...(days && { ttlSeconds: Number(days) * DAY_SECONDS }),
+      ...(models !== modelsField(key.models).initial && { models: listIn(models || '*') }),
+    },
+  }),
+  done: `Rotated ${key.name}`,
+  result: ({ key: secret, expiresAt, oldSecret }) => (
+    <>
+      <Secret label="API key" text={secret} />
+      <Facts
+        of={{
+          Expires: <Time at={expiresAt} />,
+          'Old secret ends': oldSecret ? <Time at={oldSecret.expiresAt} /> : 'Now',
+        }}
+      />
+    </>
+  ),
+});
+
+export const revoke = ({ id, name, user }: ApiKey): Action => ({
+  title: 'Revoke this API key',
+  verb: 'Revoke',
+  isDestructive: true,
+  target: [name, `${user} · ${id}`],
+  effect: 'Its next call is rejected. This cannot be undone.',
+  request: () => ({ method: 'DELETE', url: path`/api-keys/${id}` }),
+  done: `Revoked ${name}`,
+});

@@ -1,0 +1,33 @@
+/** Applies the caller's lists of models to what a call would really run. */
+import { modelDenial } from '#client/admissions/model-lists.js';
+import type { Pass } from '../admission/pass.js';
+import { forApi, type Model } from '../config/model.js';
+import { Rejection } from '../errors.js';
+import type { RoutedCall } from './call-stages.js';
+
+export function isAllowed({ identified }: Pass, { name, realName = name }: Model): boolean {
+  return modelDenial(identified.modelLists, realName) === undefined;
+}
+
+/** `others` are the further models that the request names, such as an advisor. */
+export function modelRejection(
+  call: RoutedCall,
+  others: readonly string[],
+  model = call.model,
+): Rejection | undefined {
+  const { pass, models, endpoint } = call;
+  const { modelLists } = pass.identified;
+  if (modelLists === undefined) return undefined;
+  const providers = (model.candidates ?? [model]).map(({ provider }) => provider.name);
+  const realNamesOf = (written: string): string[] => {
+    const known = models.get(written);
+    const other = known && forApi(known, endpoint.dialect);
+    const served = other === undefined ? [] : (other.candidates ?? [other]);
+    const reached = served.filter(({ provider }) => providers.includes(provider.name));
+    // A tool's model reaches the provider under the name that the client wrote.
+    return [written, ...reached.map(({ name, realName = name }) => realName)];
+  };
+  const names = [model.realName ?? model.name, ...others.flatMap(realNamesOf)];
+  const denial = names.map((name) => modelDenial(modelLists, name)).find(Boolean);
+  return denial === undefined ? undefined : new Rejection('model_not_allowed', denial);
+}
