@@ -16,7 +16,7 @@ const STREAM_ACTOR = 'runtime/streams/stream-actor.js';
 const FOLLOWED_STREAMS = 'runtime/streams/followed-streams.js';
 const ACTOR_CELL = 'runtime/actors/actor-cell.js';
 const DECIDE = 'actors/devices/decide.js';
-const STATE = 'actors/devices/state.js';
+const STATE = 'actors/devices/views/state.js';
 const BATCH_VALUES = 'storage/writes/batch-values.js';
 
 export const MUTATIONS: readonly Mutation[] = [

@@ -1,3 +1,17 @@
+/**
+ * The audit export actor.
+ *
+ * Owns one `Forwarder` per sink of this process (`forwarder.ts`); each sink's lease determines
+ * which replica exports to it. Owns no stream: a cursor is a document fenced by its lease. Delivery
+ * guarantees: `docs/guides/audit-log.md`.
+ *
+ * Calls: `contract.ts`. Reads go to storage, so replicas with the same sinks return the same
+ * result.
+ *
+ * After a crash, exports restart from their stored cursors. Bounds: `SINKS_MAX` sinks, with one
+ * batch each in memory.
+ */
+
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { BURST_DEPTH } from '#runtime/actors/actor.js';
 import type { Ask } from '#runtime/actors/contract.js';

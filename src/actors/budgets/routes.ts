@@ -12,6 +12,7 @@ import {
   name,
   word,
 } from '#http/schema/schema.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import {
   type BudgetCaller,
   budgets,
@@ -39,7 +40,7 @@ const RECORDS_MAX = 1_000;
 /** Fits a full batch of usage records with maximum-length ASCII names. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 const TTL_SECONDS_DEFAULT = 900;
-const TTL_SECONDS_MAX = 86_400;
+const TTL_SECONDS_MAX = DAY_SECONDS;
 
 /** Possible on every route that needs the budget definitions. */
 const { budgets_awaited } = budgetProblems;

@@ -14,7 +14,7 @@ import { numberText } from '#cli/program/progress-line.js';
 import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
-import { dollarsText } from '#runtime/text/dollars.js';
+import { dollarsText, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 
@@ -23,7 +23,7 @@ type Report = Received<typeof spendReport>;
 type Item = Report['items'][number];
 
 const CENT = 10_000;
-export const DOLLAR = 1_000_000;
+export const DOLLAR = MICROUSD_PER_DOLLAR;
 const KEY_END_LENGTH = 6;
 /** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
 const OMITTED_FIELDS = ['calls', ...ADDED_FIELDS.flatMap(({ names }) => names)];

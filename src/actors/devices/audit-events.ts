@@ -1,3 +1,4 @@
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import { type AuditEventTable, SERVER } from '#storage/writes/audit-event-kinds.js';
 import {
   apiCall,
@@ -16,7 +17,7 @@ const OLD_UNTIL = 'end of the overlap; null if there was none';
 
 const ENROLL_AGAIN = 'must enroll again';
 /** One day: enough to hand a token over, but a forgotten one soon expires. */
-export const TOKEN_TTL_SECONDS_MAX = 86_400;
+export const TOKEN_TTL_SECONDS_MAX = DAY_SECONDS;
 
 function voidTokens(user: string): Repeat {
   return {

@@ -2,6 +2,7 @@
 import { isLiveSecret } from '#identity/rotation.js';
 import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import { isEnded } from './generations.js';
 import { deviceProblems } from './problems.js';
 import { type DevicesState, isKilled, type KnownDevice } from './views/state.js';
@@ -12,7 +13,7 @@ const KILLED = problemFailure(deviceProblems.device_killed);
 
 /** The credential's device, or why it is rejected. `nowMs` is the storage clock. */
 export function checkCredential(
-  state: DevicesState,
+  state: Followed<DevicesState>,
   digest: string,
   nowMs: number,
 ): KnownDevice | Failure {
@@ -23,7 +24,10 @@ export function checkCredential(
   return isKilled(state, device, nowMs) ? about(device, KILLED) : device;
 }
 
-export function killTargetsOf(state: DevicesState, digest: string): { kind: string; id: string }[] {
+export function killTargetsOf(
+  state: Followed<DevicesState>,
+  digest: string,
+): { kind: string; id: string }[] {
   const device = state.byDigest.get(digest);
   if (device === undefined) return [];
   return [

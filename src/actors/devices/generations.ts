@@ -67,7 +67,11 @@ export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
 }
 
 /** Includes the creator, who could otherwise come back as the device of another user. */
-export function isTokenSuspended(state: DevicesState, token: IssuedToken, nowMs: number): boolean {
+export function isTokenSuspended(
+  state: Followed<DevicesState>,
+  token: IssuedToken,
+  nowMs: number,
+): boolean {
   return [token.user, token.creator?.user, token.holder].some(
     (user) => user !== undefined && isIdentityKilled(state, user, nowMs),
   );
@@ -86,12 +90,15 @@ export function impliedRevocation(known: Generations, device: Device): Revocatio
   return { id: device.id, atMs, reason: REASON, by: SERVER.id, generation };
 }
 
-export function revocationOf(state: DevicesState, device: Device): Revocation | undefined {
+export function revocationOf(
+  state: Followed<DevicesState>,
+  device: Device,
+): Revocation | undefined {
   return state.revocations.get(device.id) ?? impliedRevocation(state, device);
 }
 
 /** How many devices the user's last deprovisioning ended. */
-export function countEnded(state: DevicesState, user: string): number {
+export function countEnded(state: Followed<DevicesState>, user: string): number {
   const generation = state.directory.get(user)?.generation;
   return devicesOf(state, user).filter((device) => {
     const revocation = revocationOf(state, device);
@@ -109,7 +116,7 @@ export function isVoidDue({ directory, endedTokens }: Generations, user: string)
  * Whether a void or revocation is still to be written for some user. Drops users who need none from
  * `unsettled` as it scans.
  */
-export function hasUnsettled(state: DevicesState): boolean {
+export function hasUnsettled(state: Followed<DevicesState>): boolean {
   for (const user of state.unsettled) {
     if (isVoidDue(state, user) || unrevoked(state, user).length > 0) return true;
     state.unsettled.delete(user);
@@ -121,7 +128,7 @@ export function hasUnsettled(state: DevicesState): boolean {
  * The user's devices that a deprovisioning ended and that have no revocation record yet. A user who
  * is blocked only for lack of SCIM provisioning keeps their devices.
  */
-export function unrevoked(state: DevicesState, user: string): readonly Device[] {
+export function unrevoked(state: Followed<DevicesState>, user: string): readonly Device[] {
   const named = state.directory.named.get(user);
   return devicesOf(state, user).filter(
     (device) =>
@@ -130,7 +137,7 @@ export function unrevoked(state: DevicesState, user: string): readonly Device[] 
 }
 
 /** Users who have working devices but are not provisioned through SCIM. */
-export function unprovisionedUsers(state: DevicesState): readonly string[] {
+export function unprovisionedUsers(state: Followed<DevicesState>): readonly string[] {
   const found = new Set<string>();
   for (const device of state.byId.values()) {
     const user = state.directory.named.get(device.user);
@@ -141,7 +148,10 @@ export function unprovisionedUsers(state: DevicesState): readonly string[] {
 }
 
 /** Working devices whose enrollment token or credential this user created. */
-export function createdDevices(state: DevicesState, creator: string): readonly CreatedCredential[] {
+export function createdDevices(
+  state: Followed<DevicesState>,
+  creator: string,
+): readonly CreatedCredential[] {
   return state.byCreator
     .of(creator)
     .filter((device) => revocationOf(state, device) === undefined)
@@ -150,10 +160,10 @@ export function createdDevices(state: DevicesState, creator: string): readonly C
 }
 
 /** The user's devices that count toward a device limit. */
-export function countUnrevoked(state: DevicesState, user: string): number {
+export function countUnrevoked(state: Followed<DevicesState>, user: string): number {
   return devicesOf(state, user).filter((device) => !revocationOf(state, device)).length;
 }
 
-function devicesOf(state: DevicesState, user: string): readonly Device[] {
+function devicesOf(state: Followed<DevicesState>, user: string): readonly Device[] {
   return state.ordinalsOf(user).flatMap((ordinal) => state.byOrdinal[ordinal] ?? []);
 }

@@ -12,7 +12,7 @@ import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#stora
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { applyRecord, DevicesState, devicesView } from '../devices/views/state.js';
+import { DevicesState, devicesView } from '../devices/views/state.js';
 import { directoryView } from '../directory/views/state.js';
 import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { DEVICE_KIND, DEVICE_REPORTER, type Report, reportKey } from './contract.js';
@@ -36,7 +36,7 @@ const REPORT_FIELDS = ['reporter', 'kind', 'receivedAtMs', 'atMs', 'data'];
 /** Only `applyFleetRecord` and the shared views change it. */
 export class FleetState {
   /** Devices, the directory and kills. Its `outdated` collects this actor's cache evictions. */
-  readonly devices: DevicesState;
+  readonly devices: Followed<DevicesState>;
   readonly bindings: Followed<Bindings>;
   /** For the teams that select a device's profile. */
   readonly groups: Followed<UserGroups>;
@@ -63,7 +63,7 @@ export function deviceOf({ reporter }: Pick<Report, 'reporter'>): string | undef
 
 export function applyFleetRecord(state: FleetState, record: StoredRecord): void {
   if (record.stream !== FLEET_STREAM) {
-    applyRecord(state.devices, record);
+    state.devices.follow(record);
     return;
   }
   const envelope = decodeEnvelope(record.body);

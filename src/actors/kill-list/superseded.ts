@@ -1,5 +1,5 @@
 /**
- * Finds the keyless records (see `state.ts`) that older releases wrote for kills that have ended.
+ * Finds the keyless records (see `views/state.ts`) that older releases wrote for kills that have ended.
  * They can be deleted once the lift is older than `LIFTED_KEPT_MS`.
  */
 import type { StoredRecord } from '#storage/store.js';

@@ -5,6 +5,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
+import type { Followed } from '#runtime/streams/followed.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { budgetProblems } from '../budgets/problems.js';
@@ -44,7 +45,7 @@ export class ReportsDraft {
   private readonly changed = new Map<string, readonly [DocumentKey, unknown]>();
 
   constructor(
-    private readonly state: ReleasesState,
+    private readonly state: Followed<ReleasesState>,
     private readonly unit: OpenUnitOfWork,
   ) {}
 

@@ -2,7 +2,7 @@
  * The access requests actor.
  *
  * Owns the `requests` stream: who requested access, who approved it, and until when. It grants
- * nothing itself: the actors that enforce access follow the stream (`grants.ts`). Follows the user
+ * nothing itself: the actors that enforce access follow the stream (`views/grants.ts`). Follows the user
  * directory, because deprovisioning ends all of a user's requests. Calls: `contract.ts`. Logic:
  * `decide.ts`. A request for more budget is the exception: `raises.ts` sets the limit.
  *

@@ -4,6 +4,7 @@ import { array, defaulted, type Infer, object, optional } from 'superstruct';
 import { checkWebhook, type WebhookSettings, webhook } from '#delivery/outbox/webhook.js';
 import { ROLES } from '#identity/roles.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
 import { ROLE_KIND } from './views/record.js';
@@ -11,7 +12,7 @@ import { ROLE_KIND } from './views/record.js';
 /** One hour, which covers most work that needs elevated access. */
 export const SECONDS_DEFAULT = 3_600;
 /** 30 days. Access that is needed for longer should be permanent. */
-export const SECONDS_MAX = 30 * 86_400;
+export const SECONDS_MAX = 30 * DAY_SECONDS;
 
 const offer = object({
   kind: name,

@@ -13,6 +13,7 @@ import {
 import { fields, integerBetween, name, userName } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import { directory } from '../directory/contract.js';
 import type { CountEnded, KnowsUser } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
@@ -107,7 +108,7 @@ const extendSignIns = defineRoute({
       ),
       reason: name('Human-readable reason.'),
     }),
-    example: { seconds: 86_400, reason: 'The identity provider is down.' },
+    example: { seconds: DAY_SECONDS, reason: 'The identity provider is down.' },
   },
   answers: [{ status: 200, description: 'The extension.', body: extendedSignIns }],
   handle: async (call, { ask }) => {

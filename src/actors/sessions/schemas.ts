@@ -1,6 +1,7 @@
 import { array, boolean, enums, optional } from 'superstruct';
 import { count, fields, name, time, userName } from '#http/schema/schema.js';
 import { ROLES } from '#identity/roles.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 
 /** A session, without its secrets. */
 export const session = fields({
@@ -29,6 +30,6 @@ export const revokedSessions = fields({
 });
 
 /** 30 days. A longer extension would defeat the maximum age. */
-export const EXTENSION_SECONDS_MAX = 30 * 86_400;
+export const EXTENSION_SECONDS_MAX = 30 * DAY_SECONDS;
 
 export const extendedSignIns = fields({ until: time('The end of the extension.') });

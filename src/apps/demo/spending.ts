@@ -1,5 +1,6 @@
 /** Sample budgets: a month of spend, in which one agent overspends, and users' live calls. */
 import { systemRandom, uuidV7 } from '#runtime/random.js';
+import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { type DaySpend, seedCalls } from './calls.js';
@@ -19,7 +20,7 @@ export const AGENTS = [
 
 export const USER_BUDGET = 'llm-spend';
 export const AGENT_BUDGET = 'agent-spend';
-export const USD = 1_000_000;
+export const USD = MICROUSD_PER_DOLLAR;
 /** Relative spend per day, today first. */
 const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
 /** A member of the team that the demo's employee leads. */

@@ -1,4 +1,4 @@
-/** The SQL of `halo_rule_counts`, which `call-tables.ts` runs with its own. */
+/** The SQL of `halo_rule_counts`, which `../records/call-tables.ts` runs with its own. */
 import { integer, type Row, type Statement, text } from '#storage/sql.js';
 import type { RuleCount, RuleOutcome } from './rule-counts.js';
 

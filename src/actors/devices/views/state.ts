@@ -137,6 +137,11 @@ export class DevicesState extends DeviceRecords {
     }
   }
 
+  /** Advances another module's copy. */
+  follow(stored: StoredRecord): void {
+    applyRecord(this, stored);
+  }
+
   get nextOrdinal(): number {
     return this.byOrdinal.length;
   }
@@ -225,7 +230,11 @@ function outdateAllOf(state: DevicesState, user: string): void {
   for (const ordinal of state.ordinalsOf(user)) outdate(state, state.byOrdinal[ordinal]);
 }
 
-export function isKilled(state: DevicesState, device: Device, storeTimeMs: number): boolean {
+export function isKilled(
+  state: Followed<DevicesState>,
+  device: Device,
+  storeTimeMs: number,
+): boolean {
   const { kills } = state;
   return (
     kills.isKilled('device', device.id, storeTimeMs) ||

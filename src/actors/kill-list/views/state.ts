@@ -51,7 +51,7 @@ export class KillListState {
   /** By name: each killed team as `teams.yaml` last defined it, as the only one of its `Teams`. */
   readonly killedTeams = new Map<string, Teams>();
 
-  /** The only way in which another module changes its copy of the list. */
+  /** Advances another module's copy of the list, which is otherwise read-only. */
   follow(stored: StoredRecord): KillListRecord {
     return applyKillRecord(this, stored);
   }

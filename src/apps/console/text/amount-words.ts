@@ -1,4 +1,6 @@
 /** Amounts in words, in which a misplaced separator cannot hide. */
+
+import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { Unit } from './format.js';
 
 const SMALL = (
@@ -13,7 +15,6 @@ const SCALES = [
   [1e3, 'thousand'],
   [100, 'hundred'],
 ] as const;
-const MICRO = 1_000_000;
 const CENT = 10_000;
 
 function numberWords(value: number): string {
@@ -32,8 +33,8 @@ function countWords(count: number, noun: string): string {
 export function amountWords(signed: number, unit: Unit): string {
   const value = Math.abs(signed);
   if (unit !== 'microusd') return countWords(value, unit.slice(0, -1));
-  const dollars = countWords(Math.floor(value / MICRO), 'dollar');
-  const cents = countWords((value % MICRO) / CENT, 'cent');
-  if (value % MICRO === 0) return dollars;
-  return value < MICRO ? cents : `${dollars} and ${cents}`;
+  const dollars = countWords(Math.floor(value / MICROUSD_PER_DOLLAR), 'dollar');
+  const cents = countWords((value % MICROUSD_PER_DOLLAR) / CENT, 'cent');
+  if (value % MICROUSD_PER_DOLLAR === 0) return dollars;
+  return value < MICROUSD_PER_DOLLAR ? cents : `${dollars} and ${cents}`;
 }

@@ -23,6 +23,7 @@ import {
   yesOrNo,
 } from '#http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 
 const LISTED_BUDGETS_MAX = 32;
 const LISTED_RESOURCES_MAX = 1_000;
@@ -66,7 +67,7 @@ export const admissionRequest = fields({
       model: name('The model that is called.'),
       aliases,
       amounts: fields({ microusd: amount, tokens: amount, requests: amount }),
-      ttlSeconds: optional(integerBetween(1, 86_400, 'How long to wait for usage.', 900)),
+      ttlSeconds: optional(integerBetween(1, DAY_SECONDS, 'How long to wait for usage.', 900)),
       metered: optional(yesOrNo('Admit while usage is below each limit, even if the hold is not.')),
       likely: optional(
         fields({

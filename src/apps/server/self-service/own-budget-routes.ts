@@ -15,12 +15,13 @@ import { fields, integerBetween, name, nameWithText, yesOrNo } from '#http/schem
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
 import { needsTeam, type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
 import { ownBudget } from './schemas.js';
 
 /** A night, and at most a weekend. */
 const CAP_SECONDS_DEFAULT = 12 * 3_600;
-const CAP_SECONDS_MAX = 3 * 86_400;
+const CAP_SECONDS_MAX = 3 * DAY_SECONDS;
 
 const byName = fields({ name: budget.schema.name });
 

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { get, path, type Query } from '../../api/client.js';
 import type { Resource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -218,7 +219,7 @@ function Ranking({
 function promptCells({ prompts = 0, microusdPerPrompt, cachedShare }: SpendItem) {
   return [
     prompts,
-    microusdPerPrompt === undefined ? '' : microusdPerPrompt / 1e6,
+    microusdPerPrompt === undefined ? '' : microusdPerPrompt / MICROUSD_PER_DOLLAR,
     cachedShare ?? '',
   ];
 }
@@ -245,7 +246,9 @@ async function exported(scope: Scope, by: Dimension): Promise<Blob> {
     from,
     to,
     item[by] ?? '',
-    ...[item.microusd, item.estimatedMicrousd, item.fallbackMicrousd].map((one) => one / 1e6),
+    ...[item.microusd, item.estimatedMicrousd, item.fallbackMicrousd].map(
+      (one) => one / MICROUSD_PER_DOLLAR,
+    ),
     item.calls,
     item.inputTokens,
     item.cachedTokens,
@@ -253,7 +256,7 @@ async function exported(scope: Scope, by: Dimension): Promise<Blob> {
     ...(hasPrompts ? promptCells(item) : []),
     item.cacheWriteTokens ?? 0,
     item.cacheWrite1hTokens ?? 0,
-    (item.toolMicrousd ?? 0) / 1e6,
+    (item.toolMicrousd ?? 0) / MICROUSD_PER_DOLLAR,
     ...(by === 'key' ? [item.keyName ?? ''] : []),
   ]);
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);

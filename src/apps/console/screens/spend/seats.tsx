@@ -1,6 +1,7 @@
 /** The self-reported usage of subscription seats. It has its own card, apart from billed money. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { get, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { SeatReport } from '../../api/types.js';
@@ -47,7 +48,7 @@ async function exported(url: string, groups: readonly Grouping[]): Promise<Blob>
     from,
     to,
     ...groups.map((name) => item[name] ?? ''),
-    item.listMicrousd / 1e6,
+    item.listMicrousd / MICROUSD_PER_DOLLAR,
     item.calls,
     item.inputTokens,
     item.cachedTokens,
