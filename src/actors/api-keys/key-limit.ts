@@ -5,7 +5,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
-import { type BudgetView, budgets } from '../budgets/contract.js';
+import { type BudgetView, budgets, type LimitWriter } from '../budgets/contract.js';
 import { budgetOfKey } from '../budgets/key-subjects.js';
 import { apiKeys } from './contract.js';
 import { apiKeyProblems } from './problems.js';
@@ -33,7 +33,7 @@ export async function checkedLimit(
 ): Promise<CheckedLimit> {
   const budget = await findKeyBudget(ask);
   if (budget === undefined) {
-    const detail = `An administrator must first add a budget to budgets.yaml, such as ${BUDGET_EXAMPLE}.`;
+    const detail = `An administrator must first add a budget, such as ${BUDGET_EXAMPLE}.`;
     throw problemError(apiKeyProblems.api_key_budget_missing, detail);
   }
   if (!isAdmin && limit > budget.limit) {
@@ -56,7 +56,7 @@ export async function applyLimit(
 }
 
 /** The actor that changes this subject's limits. */
-export function limitWriterOf(ask: Ask, subject: string) {
+export function limitWriterOf(ask: Ask, subject: string): LimitWriter {
   return KEY_ID.test(subject.trim()) ? ask(apiKeys) : ask(budgets);
 }
 

@@ -197,6 +197,12 @@ export interface SetLimit extends AdminBudgetChange {
   readonly onlyLowers?: boolean;
 }
 
+/** An actor that changes limits. That of API keys also changes the key's record. */
+export interface LimitWriter {
+  setLimit(request: SetLimit): Promise<SubjectView>;
+  removeLimit(request: AdminBudgetChange): Promise<SubjectView>;
+}
+
 export interface LimitOverride {
   /** See `SetLimit`. */
   readonly onlyLowers?: true;

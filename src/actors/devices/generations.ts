@@ -116,7 +116,7 @@ export function isVoidDue({ directory, endedTokens }: Generations, user: string)
  * Whether a void or revocation is still to be written for some user. Drops users who need none from
  * `unsettled` as it scans.
  */
-export function hasUnsettled(state: Followed<DevicesState>): boolean {
+export function hasUnsettled(state: DevicesState): boolean {
   for (const user of state.unsettled) {
     if (isVoidDue(state, user) || unrevoked(state, user).length > 0) return true;
     state.unsettled.delete(user);

@@ -1,4 +1,6 @@
-/** Assigns each kill a slot: a record key in the stream that is later reused. See `views/state.ts`. */
+/**
+ * Assigns each kill a slot: a record key in the stream that is later reused. See `views/state.ts`.
+ */
 
 /**
  * How long a lifted kill keeps its slot. This exceeds the 7-day maximum lifetime of an approval

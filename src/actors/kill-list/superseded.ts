@@ -1,6 +1,6 @@
 /**
- * Finds the keyless records (see `views/state.ts`) that older releases wrote for kills that have ended.
- * They can be deleted once the lift is older than `LIFTED_KEPT_MS`.
+ * Finds the keyless records (see `views/state.ts`) that older releases wrote for kills that have
+ * ended. They can be deleted once the lift is older than `LIFTED_KEPT_MS`.
  */
 import type { StoredRecord } from '#storage/store.js';
 import type { SupersededRecords } from '#storage/superseded.js';

@@ -2,9 +2,9 @@
  * The access requests actor.
  *
  * Owns the `requests` stream: who requested access, who approved it, and until when. It grants
- * nothing itself: the actors that enforce access follow the stream (`views/grants.ts`). Follows the user
- * directory, because deprovisioning ends all of a user's requests. Calls: `contract.ts`. Logic:
- * `decide.ts`. A request for more budget is the exception: `raises.ts` sets the limit.
+ * nothing itself: the actors that enforce access follow the stream (`views/grants.ts`). Follows the
+ * user directory, because deprovisioning ends all of a user's requests. Calls: `contract.ts`.
+ * Logic: `decide.ts`. A request for more budget is the exception: `raises.ts` sets the limit.
  *
  * The leader replica delivers decisions to a webhook (`delivery.ts`), and opens pull requests for
  * permanent access (`proposal.ts`).

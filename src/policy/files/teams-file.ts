@@ -132,7 +132,10 @@ export function teamsWith({ all, byMember }: Teams, members: Members): string[] 
 }
 
 /** The lists of models that these teams have. */
-export function modelListsOf({ all }: Teams, teams: readonly string[]) {
+export function modelListsOf(
+  { all }: Teams,
+  teams: readonly string[],
+): { of: 'team'; name: string; models: readonly string[] }[] {
   return all
     .filter(({ name, models }) => models !== undefined && teams.includes(name))
     .map(({ name, models = [] }) => ({ of: 'team' as const, name, models }));

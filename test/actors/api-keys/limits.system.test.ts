@@ -7,7 +7,7 @@ import { COST } from '../../fixtures/gateway/replies.js';
 import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { openStore } from '../../fixtures/postgres/stores.js';
-import { eventually } from '../../fixtures/programs/halo-server.js';
+import { ADMIN_TOKEN, eventually } from '../../fixtures/programs/halo-server.js';
 
 const PATH = '/api/v1/api-keys';
 const DAY_SECONDS = 86_400;
@@ -198,9 +198,10 @@ t.test('an owner’s rotation neither extends nor widens an administrator’s ke
 
 t.test('a repeated rotation keeps the deployed secret', async (t) => {
   const { id, key } = await create('rena');
-  const once = { 'idempotency-key': 'one-rotation-for-rena' };
+  const headers = { 'idempotency-key': 'one-rotation-for-rena' };
+  const sent = { token: ADMIN_TOKEN, body: {}, headers };
   const rotate = async (at: number) =>
-    (await site.servers[at]!.admin('POST', `${PATH}/${id}/rotate`, {}, once)).json.key;
+    (await site.servers[at]!.call('POST', `${PATH}/${id}/rotate`, sent)).json.key;
   const secrets = [key, await rotate(0), await rotate(1)];
   const statuses = secrets.map(async (one) => (await gateways[0]!.call(one)).status);
   t.strictSame(await Promise.all(statuses), [200, 401, 200]);

@@ -144,7 +144,7 @@ class Year {
   }
 
   private async kill({ user }: Expected): Promise<void> {
-    const change = { target: { kind: 'user', id: user }, by };
+    const change = { kind: 'user', id: user, by };
     if (this.killed.delete(user)) {
       await this.replica.ask(killList).lift(change);
     } else {

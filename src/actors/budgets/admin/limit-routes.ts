@@ -8,12 +8,11 @@ import { viewOf } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {
-  type AdminBudgetChange,
   type BudgetSubject,
   budgets,
   HISTORY_DAYS,
+  type LimitWriter,
   type RankSubjects,
-  type SetLimit,
   type SubjectView,
 } from '../contract.js';
 import { budgetProblems } from '../problems.js';
@@ -160,16 +159,9 @@ const limitBody = fields({
   reason,
 });
 
-/** The actor that changes a subject's limit. That of an API key also changes the key's record. */
-type LimitWriter = (
-  ask: Ask,
-  subject: string,
-) => {
-  setLimit(request: SetLimit): Promise<SubjectView>;
-  removeLimit(request: AdminBudgetChange): Promise<SubjectView>;
-};
+type FindWriter = (ask: Ask, subject: string) => LimitWriter;
 
-const setBudgetLimit = (writerOf: LimitWriter) =>
+const setBudgetLimit = (writerOf: FindWriter) =>
   defineRoute({
     operationId: 'setBudgetLimit',
     summary: 'Override a subject’s limit (idempotent)',
@@ -195,7 +187,7 @@ const setBudgetLimit = (writerOf: LimitWriter) =>
     },
   });
 
-const removeBudgetLimit = (writerOf: LimitWriter) =>
+const removeBudgetLimit = (writerOf: FindWriter) =>
   defineRoute({
     operationId: 'removeBudgetLimit',
     summary: 'Remove all limit overrides of a subject',
@@ -265,7 +257,7 @@ function subjectView({ own, ...view }: SubjectView): object {
   return { ...view, remaining: Math.max(0, view.limit - view.used), ownLimit: own };
 }
 
-export const budgetLimitRoutes = (writerOf: LimitWriter): readonly Route[] => [
+export const budgetLimitRoutes = (writerOf: FindWriter): readonly Route[] => [
   listBudgets,
   getBudget,
   getBudgetHistory,

@@ -22,6 +22,8 @@ export const apiKeys: Feature = {
   needs: 'viewer',
   screens: { '/console/api-keys': screen('AllApiKeys') },
   problems: {
+    api_key_expired_in_use: (id) => ['Open API keys', withQuery('/console/api-keys', { q: id })],
+    api_key_limit_unenforced: () => ['Open budgets', '/console/budgets'],
     api_key_expiring: (id) => ['Open API keys', withQuery('/console/api-keys', { q: id })],
   },
 };
