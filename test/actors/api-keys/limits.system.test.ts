@@ -129,7 +129,7 @@ t.test('an exhausted key is named, until it is revoked', async (t) => {
   await outcomes(key, 1);
   const isReported = async () => (await titles('budget_exhausted')).includes('report of nora');
   await eventually(isReported, WITHIN_MS, 'the problem');
-  matches(t, await halo('budget', 'show', 'keys'), /report of nora/);
+  matches(t, await halo('budget', 'explain', 'keys'), /report of nora/);
   await server.admin('DELETE', `${PATH}/${id}`);
   await eventually(async () => !(await isReported()), WITHIN_MS, 'the end of the problem');
 });
@@ -148,7 +148,7 @@ t.test('a rotation under load fails no call', async (t) => {
   };
   await moreCalls();
   const said = await halo('key', 'rotate', id);
-  matches(t, said, /^Rotated report of rita\.\nThe old secret works until/);
+  matches(t, said, /^Rotated report of rita\.\nThe old secret works until/m);
   await moreCalls();
   key = /halo_key_\S+/.exec(said)![0];
   await moreCalls();

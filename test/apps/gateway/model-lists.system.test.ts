@@ -25,7 +25,11 @@ const config = {
   ],
   models: [
     MODELS[0],
-    { name: 'claude', providers: ['anthropic', { name: 'spare', model: 'opus' }], ...sizes },
+    {
+      name: 'claude',
+      providers: [{ provider: 'anthropic' }, { provider: 'spare', model: 'opus' }],
+      ...sizes,
+    },
     { name: 'opus', provider: 'anthropic', ...sizes },
     { name: 'classic', provider: 'anthropic', providerModel: 'opus', ...sizes },
     { name: 'fast', provider: 'anthropic', providerModel: 'claude', ...sizes },
