@@ -33,6 +33,7 @@ const OTHER_ENTRIES = [
   'actors/devices/cpu-tasks',
   'actors/audit-retention/reading/cpu-tasks',
   'policy/changes/policy-difference',
+  'pricing/cpu-tasks',
   'audit/verifier/signatures',
 ];
 /**

@@ -33,7 +33,10 @@ export function signsOfAge(replacement: Replacement): string[] {
 }
 
 /** The publisher may drop a retired model, but not one whose predecessors it still lists. */
-function lostSuccessors({ id, models }: CatalogData[number], before: PriceCatalog): string[] {
+export function lostSuccessors(
+  { id, models }: CatalogData[number],
+  before: PriceCatalog,
+): string[] {
   const keyOf = (name: string): string => parseModelName(name).key;
   const listed = models.map((model) => model.id);
   const keys = new Set(listed.map(keyOf));
@@ -46,7 +49,10 @@ function lostSuccessors({ id, models }: CatalogData[number], before: PriceCatalo
   return lost.length === 0 ? [] : [`lacks the latest models of ${id} (${lost.join(', ')})`];
 }
 
-function undoneChange({ provider, model }: Changed, replacement: Replacement): string | undefined {
+export function undoneChange(
+  { provider, model }: Changed,
+  replacement: Omit<Replacement, 'changes'>,
+): string | undefined {
   const { data, before, after, predatesRelease, now } = replacement;
   const current = before.all(provider).find(({ id }) => id === model);
   const given = data.find(({ id }) => id === provider)?.models.find(({ id }) => id === model);

@@ -4,23 +4,12 @@ import { signsOfAge } from './catalog-age.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
 import type { CatalogFile } from './catalog-file.js';
 import { MAIN_PROVIDERS, OTHER_PROVIDERS } from './catalog-providers.js';
-import type { PriceEntry } from './price-file.js';
+import { type PriceChange, priceDoubts } from './price-doubts.js';
 import { PriceCatalog } from './published-prices.js';
 
-/** Providers have cut prices to a fifth. A change in units is a factor of a thousand. */
-const FACTOR_MAX = 10;
 /** Data may announce later prices, which are checked at this time. */
 const FAR_FUTURE = new Date('2100-01-01');
 const NO_MODELS = ['no-such-model', 'claude-no-such-model', 'gpt-no-such-model'];
-
-export interface PriceChange {
-  readonly provider: string;
-  readonly model: string;
-  /** Absent for a new model. */
-  readonly before?: PriceEntry | undefined;
-  /** Absent if the model has lost its price. */
-  readonly after?: PriceEntry | undefined;
-}
 
 export interface Comparison {
   /** The data, with the current models that it lacks. */
@@ -86,7 +75,9 @@ function compareCatalogs(saved: CatalogFile | undefined, data: CatalogData, now:
   const doubts = [
     ...signsOfAge({ data, before, after, changes, predatesRelease, now }),
     ...data.flatMap((provider) => providerDoubts(provider, before, after)),
-    ...[...changes, ...changesAt(data, before, after, FAR_FUTURE)].flatMap(priceDoubts),
+    ...[...changes, ...changesAt(data, before, after, FAR_FUTURE)].flatMap((change) =>
+      priceDoubts(change),
+    ),
   ];
   return { merged, changes, doubts: [...new Set(doubts)] };
 }
@@ -119,36 +110,20 @@ function providerDoubts(
   if (missing.length > known.length / 2) {
     doubts.push(`it lacks ${missing.length} of the ${known.length} known models of ${id}`);
   }
-  // A rule that is too broad would take other models' calls, or the fallback's.
-  for (const name of [...known, ...NO_MODELS]) {
-    const earlier = before.price(id, name)?.id;
-    const later = after.price(id, name)?.id;
-    if (later !== undefined && later !== earlier && later !== name && !missing.includes(name)) {
-      doubts.push(`${id}/${later} would also match ${name}`);
-    }
-  }
-  return doubts;
+  return [...doubts, ...broadRules({ id, models }, before, after).map(({ doubt }) => doubt)];
 }
 
-function priceDoubts({ provider, model, before, after }: PriceChange): string[] {
-  const name = `${provider}/${model}`;
-  if (after === undefined) return [];
-  if (before === undefined) return after.input + after.output === 0 ? [`${name} is free`] : [];
-  const earlier = pricesIn(before);
-  return [...pricesIn(after)].flatMap(([kind, price]) => {
-    // A free preview may get any price.
-    const old = earlier.get(kind) || price;
-    const isNear = price <= old * FACTOR_MAX && old <= price * FACTOR_MAX;
-    return isNear ? [] : [`the ${kind} price of ${name} changes from $${old} to $${price}`];
+/** The models whose rules would take other models' calls, or the fallback's. */
+export function broadRules(
+  { id, models }: CatalogData[number],
+  before: PriceCatalog,
+  after: PriceCatalog,
+): { model: string; doubt: string }[] {
+  const listed = new Set(models.map((model) => model.id));
+  const kept = before.ids(id).filter((model) => listed.has(model));
+  return [...kept, ...NO_MODELS].flatMap((name) => {
+    const model = after.price(id, name)?.id;
+    if (model === undefined || model === name || model === before.price(id, name)?.id) return [];
+    return { model, doubt: `${id}/${model} would also match ${name}` };
   });
-}
-
-/** Every price of an entry, by a path such as `tiers.flex.input`. */
-export function pricesIn(entry: object, prefix = ''): Map<string, number> {
-  return new Map(
-    Object.entries(entry).flatMap(([key, value]): [string, number][] => {
-      if (typeof value === 'object') return [...pricesIn(value, `${prefix}${key}.`)];
-      return key === 'above' ? [] : [[prefix + key, value]];
-    }),
-  );
 }

@@ -34,15 +34,28 @@ export type CatalogData = readonly Pick<Provider, 'id' | 'models'>[];
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Throws an `Error` that names the model and the cause. */
-export function parseCatalogData(value: unknown, providers = CATALOG_PROVIDERS): CatalogData {
+/** Throws an `Error` that names the cause. With `onInvalidModel`, such a model is left out. */
+export function parseCatalogData(
+  value: unknown,
+  providers = CATALOG_PROVIDERS,
+  onInvalidModel?: (reason: string) => void,
+): CatalogData {
   if (!Array.isArray(value)) throw new Error('it must be a list of providers');
   return providers.flatMap((id) => {
     const provider: unknown = value.find((one) => isRecord(one) && one['id'] === id);
     if (provider === undefined && !REQUIRED_PROVIDERS.includes(id)) return [];
     if (!isRecord(provider)) throw new Error(`it lacks the provider ${id}`);
     const models = listIn(provider['models'], `the models of ${id}`, MODELS_MAX);
-    return [{ id, models: models.flatMap((model) => modelOf(model, id) ?? []) }];
+    const valid = models.flatMap((model) => {
+      try {
+        return modelOf(model, id) ?? [];
+      } catch (error) {
+        if (onInvalidModel === undefined) throw error;
+        onInvalidModel((error as Error).message);
+        return [];
+      }
+    });
+    return [{ id, models: valid }];
   });
 }
 

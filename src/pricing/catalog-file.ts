@@ -2,18 +2,24 @@
 import { dirname, join } from 'node:path';
 import { hasCode, readText, whyUnreadable } from '#cli/files/private-file.js';
 import { dependencyVersion } from '#cli/program/version.js';
+import { replaceFile } from '#runtime/files/atomic-file.js';
 import { parseObject } from '#runtime/json.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
 
 export const CATALOG_FILE = 'price-catalog.json';
 
 export const CATALOG_PACKAGE = '@pydantic/genai-prices';
+/** When that version was published, because its data has no date. */
+export const BUNDLED_CATALOG = { version: '0.1.13', publishedAt: '2026-10-15T09:48:12Z' };
 const FORMAT = 1;
+/** The most that a gateway reads. */
+const CATALOG_BYTES_MAX = 1024 * 1024;
 
 export interface CatalogFile {
   readonly providers: CatalogData;
   /** Halos has been upgraded since, so the bundled prices may be newer than these. */
   readonly predatesRelease: boolean;
+  readonly updatedAtMs?: number | undefined;
 }
 
 export function catalogPath(pricesPath: string): string {
@@ -35,11 +41,26 @@ export async function readCatalogFile(
     if (file?.['format'] !== FORMAT) throw new Error('it is not a price catalog');
     return {
       providers: parseCatalogData(file['providers']),
+      updatedAtMs: Date.parse(String(file['updatedAt'])) || undefined,
       predatesRelease: file['bundled'] !== dependencyVersion(CATALOG_PACKAGE),
     };
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return undefined;
     const advice = 'delete it, and run `halo prices update` again';
     throw new Error(`${path} cannot be used (${whyUnreadable(error)}): ${advice}`);
+  }
+}
+
+export async function saveCatalog(path: string, text: string): Promise<void> {
+  try {
+    if (Buffer.byteLength(text) > CATALOG_BYTES_MAX) throw new Error('it would exceed 1 MiB');
+    const draft = await replaceFile(path, 0o644);
+    await draft.write(text).catch(async (error: unknown) => {
+      await draft.drop();
+      throw error;
+    });
+    await draft.keep();
+  } catch (error) {
+    throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
   }
 }

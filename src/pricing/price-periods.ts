@@ -20,6 +20,17 @@ export function periodAround(models: readonly ModelInfo[], atMs: number): PriceP
   return { fromMs, untilMs };
 }
 
+/** A time in each distinct period from `nowMs` on. */
+export function sampleTimes(models: readonly ModelInfo[], nowMs: number): number[] {
+  const constraints = models.flatMap(constraintsOf);
+  const withChanges = (atMs: number): number[] => [
+    atMs,
+    ...constraints.flatMap((one) => changesNear(one, atMs)).filter((changeMs) => changeMs > atMs),
+  ];
+  // Twice, to reach the peak hours that follow a dated change.
+  return [...new Set(withChanges(nowMs).flatMap(withChanges))];
+}
+
 function constraintsOf({ prices, price_variants: variants = [] }: ModelInfo): unknown[] {
   const conditional: readonly unknown[] = [...(Array.isArray(prices) ? prices : []), ...variants];
   return conditional.filter(isRecord).map((one) => one['constraint']);

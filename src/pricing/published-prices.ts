@@ -12,9 +12,11 @@ import {
   type Provider,
 } from '@pydantic/genai-prices';
 import { dependencyVersion } from '#cli/program/version.js';
+import { isSameModel } from '#policy/names/aliases.js';
 import { type CatalogData, PRICE_KEYS } from './catalog-data.js';
 import { CATALOG_PACKAGE } from './catalog-file.js';
 import { CATALOG_PROVIDERS } from './catalog-providers.js';
+import { priceDoubts } from './price-doubts.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
 import { type PricePeriod, periodAround } from './price-periods.js';
 
@@ -35,6 +37,8 @@ export function bundledSource(): string {
 /** Every `provider` is an ID such as `openai`. */
 export class PriceCatalog {
   private readonly updated = new Map<string, Provider>();
+  /** The catalog without its download, if it has one. */
+  private installed: PriceCatalog | undefined;
 
   /** Bundled models that the update lacks keep their prices. Without `atMs`, prices are current. */
   constructor(
@@ -47,7 +51,18 @@ export class PriceCatalog {
     }
   }
 
-  /** The same catalog with the prices of that time. */
+  /** Known models take only their prices from the download, and keep their rules and order. */
+  withDownload(download: CatalogData): PriceCatalog {
+    const catalog = new PriceCatalog(this.update, this.atMs);
+    catalog.installed = this;
+    for (const { id, models } of download) {
+      const bundled = findProvider({ providerId: id }) as Provider;
+      catalog.updated.set(id, { ...bundled, models: repriced(this.all(id), models) });
+    }
+    return catalog;
+  }
+
+  /** The installed catalog with the prices of that time. */
   at(atMs: number): PriceCatalog {
     return new PriceCatalog(this.update, atMs);
   }
@@ -73,10 +88,16 @@ export class PriceCatalog {
   /** Undefined if the data has no token prices for it. */
   price(provider: string, model: string): PublishedPrice | undefined {
     const updated = this.updated.get(provider);
-    return lookUp(model, {
+    const found = lookUp(model, {
       ...(updated ? { provider: updated } : { providerId: provider }),
       ...(this.atMs !== undefined && { timestamp: new Date(this.atMs) }),
     });
+    const known = this.installed?.price(provider, model);
+    if (known === undefined || known.id === found?.id || !isSameModel(known.id, model))
+      return found;
+    // A new entry for a known model's dated name must not evade that model's bounds.
+    const doubts = priceDoubts({ provider, model, before: known.entry, after: found?.entry });
+    return doubts.length === 0 ? found : known;
   }
 
   /** The provider whose own API has this URL. */
@@ -126,6 +147,16 @@ function merge(bundled: readonly ModelInfo[], update: readonly ModelInfo[]): Mod
     ...bundled.filter(({ id }) => !updateIds.has(id)),
     ...update.filter(({ id }) => bundledIds.has(id)),
   ];
+}
+
+function repriced(installed: readonly ModelInfo[], download: readonly ModelInfo[]): ModelInfo[] {
+  const added = new Map(download.map((model) => [model.id, model]));
+  const known = installed.map((model) => {
+    const { prices, price_variants = [] } = added.get(model.id) ?? model;
+    added.delete(model.id);
+    return { ...model, prices, price_variants };
+  });
+  return [...added.values(), ...known];
 }
 
 function lookUp(model: string, options: PriceOptions): PublishedPrice | undefined {

@@ -97,7 +97,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'coding-agents': ['runtime', 'audit', 'policy', 'cli'],
   'http/outbound': ['runtime'],
   cli: [...FOUNDATION, 'http/outbound'],
-  pricing: ['runtime', 'policy', 'cli'],
+  pricing: ['runtime', 'policy', 'cli', 'http/outbound'],
   http: [...FOUNDATION, 'storage/writes', 'identity', 'http/outbound'],
   delivery: [...FOUNDATION, 'storage/writes', 'cli', 'http', 'http/outbound'],
   startup: [...FOUNDATION, 'cli', 'identity', 'http', 'http/outbound'],

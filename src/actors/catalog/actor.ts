@@ -3,7 +3,8 @@
  *
  * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
  * that no client is sent to a removed one. Also owns the last recorded configuration of the
- * gateways, the policy and the server (`config-changes.ts`). Keeps nothing else in memory.
+ * gateways, the policy and the server (`config-changes.ts`), and what gateways report of their
+ * prices and rejections (`status.ts`). Keeps nothing else in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { Followed } from '#runtime/streams/followed.js';
@@ -23,6 +24,7 @@ import {
 import { catalogs } from './contract.js';
 import { listCatalogs } from './list.js';
 import { KIND, publish } from './state.js';
+import { listPrices, listRejected, noteStatus, statusKeys } from './status.js';
 
 export function catalogActor(
   environment: StreamEnvironment,
@@ -35,6 +37,8 @@ export function catalogActor(
     apply: (state, record) => state.follow(record),
     reads: {
       recordedPolicy: (_state, digest) => recordedPolicy(environment.store, history, digest),
+      prices: (state, _input, view) => listPrices(environment.store, state, view.storeTimeMs),
+      rejectedFeatures: (_state, _input, view) => listRejected(environment.store, view.storeTimeMs),
       list: (state, _input, view) => listCatalogs(environment.store, state, view.storeTimeMs),
     },
     draft: (gateways: Followed<GatewaysState>, unit: OpenUnitOfWork): ConfigDraft => ({
@@ -47,6 +51,7 @@ export function catalogActor(
         rows: ({ gateway }) => [{ kind: KIND, id: gateway }, rosterKey(gateway)],
         decide: ({ unit }, input) => publish(unit, input),
       },
+      noteStatus: { rows: statusKeys, decide: ({ unit }, input) => noteStatus(unit, input) },
       notePolicy: { rows: () => [POLICY_KEY], decide: notePolicy },
       noteSettings: {
         rows: ({ gateway = 'server' }) => [configKey(gateway)],

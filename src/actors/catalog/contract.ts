@@ -1,10 +1,17 @@
 import type { ProcessIdentity } from '#client/process/process-header.js';
+import type { RejectedFeature } from '#client/rejected-features.js';
 import type { View } from '#http/schema/view.js';
 import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
-import type { catalog, publication } from './schemas.js';
+import type {
+  catalog,
+  priceStatus,
+  processPrices,
+  publication,
+  rejectedFeature,
+} from './schemas.js';
 
 /** The problems of one process, or without `host` those of a gateway's last anonymous process. */
 export interface HealthReport {
@@ -48,6 +55,16 @@ export interface NotePolicy extends Pick<RecordedPolicy, 'recorded'> {
   readonly difference: Difference | undefined;
 }
 
+export type ProcessPrices = View<typeof processPrices>;
+export type FeatureSummary = View<typeof rejectedFeature>;
+
+export interface NoteStatus {
+  readonly gateway: string;
+  readonly identity: ProcessIdentity | undefined;
+  readonly prices: View<typeof priceStatus> | undefined;
+  readonly rejected: readonly RejectedFeature[];
+}
+
 export const catalogs = actor(
   'catalog',
   { threadIndex: 3 },
@@ -60,5 +77,10 @@ export const catalogs = actor(
     /** False if another policy has been recorded since `recordedPolicy`. */
     notePolicy: write<NotePolicy, boolean>(),
     noteSettings: write<NoteSettings, null>(),
+    noteStatus: write<NoteStatus, null>(),
+    /** One for each running gateway process that uses the price catalog. */
+    prices: read<void, readonly ProcessPrices[]>(),
+    /** Newest first. */
+    rejectedFeatures: read<void, readonly FeatureSummary[]>(),
   },
 );

@@ -5,10 +5,13 @@ import { catalogs } from './contract.js';
 export const catalogModule = defineModule({
   contract: catalogs,
   settings: [],
-  stored: { documents: ['gateway-catalog', 'recorded-config'] },
+  stored: {
+    documents: ['gateway-catalog', 'recorded-config', 'gateway-prices', 'rejected-features'],
+  },
   auditEvents: configAuditEvents,
   writes: {
     publish: 'It describes a gateway’s files, and allows nothing.',
+    noteStatus: 'It describes a gateway’s prices and rejections, and allows nothing.',
     notePolicy: ['config.changed'],
     noteSettings: ['config.changed'],
   },

@@ -7,8 +7,15 @@ import { fields } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/views/requester.js';
-import { catalogs, type Publish } from './contract.js';
-import { catalog, publication, reportedSettings } from './schemas.js';
+import { catalogs, type NoteStatus, type Publish } from './contract.js';
+import {
+  catalog,
+  processPrices,
+  publication,
+  rejectedFeature,
+  reportedSettings,
+  reportedStatus,
+} from './schemas.js';
 
 const BODY_BYTES_MAX = 512 * 1024;
 
@@ -85,4 +92,74 @@ const getCatalog = defineRoute({
   },
 });
 
-export const catalogRoutes: readonly Route[] = [publishCatalog, reportSettings, getCatalog];
+const reportStatus = defineRoute({
+  operationId: 'reportGatewayStatus',
+  summary: 'Report the state of the calling gateway’s prices, and the features that it rejected',
+  method: 'PUT',
+  path: '/api/v1/catalog/status',
+  callers: ['gateway'],
+  isReceipt: true,
+  isFrequent: true,
+  body: { struct: reportedStatus, example: { rejected: [] }, bytesMax: BODY_BYTES_MAX },
+  answers: [{ status: 200, description: 'It is stored.', body: fields({}) }],
+  handle: async (call, { ask }) => {
+    const identity = parseProcessHeader(call.header(PROCESS_HEADER));
+    const { id: gateway } = await requesterOf(call.caller, ask);
+    const rejected = call.body.rejected.map(({ lastAt, ...feature }) => ({
+      lastAtMs: Date.parse(lastAt),
+      ...feature,
+    }));
+    const { datedAt, ...status } = call.body.prices ?? {};
+    const prices = datedAt && { datedAtMs: Date.parse(datedAt), ...status };
+    await ask(catalogs).noteStatus({
+      gateway,
+      identity,
+      prices: prices as NoteStatus['prices'],
+      rejected,
+    });
+    return { status: 200, body: {} };
+  },
+});
+
+const listPrices = defineRoute({
+  operationId: 'listPriceCatalogs',
+  summary: 'List the date of each gateway process’s price catalog, and the state of its updates',
+  method: 'GET',
+  path: '/api/v1/catalog/prices',
+  callers: ['viewer'],
+  answers: [
+    {
+      status: 200,
+      description: 'The running processes.',
+      body: fields({ items: array(processPrices) }),
+    },
+  ],
+  handle: async (_call, { ask }) => ({
+    status: 200,
+    view: { items: await ask(catalogs).prices() },
+  }),
+});
+
+const listRejected = defineRoute({
+  operationId: 'listRejectedFeatures',
+  summary: 'List the providers’ features that gateways rejected in the last seven days',
+  method: 'GET',
+  path: '/api/v1/catalog/rejected-features',
+  callers: ['auditor'],
+  answers: [
+    { status: 200, description: 'Newest first.', body: fields({ items: array(rejectedFeature) }) },
+  ],
+  handle: async (_call, { ask }) => ({
+    status: 200,
+    view: { items: await ask(catalogs).rejectedFeatures() },
+  }),
+});
+
+export const catalogRoutes: readonly Route[] = [
+  publishCatalog,
+  reportSettings,
+  getCatalog,
+  reportStatus,
+  listPrices,
+  listRejected,
+];

@@ -1,6 +1,7 @@
 /** What a gateway publishes about itself. */
-import { optional } from 'superstruct';
-import { CATALOG_LIMITS } from '#client/catalog.js';
+import { array, optional } from 'superstruct';
+import { CATALOG_LIMITS, STATUS_LIMITS } from '#client/catalog.js';
+import { FEATURE_KINDS } from '#client/rejected-features.js';
 import {
   count,
   fields,
@@ -79,4 +80,55 @@ const setting = fields({
 export const reportedSettings = fields({
   settings: listOf(setting, 1, SETTINGS_LIMITS.count),
   commit: optional(name('The Git commit that has the gateway’s files, if any.')),
+});
+
+export const priceStatus = fields({
+  source: word(
+    ['bundled', 'installed', 'downloaded'],
+    'The release, `halo prices update`, or `priceUpdates`.',
+  ),
+  datedAt: time('When the catalog was published, installed or downloaded.'),
+  automatic: yesOrNo('Whether `priceUpdates` is set.'),
+  failures: count('Downloads that have failed in a row.'),
+  error: optional(opaque(STATUS_LIMITS.reason, 'Why the last one failed.')),
+  skipped: listOf(
+    opaque(STATUS_LIMITS.reason, 'Why a price was skipped.'),
+    0,
+    STATUS_LIMITS.skipped,
+  ),
+  estimated: listOf(
+    name('A model whose calls needed an estimate under these prices.'),
+    0,
+    STATUS_LIMITS.estimated,
+  ),
+});
+
+export const processPrices = fields({
+  gateway: name('The gateway ID.'),
+  name: name('The gateway’s name.'),
+  process: name('The process ID.'),
+  host: name('The process’s host.'),
+  ...priceStatus.schema,
+});
+
+const rejection = {
+  kind: word(FEATURE_KINDS, 'A provider-run tool, a tier or model without a price, or a field.'),
+  name: name('Its name in the request.'),
+  lastAt: time('When it was last rejected.'),
+};
+
+export const reportedStatus = fields({
+  prices: optional(priceStatus),
+  rejected: listOf(
+    fields({ ...rejection, model: name('The call’s model.'), caller: name('A user or an agent.') }),
+    0,
+    STATUS_LIMITS.rejected,
+  ),
+});
+
+export const rejectedFeature = fields({
+  ...rejection,
+  models: array(name('A model that it was requested with.')),
+  callers: array(name('A user or an agent.')),
+  setting: optional(name('The setting that allows it, if there is one.')),
 });

@@ -120,7 +120,11 @@ function publicationOf(source: Published, models: ModelTable, listenUrl: string)
   const all = new Map(listed.map((model) => [`${model.provider.dialect} ${model.name}`, model]));
   return {
     url,
-    revision: hash('sha256', JSON.stringify([...sources.values()]), 'base64url'),
+    revision: hash(
+      'sha256',
+      JSON.stringify([...sources.values(), ...models.download]),
+      'base64url',
+    ),
     models: [...all.values()]
       .slice(0, CATALOG_LIMITS.models)
       .map((model) => ({ ...described(model), used: served.has(model.name) || undefined })),

@@ -1,5 +1,7 @@
 /** The errors that the gateway itself returns. `docs/reference/model-gateway.md` lists them. */
+
 import type { KillTarget, NotAdmitted } from '#client/gateway.js';
+import type { RejectedFeature } from '#client/rejected-features.js';
 
 export const ERROR_STATUS = {
   request_invalid: 400,
@@ -24,6 +26,7 @@ export const ERROR_STATUS = {
   route_not_found: 404,
   session_not_found: 404,
   model_not_found: 404,
+  thread_not_found: 404,
   method_not_allowed: 405,
   body_too_large: 413,
   websocket_unsupported: 426,
@@ -39,6 +42,7 @@ export const ERROR_STATUS = {
   provider_disconnected: 502,
   host_unreachable: 502,
   not_ready: 503,
+  thread_unavailable: 503,
   overloaded: 503,
   control_plane_unavailable: 503,
   shutting_down: 503,
@@ -57,6 +61,7 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'provider_unreachable',
   'provider_disconnected',
   'not_ready',
+  'thread_unavailable',
   'overloaded',
   'control_plane_unavailable',
   'shutting_down',
@@ -76,6 +81,8 @@ export class Rejection extends Error {
   isRenewable = false;
   /** The API of the requested model, if the call used another. */
   otherApi: string | undefined;
+  /** What the request used and the gateway does not allow. */
+  feature: Pick<RejectedFeature, 'kind' | 'name'> | undefined;
 
   constructor(
     readonly code: ErrorCode,
@@ -88,6 +95,11 @@ export class Rejection extends Error {
 
   because(facts: RejectionFacts): this {
     this.facts = facts;
+    return this;
+  }
+
+  forFeature(kind: RejectedFeature['kind'], name: string): this {
+    this.feature = { kind, name };
     return this;
   }
 

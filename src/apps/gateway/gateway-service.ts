@@ -20,6 +20,7 @@ import { reportSettings } from './config/settings-report.js';
 import { Gateway } from './gateway.js';
 import { LIMITS } from './limits.js';
 import type { GatewayOptions } from './options.js';
+import { reportStatus } from './status-report.js';
 
 /** One thread. It starts without a server, and is ready once it has the kill list. */
 export class GatewayService implements Service {
@@ -61,6 +62,7 @@ export class GatewayService implements Service {
     this.gateway = gateway;
     let egress = {};
     try {
+      await gateway.prices.start();
       this.url = await gateway.listen(options.listen);
       if (egressListen !== null) egress = { egressUrl: await gateway.egress.listen(egressListen) };
       const collect = () => ({ fronts: [], actors: [], others: gateway.metricFamilies() });
@@ -82,6 +84,7 @@ export class GatewayService implements Service {
         },
       ),
       reportSettings(() => gateway.config, { url: serverUrls, token }, clock, log),
+      reportStatus(gateway, { url: serverUrls, token }, clock),
       watchConfig(options.configFile, gateway, clock, log),
     ];
     const addresses = { url: this.url, metricsUrl: this.metrics?.url ?? '', ...egress };

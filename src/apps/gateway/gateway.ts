@@ -37,6 +37,7 @@ import { ModelRoutes } from './models/model-routes.js';
 import { ModelState } from './models/model-state.js';
 import type { FailingProvider } from './models/providers/provider-health.js';
 import { ShadowQueue } from './models/releases/shadow-queue.js';
+import { PriceUpdates } from './prices/price-updates.js';
 
 /**
  * After the grace period: time to send error events to aborted calls, then to deliver their usage.
@@ -78,6 +79,8 @@ export class Gateway {
   readonly admission: Admission;
   readonly budgets: AdmissionClient;
   readonly process: GatewayProcess;
+  /** Downloads nothing until its own `start`. */
+  readonly prices: PriceUpdates;
   releases: Releases | undefined;
   config: GatewayConfig;
   /** Why a newer configuration is ignored. */
@@ -88,7 +91,7 @@ export class Gateway {
   readonly egress: EgressProxy;
   private readonly recorder: CallRecorder;
   private readonly buffers: Buffers;
-  private readonly modelState: ModelState;
+  readonly modelState: ModelState;
   private readonly findings: FindingReports;
   private readonly secrets: SecretWatch;
   private readonly metrics: GatewayMetrics;
@@ -103,6 +106,7 @@ export class Gateway {
   constructor(private readonly parts: GatewayParts) {
     const { serverUrls: urls, token, limits, clock, random, log } = parts;
     this.config = parts.config;
+    this.prices = new PriceUpdates(parts.config, parts.usageDir, clock, log);
     this.modelState = new ModelState(clock);
     this.findings = new FindingReports({ url: urls, token }, clock);
     this.secrets = new SecretWatch(this.findings);
@@ -153,6 +157,7 @@ export class Gateway {
 
   /** New calls use this configuration. Running ones keep their provider, price and connection. */
   reload(config: GatewayConfig): void {
+    this.prices.follow(config);
     const previous = this.current;
     const next = this.generationOf(config);
     this.config = config;
@@ -274,6 +279,7 @@ export class Gateway {
       recorded,
       found,
       left,
+      this.prices.close(),
     ]);
     this.admission.close();
     await Promise.all([...this.generations].map(closeGeneration));

@@ -3,22 +3,19 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
 import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
-import { whyUnreadable } from '#cli/files/private-file.js';
 import { parsePath } from '#cli/options/option-values.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, printable, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { type PriceChange, planUpdate, pricesIn } from '#pricing/catalog-changes.js';
-import { catalogPath, catalogText, readCatalogFile } from '#pricing/catalog-file.js';
+import { planUpdate } from '#pricing/catalog-changes.js';
+import { catalogPath, catalogText, readCatalogFile, saveCatalog } from '#pricing/catalog-file.js';
+import { type PriceChange, pricesIn } from '#pricing/price-doubts.js';
 import { type Prices, readPrices } from '#pricing/price-file.js';
-import { replaceFile } from '#runtime/files/atomic-file.js';
-import { fromJson } from '#runtime/json.js';
+import { parsePriceSource } from '#pricing/price-source.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { readPriceSource } from './prices-source.js';
 
 const PRICES_FILE = 'prices.yaml';
-/** The most that a gateway reads. */
-const CATALOG_BYTES_MAX = 1024 * 1024;
 const DOUBTS_SHOWN = 10;
 const MAIN_PRICES = ['input', 'cacheRead', 'output'];
 
@@ -38,11 +35,11 @@ export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> 
   const source = await readPriceSource(from, dirname(pricesPath));
   const now = new Date(systemClock.wallMs());
   const { merged, changes, doubts, skipped } = explained(from, () =>
-    planUpdate(current, parseJson(source), now, isForced),
+    planUpdate(current, parsePriceSource(source), now, isForced),
   );
   const isRejected = doubts.length > 0 && !isForced;
   const saved = !isRejected && !isDryRun;
-  if (saved) await save(file, catalogText(merged, now.toISOString()));
+  if (saved) await saveCatalog(file, catalogText(merged, now.toISOString()));
   const lines = [
     changes.length === 0 ? 'No price changes.' : changesText(changes, prices),
     ...skipped.map(({ provider, reason }) => `Skipped ${provider}: ${printable(reason)}.`),
@@ -68,33 +65,11 @@ function findPriceFile(given: string | undefined): string {
   throw new UsageError(`there is no ${usual.join(' or ')}: specify the gateway’s price file`);
 }
 
-function parseJson(text: string): unknown {
-  try {
-    return fromJson(text);
-  } catch {
-    throw new Error('it is not valid JSON');
-  }
-}
-
 function explained<Result>(source: string, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
     throw new Error(`${source} cannot be used: ${(error as Error).message}`);
-  }
-}
-
-async function save(path: string, text: string): Promise<void> {
-  try {
-    if (Buffer.byteLength(text) > CATALOG_BYTES_MAX) throw new Error('it would exceed 1 MiB');
-    const draft = await replaceFile(path, 0o644);
-    await draft.write(text).catch(async (error: unknown) => {
-      await draft.drop();
-      throw error;
-    });
-    await draft.keep();
-  } catch (error) {
-    throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
   }
 }
 

@@ -189,8 +189,8 @@ t.test('a session does not stay with a provider that rejected its call', async (
   const { gateway, credential, skip } = await setUp(t);
   const sent = { headers: { 'session-id': 'a' } };
   void first.next().then((call) => call.reply(529, {}));
-  second.onCall = (call) => call.reply(400, { error: { code: 'unknown_parameter' } });
-  t.equal((await gateway.call(credential, sent)).outcome, '400 unknown_parameter');
+  second.onCall = (call) => call.reply(400, { error: { code: 'invalid_value' } });
+  t.equal((await gateway.call(credential, sent)).outcome, '400 invalid_value');
   skip(60_000);
   t.equal((await gateway.call(credential, sent)).outcome, '200');
 });

@@ -158,3 +158,23 @@ t.test('the key can be piped in', async (t) => {
     providers: [{ key: KEY }],
   });
 });
+
+t.test('price updates are off unless a flag or a user chooses them', async (t) => {
+  const parent = t.testdir({ key: KEY });
+  const provider = ['--provider', 'openai', '--provider-key-file', join(parent, 'key')];
+  const quiet = { out: () => undefined, err: () => undefined, environment: {} };
+  const agreeing = { confirm: async () => true, ...quiet };
+  for (const [name, console, flags, expected] of [
+    ['script', quiet, [], false],
+    ['flag', quiet, ['--price-updates', 'on'], true],
+    ['terminal', agreeing, [], true],
+    ['declined', agreeing, ['--price-updates', 'off'], false],
+  ] as const) {
+    await runHalo(['init', join(parent, name), ...provider, ...flags], console);
+    t.equal(
+      (await readGatewayConfig(join(parent, name, 'gateway.yaml'))).priceUpdates,
+      expected,
+      name,
+    );
+  }
+});

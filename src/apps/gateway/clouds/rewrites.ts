@@ -11,6 +11,7 @@ import {
 } from '#coding-agents/parts/cloud-rewrite.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import type { Cloud } from './cloud.js';
+import { FEATURES, type FeatureSettings, lackedFeatures } from './features.js';
 
 export interface Adaptation extends Rewrites {
   readonly cloud?: Cloud | undefined;
@@ -29,10 +30,10 @@ const TABLE: readonly CloudRewrite[] = [
     dropFields: ['system.cache_control.scope', 'tools.cache_control.scope'],
   },
   {
-    // The one-hour cache needs no flag there, and `fallbacks` is never sent.
+    // The one-hour cache needs no flag there.
     clouds: ['bedrock'],
     applies: ({ path }) => path.startsWith('/messages'),
-    dropBetas: ['extended-cache-ttl-*', 'server-side-fallback-*'],
+    dropBetas: ['extended-cache-ttl-*'],
   },
   {
     clouds: ['vertex'],
@@ -46,8 +47,8 @@ export type AllRewrites = { readonly [Key in keyof Rewrites]-?: NonNullable<Rewr
 
 /** The provider's own settings, and the rows for its cloud without what it keeps. */
 export function rewritesFor(settings: Adaptation, request: CloudRequest): AllRewrites {
-  const { cloud, adapt, keep = [], renameBetas: renamed = {} } = settings;
-  const rows = rowsOf(cloud).filter((row) => (adapt ?? row.isHarmless) && row.applies(request));
+  const { adapt, keep = [], renameBetas: renamed = {} } = settings;
+  const rows = rowsOf(settings).filter((row) => (adapt ?? row.isHarmless) && row.applies(request));
   const isUsed = (entry: string): boolean => !keep.includes(entry);
   const list = (key: Exclude<keyof Rewrites, 'renameBetas'>): string[] => [
     ...rows.flatMap((row) => row[key] ?? []).filter(isUsed),
@@ -64,13 +65,13 @@ export function rewritesFor(settings: Adaptation, request: CloudRequest): AllRew
 
 /** What `keep` can name. */
 export function tableEntries(cloud: Cloud | undefined): string[] {
-  const entries = rowsOf(cloud).flatMap((row) => [
+  const entries = rowsOf({ cloud }).flatMap((row) => [
     ...Object.keys(row.renameBetas ?? {}),
     ...(row.dropBetas ?? []),
     ...(row.dropFields ?? []),
     ...(row.dropHeaders ?? []),
   ]);
-  return [...new Set(entries)];
+  return [...new Set(entries), ...lackedFeatures({ cloud })];
 }
 
 export function isListed(entries: readonly string[], name: string): boolean {
@@ -79,6 +80,19 @@ export function isListed(entries: readonly string[], name: string): boolean {
   );
 }
 
-function rowsOf(cloud: Cloud | undefined): CloudRewrite[] {
-  return TABLE.filter(({ clouds }) => cloud !== undefined && clouds.includes(cloud.type));
+function rowsOf(settings: FeatureSettings): CloudRewrite[] {
+  const { cloud } = settings;
+  if (cloud === undefined) return [];
+  const flags = lackedFeatures(settings).flatMap((feature): CloudRewrite | [] => {
+    const { beta, carriesHistory } = FEATURES[feature];
+    if (beta === undefined) return [];
+    return {
+      clouds: [cloud.type],
+      applies: ({ path }) => path.startsWith('/messages'),
+      dropBetas: [beta],
+      // The SDK adds this flag unasked, and its field never reaches the cloud.
+      ...(carriesHistory && { isHarmless: true }),
+    };
+  });
+  return [...TABLE.filter(({ clouds }) => clouds.includes(cloud.type)), ...flags];
 }

@@ -3,6 +3,7 @@
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
 import { LIKELY_CALLS_MAX, SUBJECT_KINDS } from '#client/admissions/admission-types.js';
 import { parseNetwork } from '#http/outbound/networks.js';
+import { isProtected } from '#pricing/source-url.js';
 import { flag, fraction, name, wholeNumber, word } from '#runtime/yaml/yaml-values.js';
 import { configMs, mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';
 
@@ -35,6 +36,11 @@ const network = define<string>('a network', (one) => {
   return parseNetwork(one) !== undefined || 'must be an address or a network such as 10.0.0.0/8';
 });
 
+const priceUpdates = define<boolean | string>('a price source', (one) => {
+  const isValid = typeof one === 'boolean' || (typeof one === 'string' && isProtected(one));
+  return isValid || 'must be true, false, or an https URL without a user or password';
+});
+
 const egress = object({
   privateNetworks: optional(array(network)),
   tunnelsPerCaller: optional(wholeNumber(1, 100_000)),
@@ -45,6 +51,7 @@ export const configFile = object({
   providers: defaulted(array(provider), []),
   models: defaulted(array(model), []),
   pricesFile: optional(name),
+  priceUpdates: optional(priceUpdates),
   mcp: defaulted(array(mcpServer), []),
   publicUrl: optional(origin),
   issuer: optional(upstreamUrl),

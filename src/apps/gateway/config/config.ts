@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { loadConfigFile, startupErrors } from '#cli/files/config-file.js';
 import { othersCanRead, readText, whyUnreadable } from '#cli/files/private-file.js';
 import { type Network, parseNetwork } from '#http/outbound/networks.js';
-import { catalogPath, readCatalogFile } from '#pricing/catalog-file.js';
+import { type CatalogFile, catalogPath, readCatalogFile } from '#pricing/catalog-file.js';
 import { readPrices } from '#pricing/price-file.js';
 import { CodedError } from '#runtime/failure.js';
 import { firstToken, onlySecret } from '#runtime/text/secret-lines.js';
@@ -50,6 +50,10 @@ export interface EgressConfig {
 export interface GatewayConfig {
   readonly providers: readonly Provider[];
   readonly models: ModelTable;
+  /** What `halo prices update` has installed. */
+  readonly catalog: CatalogFile | undefined;
+  /** A mirror's URL, or true for the catalog's publisher. */
+  readonly priceUpdates: boolean | string;
   readonly mcp: McpConfig;
   readonly egress: EgressConfig;
   readonly budgets: readonly Budget[];
@@ -112,7 +116,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     if (cloud?.type !== 'vertex' || cloud.credentialsFile === undefined) continue;
     keyFiles.push(await googleCredentialsFile(cloud.credentialsFile));
   }
-  const { prices, update } = await pricesOf(path, file, readSource, warnings);
+  const { prices, catalog } = await pricesOf(path, file, readSource, warnings);
   const mcp = await mcpOf(file, secret, files);
   const entries = file.models.map(({ providers: listed, provider = '', ...written }) => {
     const servers = (listed ?? [{ name: provider }]).map(({ name, model }) => ({
@@ -121,11 +125,13 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     }));
     return { ...written, servers };
   });
-  const models = await ModelTable.open(entries, prices, update);
+  const models = await ModelTable.open(entries, prices, catalog?.providers);
   const { budgets, decide, requireAgent, requirePosture, onOutage, shadow } = file;
   return {
     providers,
     models,
+    catalog,
+    priceUpdates: file.priceUpdates ?? false,
     mcp,
     egress: egressOf(file.egress),
     budgets,
@@ -171,7 +177,7 @@ async function pricesOf(path: string, file: ConfigFile, read: typeof readText, w
     if (catalog?.predatesRelease) {
       warnings.push(`${catalogPath(pricesPath)} is from another release. Run halo prices update.`);
     }
-    return { prices, update: catalog?.providers };
+    return { prices, catalog };
   } catch (error) {
     throw invalid(path, (error as Error).message);
   }
@@ -287,7 +293,7 @@ async function readSecret(
 
 function advice(file: ConfigFile, table: ModelTable) {
   const models = table.declared;
-  const warnings = file.mcp.flatMap(headerWarnings);
+  const warnings = [...file.providers, ...file.mcp].flatMap(headerWarnings);
   if (file.requirePosture && file.onOutage?.credentials !== undefined) {
     warnings.push('onOutage.credentials has no effect, because requirePosture fails closed.');
   }

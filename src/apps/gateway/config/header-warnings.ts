@@ -1,6 +1,6 @@
-/** Warns of a credential among an MCP server's plain headers, which no response is masked for. */
+/** Warns of a credential among an entry's plain headers, which no response is masked for. */
 import { SECRET_FORM } from '#audit/masking/secret-forms.js';
-import type { WrittenServer } from './upstream-file.js';
+import type { WrittenProvider, WrittenServer } from './upstream-file.js';
 
 const SECRET_NAME = /(?:auth|authorization|cookie|credentials?|key|password|secret|token)$/i;
 /** An authentication scheme, a password in a URL, or a vendor's token format. */
@@ -10,12 +10,13 @@ const SECRET_VALUE = new RegExp(
 /** A shorter value is a setting, as in `x-project-key: APP`. */
 const SECRET_LENGTH_MIN = 8;
 
-export function headerWarnings({ name: server, headers = {} }: WrittenServer): string[] {
-  return Object.entries(headers)
+export function headerWarnings(written: WrittenProvider | WrittenServer): string[] {
+  const owner = `${'dialect' in written ? 'provider' : 'MCP server'} ${written.name}`;
+  return Object.entries(written.headers ?? {})
     .filter(([name, value]) => looksSecret(name, String(value)))
     .map(
       ([name]) =>
-        `The header ${name} of MCP server ${server} looks like a credential. Move it to ` +
+        `The header ${name} of ${owner} looks like a credential. Move it to ` +
         'headerFiles, whose values are masked in responses.',
     );
 }

@@ -1,4 +1,5 @@
 /** The models of a configuration: those that it names, and those that its patterns match. */
+import { isDeepStrictEqual } from 'node:util';
 import { ALIAS_SUFFIX } from '#client/catalog.js';
 import { isSameModel, parseModelName } from '#policy/names/aliases.js';
 import type { CatalogData } from '#pricing/catalog-data.js';
@@ -81,6 +82,8 @@ export class ModelTable extends Map<string, Model> {
   /** The longest first. */
   private readonly patterns: readonly Entry[];
   private readonly modelPrices: ModelPrices;
+  /** Supplies only rates. Names, IDs and sizes come from the installed catalog. */
+  private readonly downloadedPrices: ModelPrices | undefined;
   private readonly bedrock: BedrockCatalog | undefined;
   private readonly resolved = new Map<string, Model>();
   private readonly catalog: PriceCatalog | undefined;
@@ -111,11 +114,18 @@ export class ModelTable extends Map<string, Model> {
     private readonly prices: Prices | undefined,
     undated: PriceCatalog | undefined,
     atMs: number,
+    /** The tables of all periods share this object, until the files or the download change. */
+    readonly download: CatalogData = [],
   ) {
     super();
     const catalog = undated?.at(atMs);
     this.catalog = catalog;
-    this.period = catalog?.periodAround(atMs) ?? { fromMs: -Infinity, untilMs: Infinity };
+    const downloaded = download.length === 0 ? undefined : catalog?.withDownload(download);
+    this.downloadedPrices = downloaded && new ModelPrices(prices, downloaded);
+    this.period = (downloaded ?? catalog)?.periodAround(atMs) ?? {
+      fromMs: -Infinity,
+      untilMs: Infinity,
+    };
     this.modelPrices = new ModelPrices(prices, catalog);
     this.bedrock = catalog && new BedrockCatalog(catalog);
     this.named = new Map(written.map((entry) => [entry.name, entry]));
@@ -138,9 +148,25 @@ export class ModelTable extends Map<string, Model> {
   at(atMs: number): ModelTable {
     const { fromMs, untilMs } = this.latest.period;
     if (atMs < fromMs || atMs >= untilMs) {
-      this.latest = new ModelTable(this.written, this.prices, this.catalog, atMs);
+      this.latest = new ModelTable(
+        this.written,
+        this.prices,
+        this.catalog,
+        atMs,
+        this.latest.download,
+      );
     }
     return this.latest;
+  }
+
+  get usesCatalog(): boolean {
+    return this.catalog !== undefined;
+  }
+
+  /** From now on, `at` returns tables with these prices. Running calls keep their table. */
+  useDownload(download: CatalogData, atMs: number): void {
+    if (isDeepStrictEqual(download, this.latest.download)) return;
+    this.latest = new ModelTable(this.written, this.prices, this.catalog, atMs, [...download]);
   }
 
   override get(name: string): Model | undefined {
@@ -262,8 +288,11 @@ export class ModelTable extends Map<string, Model> {
       pattern: this.patterns.find((one) => matches(one, servedAs))?.name,
       isAutomatic: true,
     };
-    const found = this.modelPrices.find(other || requested);
-    const { rates, priceSource, estimatedFrom, contextWindow } = found;
+    const installed = this.modelPrices.find(other || requested);
+    const downloaded = this.downloadedPrices?.find(other || requested);
+    const found = downloaded?.priceSource === 'catalog' ? downloaded : installed;
+    const { rates, priceSource, estimatedFrom } = found;
+    const { contextWindow } = installed;
     const estimates = estimatesOf(found, this.prices?.estimates === true);
     return {
       ...entry,
@@ -280,6 +309,7 @@ export class ModelTable extends Map<string, Model> {
       rates,
       priceSource,
       estimatedFrom,
+      relative: installed.estimatedFrom,
       fallback: priceSource === 'fallback',
       pattern: this.named.has(name) ? undefined : pattern?.name,
     };

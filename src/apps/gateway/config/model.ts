@@ -42,6 +42,8 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly priceSource?: 'file' | 'catalog' | 'fallback' | undefined;
   /** The model of the same family whose price it takes, because it has none of its own. */
   readonly estimatedFrom?: string | undefined;
+  /** The nearest model of its family, if the installed catalog lacks it. */
+  readonly relative?: string | undefined;
   /** Whether the price is the price file's fallback. */
   readonly fallback?: boolean;
   /** The pattern that matched, if the file does not name the model. */

@@ -9,6 +9,7 @@ import {
   secretSetting,
   yamlSettings,
 } from '#policy/changes/settings.js';
+import type { CatalogData } from '#pricing/catalog-data.js';
 import { CATALOG_FILE } from '#pricing/catalog-file.js';
 import { VersionQueue } from '#runtime/collections/version-queue.js';
 import type { Log } from '#runtime/log/log.js';
@@ -48,10 +49,11 @@ export function reportSettings(
   let last: readonly unknown[] = [];
   const timer = repeat(clock, POLL_MS, () => {
     const config = current();
-    const now = [config, ...config.keyFiles.map(({ key }) => key)];
+    const { download } = config.models.at(clock.wallMs());
+    const now = [config, download, ...config.keyFiles.map(({ key }) => key)];
     if (now.some((one, at) => one !== last[at])) {
       queue.add({
-        settings: gatewaySettings(config),
+        settings: gatewaySettings(config, download),
         commit: commitWith(writtenFiles(config.sources)),
       });
     }
@@ -73,7 +75,10 @@ function writtenFiles(sources: GatewayConfig['sources']): { path: string; text: 
   );
 }
 
-function gatewaySettings({ sources, keyFiles, mcp, models }: GatewayConfig): Setting[] {
+function gatewaySettings(
+  { sources, keyFiles, mcp, models }: GatewayConfig,
+  download: CatalogData,
+): Setting[] {
   const [configPath = ''] = sources.keys();
   const keys = keyFiles.map(({ path, key }) =>
     secretSetting(`keys: ${relative(dirname(configPath), path)}`, key),
@@ -93,5 +98,12 @@ function gatewaySettings({ sources, keyFiles, mcp, models }: GatewayConfig): Set
         .map(([kind, rate]) => `${kind} ${JSON.stringify(rate)}`)
         .join(', '),
     }));
-  return boundedSettings([...keys, ...files, ...prices]);
+  return boundedSettings([...keys, ...files, ...prices, ...download.flatMap(downloadedPrices)]);
+}
+
+function downloadedPrices({ id: provider, models }: CatalogData[number]): Setting[] {
+  return models.map(({ id, match, prices, price_variants: variants = [] }) => ({
+    name: `price catalog: downloaded ${provider}/${id}`,
+    value: JSON.stringify([prices, variants, { match }].flat()),
+  }));
 }

@@ -18,6 +18,8 @@ const NEEDED_HEADERS = [
   'accept-encoding',
   'anthropic-version',
 ];
+/** The gateway signs these for a cloud, takes them from its credential, or moves them. */
+const CLOUD_OWN_HEADER = /^(x-amz-.*|x-goog-user-project|anthropic-version)$/;
 const USER_SERVER_KEYS = ['name', 'auth', 'proxyKeyFile', 'headers'];
 const SCOPE_CHARACTERS_MAX = 2_000;
 
@@ -69,6 +71,8 @@ const stallTimeout = define<string>('a duration', (one) => {
 const connection = {
   keyFile: optional(name),
   keyHeader: optional(headerName),
+  headers: optional(record(headerName, headerValue)),
+  headerFiles: optional(record(headerName, name)),
   proxy: optional(proxyUrl),
   proxyKeyFile: optional(name),
 };
@@ -98,8 +102,6 @@ export const mcpServer = object({
   basic: optional(
     object({ user: matching(/^[^:]{1,256}$/, 'a name without a colon'), passwordFile: name }),
   ),
-  headers: optional(record(headerName, headerValue)),
-  headerFiles: optional(record(headerName, name)),
   oauth: optional(
     object({
       tokenUrl: upstreamUrl,
@@ -144,7 +146,14 @@ function providerConflict(written: WrittenProvider): string | undefined {
   );
   if (header !== undefined) return `dropHeaders cannot include ${header}`;
   const needed = dropFields?.find((field) => NEEDED_FIELD.test(field));
-  return needed && `dropFields cannot include ${needed}`;
+  if (needed !== undefined) return `dropFields cannot include ${needed}`;
+  const credential = keyFile ? keyHeaderOf(written) : cloud && 'authorization';
+  return headerConflict(written, [credential], cloud && CLOUD_OWN_HEADER);
+}
+
+export function keyHeaderOf({ keyHeader, dialect, cloud }: WrittenProvider): string {
+  const isApiKey = dialect === 'anthropic' && cloud?.type !== 'bedrock';
+  return keyHeader?.toLowerCase() ?? (isApiKey ? 'x-api-key' : 'authorization');
 }
 
 function userServerConflict(written: WrittenServer): string | undefined {
@@ -152,7 +161,7 @@ function userServerConflict(written: WrittenServer): string | undefined {
     Object.entries(written).find(
       ([one, value]) => value !== undefined && !USER_SERVER_KEYS.includes(one),
     ) ?? [];
-  if (key === undefined) return headerConflict(written);
+  if (key === undefined) return headerConflict(written, ['authorization']);
   return `auth: user takes no ${key}: the policy’s connections.yaml describes the server`;
 }
 
@@ -161,24 +170,28 @@ function serverConflict(written: WrittenServer): string | undefined {
   if (written.keyFile && written.oauth) {
     return 'oauth cannot be combined with keyFile: use headerFiles';
   }
-  return headerConflict(written);
+  const { keyFile, keyHeader = 'authorization', basic, oauth } = written;
+  return headerConflict(written, [
+    keyFile && keyHeader.toLowerCase(),
+    basic && 'authorization',
+    oauth && 'authorization',
+  ]);
 }
 
-function headerConflict(written: WrittenServer): string | undefined {
-  const { keyFile, keyHeader = 'authorization', basic, oauth, auth } = written;
+/** `supplied` has the headers that the entry's credentials use. */
+function headerConflict(
+  written: WrittenProvider | WrittenServer,
+  supplied: readonly (string | undefined)[],
+  alsoReserved?: RegExp,
+): string | undefined {
   const own: string[] = [];
   for (const key of ['headers', 'headerFiles'] as const) {
     const names = Object.keys(written[key] ?? {}).map((header) => header.toLowerCase());
-    const reserved = names.find((header) => !isSettable(header));
+    const reserved = names.find((header) => !isSettable(header) || alsoReserved?.test(header));
     if (reserved !== undefined) return `${key} cannot set ${reserved}`;
     own.push(...names);
   }
-  const all = [
-    ...own,
-    keyFile && keyHeader.toLowerCase(),
-    basic && 'authorization',
-    (oauth ?? auth) && 'authorization',
-  ];
+  const all = [...own, ...supplied];
   const twice = all.find((header, at) => header && all.indexOf(header) < at);
   return twice && `two settings supply the header ${twice}`;
 }

@@ -5,7 +5,12 @@ import { cloudUrl } from '../clouds/cloud.js';
 import type { SecretHeader, UpstreamSettings } from '../http/upstream.js';
 import type { KeyFile } from './key-file.js';
 import type { Provider } from './model.js';
-import { configMs, type WrittenProvider, type WrittenServer } from './upstream-file.js';
+import {
+  configMs,
+  keyHeaderOf,
+  type WrittenProvider,
+  type WrittenServer,
+} from './upstream-file.js';
 
 /** An MCP server that clients reach at `/mcp/{name}`. */
 export interface McpServer extends UpstreamSettings {
@@ -42,10 +47,20 @@ export async function providerOf(written: WrittenProvider, files: SecretFiles): 
   }
   const url = new URL(written.url ?? (cloud === undefined ? '' : cloudUrl(cloud, dialect)));
   if (dialect === 'anthropic') url.pathname = `${url.pathname.replace(/(\/v1)?\/*$/, '')}/v1`;
-  const usualHeader =
-    dialect === 'anthropic' && cloud?.type !== 'bedrock' ? 'x-api-key' : 'authorization';
-  const keyHeader = written.keyHeader?.toLowerCase() ?? usualHeader;
-  const own = { name, dialect, outputLimit, priceFactor, cloud, ...rewrites };
+  const keyHeader = keyHeaderOf(written);
+  const secrets = await secretHeadersOf(written, files);
+  const headers = secrets.length === 0 ? undefined : secrets;
+  const plainHeaders = plainHeadersOf(written);
+  const own = {
+    name,
+    dialect,
+    outputLimit,
+    priceFactor,
+    cloud,
+    headers,
+    plainHeaders,
+    ...rewrites,
+  };
   const key = keyFile === undefined ? null : await files.key(keyFile);
   const stallTimeoutMs = stallTimeout === undefined ? undefined : configMs(stallTimeout);
   const proxy = await proxyOf(written, files);
@@ -57,9 +72,7 @@ export async function mcpServerOf(
   files: SecretFiles,
 ): Promise<McpServer | UserServerSettings> {
   const { name, url, keyFile, keyHeader = 'authorization', basic, callerToken = false } = written;
-  const plainHeaders = Object.entries(written.headers ?? {}).map(
-    ([header, value]) => [header.toLowerCase(), String(value)] as const,
-  );
+  const plainHeaders = plainHeadersOf(written);
   if (url === undefined) {
     const { proxyKeyFile: file } = written;
     return {
@@ -69,10 +82,7 @@ export async function mcpServerOf(
       proxyKeyFile: file ? await files.line(file) : undefined,
     };
   }
-  const headers: SecretHeader[] = [];
-  for (const [header, file] of Object.entries(written.headerFiles ?? {})) {
-    headers.push(withKey({ name: header.toLowerCase() }, await files.line(file)) as SecretHeader);
-  }
+  const headers = await secretHeadersOf(written, files);
   if (basic !== undefined) {
     const password = await files.line(basic.passwordFile);
     headers.push(withKey({ name: 'authorization', user: basic.user }, password) as SecretHeader);
@@ -88,6 +98,20 @@ export async function mcpServerOf(
     proxy: await proxyOf(written, files),
   };
   return withKey(settings, keyFile === undefined ? null : await files.key(keyFile));
+}
+
+function plainHeadersOf(written: WrittenProvider | WrittenServer) {
+  return Object.entries(written.headers ?? {}).map(
+    ([header, value]) => [header.toLowerCase(), String(value)] as const,
+  );
+}
+
+async function secretHeadersOf(written: WrittenProvider | WrittenServer, files: SecretFiles) {
+  const headers: SecretHeader[] = [];
+  for (const [header, file] of Object.entries(written.headerFiles ?? {})) {
+    headers.push(withKey({ name: header.toLowerCase() }, await files.line(file)) as SecretHeader);
+  }
+  return headers;
 }
 
 async function oauthOf(written: NonNullable<WrittenServer['oauth']>, files: SecretFiles) {

@@ -61,6 +61,7 @@ const ONE_LINE_MESSAGES: Partial<Record<ErrorCode, string>> = {
   shutting_down: 'Halos is unavailable (restarting).',
   overloaded: 'Halos is unavailable (overloaded).',
   provider_unreachable: 'Halos cannot reach the provider.',
+  thread_unavailable: 'Halos cannot reach the provider.',
   provider_disconnected: 'Halos lost the provider connection.',
   rate_limit_exceeded: 'Halos rate limit. See halod budget.',
 };

@@ -29,10 +29,17 @@ export interface ErrorFields {
 /** The body of an error response, and the data of an error event. */
 export function errorBody(dialect: Dialect, error: ErrorFields): object {
   const { code, message, type = ERROR_TYPES[error.status] ?? 'api_error' } = error;
-  if (dialect === 'anthropic') return { type: 'error', error: { type, code, message } };
+  if (dialect === 'anthropic')
+    return { type: 'error', error: { type, code, message, ...threadDetails(code) } };
   return {
     error: { type: code === 'insufficient_quota' ? code : type, code, message, param: null },
   };
+}
+
+/** Anthropic's SDK recovers a thread by this code, whatever the status is. */
+function threadDetails(code: string): object | undefined {
+  if (!code.startsWith('thread_')) return undefined;
+  return { details: { error_code: code === 'thread_unavailable' ? 'thread_not_found' : code } };
 }
 
 export function sendJson(

@@ -103,9 +103,6 @@ export class Upstream {
     const { settings, renewed } = this;
     const { key, keyHeader } = settings;
     const headers = requestHeaders(request, credential, keyHeader);
-    for (const [name, value] of settings.plainHeaders ?? []) replace(headers, name, value);
-    for (const [name, value] of replaced ?? []) replace(headers, name, value);
-    for (const one of settings.headers ?? []) replace(headers, one.name, headerValue(one));
     // The server must parse the body as the gateway did, whatever the client declared.
     if (body !== null) headers.push('content-type', 'application/json');
     if (key !== null)
@@ -114,6 +111,10 @@ export class Upstream {
     const search = this.searchFor(request.url ?? '', credential);
     const given: Outgoing = { path, headers, body };
     const sent = this.isAdapted ? adapted(given, settings) : given;
+    // Set last, so that the filters for a client's headers do not remove them.
+    for (const [name, value] of settings.plainHeaders ?? []) replace(sent.headers, name, value);
+    for (const [name, value] of replaced ?? []) replace(sent.headers, name, value);
+    for (const one of settings.headers ?? []) replace(sent.headers, one.name, headerValue(one));
     const target = (`${this.path}${sent.path}` || '/') + search;
     const options = { method, path: target, headers: sent.headers, body: sent.body };
     if (renewed === undefined) {

@@ -32,6 +32,7 @@ export function reportCall(
   const { model, charge = NO_CHARGE, result, response } = call;
   const outcome = rejection?.code ?? outcomeOf(result);
   if (model !== undefined) metrics.called(model, outcome, charge, result?.firstByteMs);
+  options.state.gaps.note(call, rejection);
   call.release?.end(result, charge.microusd);
   // A forwarded call's record was saved with its settlement.
   if (result === undefined) storeCall(options, call, rejection);

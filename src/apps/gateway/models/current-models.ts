@@ -24,10 +24,10 @@ export function currentModels(table: ModelTable): Model[] {
   return [...new Map([...named, ...defaults, ...current].map((one) => [one.name, one])).values()];
 }
 
-/** A new model most likely has the window of the relative whose price it takes. */
+/** A new model most likely has the window of its nearest relative. */
 export function contextWindowOf(model: Model, table: ModelTable): number | undefined {
-  const { contextWindow, estimatedFrom } = model;
-  return contextWindow ?? (estimatedFrom ? table.get(estimatedFrom)?.contextWindow : undefined);
+  const { contextWindow, relative } = model;
+  return contextWindow ?? (relative ? table.get(relative)?.contextWindow : undefined);
 }
 
 /** These makers' entries without a context window are retired, or are not language models. */

@@ -29,11 +29,12 @@ import { firstHold, settle } from './cost/spending.js';
 import { ENDPOINTS } from './endpoints.js';
 import { listModels } from './model-list.js';
 import { MODEL_ACTION, resourceOf } from './model-resource.js';
+import { servesSearchRoute, withCapableProviders } from './providers/capable-providers.js';
 import { Failover } from './providers/failover.js';
 import { Forwarder } from './providers/forwarder.js';
-import { servesSearchRoute, withCapableProviders } from './providers/web-search.js';
 import { ReleaseCall } from './releases/releases.js';
 import { CallBody } from './request/call-body.js';
+import { requireStoredThread } from './request/history.js';
 import { modelOf, prepareRequest } from './request/model-request.js';
 import type { ModelRoutesOptions } from './route-options.js';
 
@@ -134,6 +135,7 @@ export class ModelRoutes {
     const { config, state, admission } = this.options;
     const { endpoint, pass, requested, model } = call;
     const modelNamed = (name: string) => modelOf(name, endpoint, call.models);
+    requireStoredThread(source.parsed, model, state.stored);
     const routed = withCapableProviders(model, endpoint, source.parsed);
     const sticky = clientSession(call.request) && routed.candidates && call.session;
     const caller = pass.owner;

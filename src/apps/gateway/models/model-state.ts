@@ -2,6 +2,7 @@
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { PromptChains } from './coding-agents/prompt-chains.js';
+import { ConfigGaps } from './config-gaps.js';
 import type { LastCall } from './cost/charge.js';
 import type { Meter } from './cost/meter.js';
 import { ForeignReasoning } from './providers/foreign-reasoning.js';
@@ -24,10 +25,12 @@ export class ModelState {
   readonly reasoning = new ForeignReasoning();
   readonly meters = new Set<Meter>();
   readonly health: ProviderHealth;
+  readonly gaps: ConfigGaps;
   /** Prompt caches are per provider, so a session stays with the one that last served it. */
   readonly sessionProviders = new RecentMap<string, LastProvider>(SESSIONS_KEPT);
 
   constructor(clock: Clock) {
+    this.gaps = new ConfigGaps(clock);
     this.health = new ProviderHealth(clock);
   }
 }

@@ -33,6 +33,11 @@ const OPTIONS = [
   },
   { name: 'user', value: 'USER', help: 'The first administrator (default: your login name)' },
   {
+    name: 'price-updates',
+    value: 'on|off',
+    help: 'Download model prices daily (default: ask on a terminal, otherwise off)',
+  },
+  {
     name: 'check',
     help: 'Write nothing; list what a setup lacks, and what is outdated (exit code 1)',
   },

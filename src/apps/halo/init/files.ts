@@ -43,6 +43,7 @@ export interface Choices {
   readonly user: string;
   readonly domain: string | undefined;
   readonly installation: Installation;
+  readonly updatesPrices?: boolean | undefined;
 }
 
 /** A path relative to the setup's directory, and its content. Files in `secrets/` are private. */
@@ -168,6 +169,7 @@ ${providers.join('')}
 # Its fees are known only afterward, so they can exceed a hold.
 models:
 ${models.join('')}pricesFile: prices.yaml # your own prices
+${choices.updatesPrices ? '' : '# '}priceUpdates: true # downloads list prices daily
 
 decide: true # policy/ decides each call, and the audit log records it
 requireAgent: true # programs use an agent token or an API key, not the device's credential

@@ -31,12 +31,15 @@ const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-
 
 const ANTHROPIC_PATH = /\/anthropic(\/v1)?\/*(?=\?|$)/;
 
+const PRICES_QUESTION = 'Download model prices daily from raw.githubusercontent.com?';
+
 type Given = GivenOptions<string>;
 
 export async function init(directory: string, given: Given, console: Console): Promise<void> {
   parsePath('the directory', directory);
   const domain = readDomain(given);
   const user = readUser(given);
+  const chosenUpdates = readPriceUpdates(given);
   const warnings: string[] = [];
   const providers = await readProviders(given, warnings);
   const installation = installationIn(directory);
@@ -50,7 +53,9 @@ export async function init(directory: string, given: Given, console: Console): P
     if (key !== '' || console.confirm === undefined) continue;
     providers[at] = { ...provider, key: checkedKey(await promptSecret(`API key of ${name}: `)) };
   }
-  writeAll(directory, starterFiles({ providers, user, domain, installation }, systemRandom));
+  const updatesPrices = chosenUpdates ?? (await console.confirm?.(PRICES_QUESTION));
+  const choices = { providers, user, domain, installation, updatesPrices };
+  writeAll(directory, starterFiles(choices, systemRandom));
   for (const warning of [...warnings, ...failoverWarnings(providers)]) {
     console.err(`warning: ${warning}\n`);
   }
@@ -83,6 +88,13 @@ export function readDomain(given: Given): string | undefined {
   throw new UsageError(
     '--domain must be a host name such as halo.example.com, with an optional port',
   );
+}
+
+function readPriceUpdates(given: Given): boolean | undefined {
+  const text = given.text('price-updates');
+  return text === undefined
+    ? undefined
+    : parseChoice('--price-updates', text, ['on', 'off']) === 'on';
 }
 
 export function readUser(given: Given): string {

@@ -31,6 +31,7 @@ import { checkKeys } from './keys-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
 import { policySpreadProblems } from './policy-spread-check.js';
+import { checkPrices } from './prices-check.js';
 import { provisionProblems } from './provisions-check.js';
 import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
@@ -311,6 +312,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'gateways', role: 'viewer', run: checkGateways },
   { name: 'names', role: 'viewer', run: checkNames },
   { name: 'models', role: 'viewer', run: checkCatalogs },
+  { name: 'prices', role: 'viewer', run: checkPrices },
   { name: 'budgets', role: 'viewer', run: checkBudgets },
   { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
   { name: 'API keys', role: 'viewer', run: checkKeys },

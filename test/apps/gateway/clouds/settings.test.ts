@@ -84,7 +84,7 @@ t.test('a wrong setting is rejected with its cause', async (t) => {
     [{ cloud: VERTEX, keyFile: 'key' }, /use cloud.credentialsFile/],
     [{ url, dropFields: ['max_tokens'] }, /cannot include max_tokens/],
     [{ url, dropHeaders: ['Auth*'] }, /cannot include authorization/],
-    [{ cloud: BEDROCK, keep: ['speed'] }, /defaults are .*context_management/],
+    [{ cloud: BEDROCK, keep: ['temperature'] }, /defaults are .*context_management/],
     [{ url, stallTimeout: '0s' }, /stallTimeout: must be a duration/],
     [{ url, dropBetas: ['a,b'] }, /one beta flag/],
     [{ url, proxy: 'http://me:hidden@proxy:3128' }, /^(?!.*hidden).*proxyKeyFile/],

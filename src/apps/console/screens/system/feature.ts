@@ -24,5 +24,7 @@ export const system: Feature = {
     audit_backlog: open,
     audit_sink_failing: open,
     delivery_failing: open,
+    prices_estimated: open,
+    price_updates_failing: open,
   },
 };

@@ -9,6 +9,7 @@ import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Forbidden, View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
+import { PriceCatalogs, RejectedFeatures } from './providers.js';
 import { DIGEST_SHOWN, holds, Replicas, replicaName } from './replicas.js';
 import { Runtime } from './runtime.js';
 
@@ -151,6 +152,8 @@ export function System(): VNode {
         </Card>
         <Directory />
       </div>
+      <PriceCatalogs />
+      <RejectedFeatures />
       <Card title="Leases" note="Work that only one replica does at a time.">
         <Table
           of={leases}

@@ -112,13 +112,18 @@ export function continuedUsage(
 export function meteredOutput(request: ModelRequest, progress: Progress): number {
   const bySize = progress.generatedBytes / BYTES_PER_TOKEN;
   const byTime = (progress.elapsedMs * TOKENS_PER_SECOND) / 1000;
-  const assumed = Math.min(byTime, request.bounds.outputTokens);
+  const assumed = Math.min(byTime, largestOutput(request));
   return withinLimit(request, Math.ceil(Math.max(bySize, assumed, progress.usage?.output ?? 0)));
 }
 
 /** Caps `output` only if the provider enforces a limit, as `maxOutputTokens` may be too low. */
-export function withinLimit({ bounds, isOutputLimited }: ModelRequest, output: number): number {
-  return isOutputLimited ? Math.min(output, bounds.outputTokens) : output;
+export function withinLimit(request: ModelRequest, output: number): number {
+  return request.isOutputLimited ? Math.min(output, largestOutput(request)) : output;
+}
+
+/** The output limit of the largest attempt, because a fallback can have a higher one. */
+export function largestOutput({ bounds, fallbacks }: ModelRequest): number {
+  return fallbacks.reduce((most, one) => Math.max(most, one.outputTokens), bounds.outputTokens);
 }
 
 /** A provider that does not report the tier or region is assumed to have used the requested one. */

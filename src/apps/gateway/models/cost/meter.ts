@@ -15,6 +15,7 @@ import {
   estimatedCharge,
   finalCharge,
   type LastCall,
+  largestOutput,
   meteredOutput,
   type Progress,
   withinLimit,
@@ -83,11 +84,12 @@ export class Meter {
 
   follow(source: Metered): void {
     this.source = source;
-    const { isStream, isOutputLimited, bounds } = source.request;
+    const { isStream, isOutputLimited } = source.request;
     if (!this.call.isMetered || !isStream || this.items.length === 0) return;
     this.host.state.meters.add(this);
-    if (bounds.outputTokens > STEP_TOKENS) this.checkAtTokens = STEP_TOKENS - MARGIN_TOKENS;
-    else if (!isOutputLimited) this.checkAtTokens = bounds.outputTokens;
+    const outputTokens = largestOutput(source.request);
+    if (outputTokens > STEP_TOKENS) this.checkAtTokens = STEP_TOKENS - MARGIN_TOKENS;
+    else if (!isOutputLimited) this.checkAtTokens = outputTokens;
   }
 
   /** Call as the response proceeds. Returns false if it must pause until a further hold arrives. */

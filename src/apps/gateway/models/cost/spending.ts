@@ -5,7 +5,7 @@ import type { Grant, Needs } from '../../admission/admission.js';
 import type { GatewayConfig, Model } from '../../config/config.js';
 import { LIMITS } from '../../limits.js';
 import type { ModelRequest } from '../request/model-request.js';
-import { type Charge, estimatedCharge, maximumCharge } from './charge.js';
+import { type Charge, estimatedCharge, largestOutput, maximumCharge } from './charge.js';
 
 /** The longest call, plus time to deliver its usage. */
 export const HOLD_TTL_SECONDS = LIMITS.callMs / 1000 + 300;
@@ -15,7 +15,7 @@ export const STEP_TOKENS = 4_096;
 /** The output that is assumed for an unstreamed call: a page or two of text. */
 const LIKELY_OUTPUT_TOKENS = 1_024;
 
-/** Uses the most expensive provider's price. `hold` is undefined for a free endpoint. */
+/** Uses the price of the most expensive attempt. `hold` is undefined for a free endpoint. */
 export function firstHold(
   request: ModelRequest,
   candidates: readonly Model[] | undefined,
@@ -26,11 +26,17 @@ export function firstHold(
   const priced = candidates?.map(({ price = request.price }) => ({ ...request, price })) ?? [
     request,
   ];
-  const estimate = (output: number) => highest(priced.map((one) => estimatedCharge(one, output)));
+  const fallbacks = request.fallbacks.map(({ price, tier }) => ({
+    ...request,
+    price,
+    bounds: { ...bounds, tier },
+  }));
+  const attempts = [...priced, ...fallbacks];
+  const estimate = (output: number) => highest(attempts.map((one) => estimatedCharge(one, output)));
   // Only a streamed response can be stopped, so only it holds one step at a time.
-  const output = Math.min(bounds.outputTokens, isStream ? STEP_TOKENS : Infinity);
+  const output = Math.min(largestOutput(request), isStream ? STEP_TOKENS : Infinity);
   const held = isMetered ? estimate(output) : highest(priced.map(maximumCharge));
-  const isFree = priced.every(({ price }) => price.isFree);
+  const isFree = attempts.every(({ price }) => price.isFree);
   if (request.endpoint.isFree) return { held, hold: undefined };
   const { microusd, tokens, requests } = held;
   // Omit the cost of a free model: a subject above its limit is denied even a hold of zero.

@@ -8,14 +8,18 @@ import type { ModelState } from '../model-state.js';
 import { isQueued, type ModelRequest } from '../request/model-request.js';
 import {
   CONTEXT_UNKNOWN,
+  FEATURE_UNKNOWN,
   FILE_UNKNOWN,
   MODEL_UNKNOWN,
   type ProviderFailure,
+  THREAD_UNKNOWN,
 } from './provider-errors.js';
 import type { Attempt } from './provider-health.js';
 
 /** A prompt cache lasts at most an hour, so a session that is idle for longer can move freely. */
 const STICKY_MS = 60 * 60_000;
+/** The provider lacks something that the request names. */
+const MISSING = [MODEL_UNKNOWN, FILE_UNKNOWN, FEATURE_UNKNOWN, THREAD_UNKNOWN];
 
 export interface FailoverHost {
   readonly state: Pick<ModelState, 'health' | 'sessionProviders' | 'reasoning'>;
@@ -50,6 +54,8 @@ export class Failover {
   private attempt: Attempt | undefined;
   private hasTriedPaused = false;
   private hasFailed = false;
+  /** Another provider could serve the call if the client replayed its thread. */
+  private canReplay = false;
   /** Describes an earlier attempt's failure that a retry may not meet. */
   private passingFailure: string | undefined;
   /** A provider that could serve the call without the reasoning up to this mark. */
@@ -75,20 +81,20 @@ export class Failover {
       else this.cachedAt = last.provider;
     }
     this.preferred = this.cachedAt;
-    this.request = prepare(this.best([]) ?? (this.untried[0] as Model));
+    this.request = this.prepareFirst();
     this.preferred = this.request.storedAt ?? this.preferred;
   }
 
   /** Whether another attempt could follow the current one. */
   get hasOthers(): boolean {
     const mayOmit = this.request.reasoningMark !== undefined || this.unreadable !== undefined;
-    return this.untried.length > 0 || mayOmit;
+    return this.untried.length > 0 || mayOmit || this.canReplay;
   }
 
   /** Whether a provider that this call has not tried is neither killed nor paused. */
   get hasAlternative(): boolean {
     const other = this.best();
-    return other !== undefined && this.pausedForMs(other) === 0;
+    return this.canReplay || (other !== undefined && this.pausedForMs(other) === 0);
   }
 
   /** If every provider is killed, the current one's kill targets; otherwise empty. */
@@ -109,10 +115,11 @@ export class Failover {
   failed(failure: ProviderFailure, isWanted: boolean): NextStep {
     const { attempt, request } = this;
     const { health } = this.host.state;
-    const isMissing = failure === MODEL_UNKNOWN || failure === FILE_UNKNOWN;
+    const isMissing = MISSING.includes(failure);
     const isUnknown = isMissing || failure === CONTEXT_UNKNOWN;
     const isOwn = failure.scope === 'request' || (failure.cause === '429' && isQueued(request));
     this.cause = failure.cause;
+    this.canReplay ||= failure === THREAD_UNKNOWN;
     if (isUnknown) this.responded(false);
     else if (attempt && !isOwn) health.failed(attempt, failure);
     if (!isOwn) this.noteInSession(true);
@@ -128,6 +135,11 @@ export class Failover {
       this.hasFailed ||= !isUnknown;
       if (!failure.isLasting) this.passingFailure ??= described;
       return 'fail-over';
+    }
+    if (isWanted && this.canReplay && (!isOwn || this.hasFailed)) {
+      const message =
+        'The provider of this thread is failing: retry, or send the whole conversation.';
+      return new Rejection('thread_unavailable', message);
     }
     if (failure === CONTEXT_UNKNOWN && this.hasFailed) {
       // The provider's own error would tell the client that its conversation is lost.
@@ -202,12 +214,30 @@ export class Failover {
         this.begin(model);
         return true;
       } catch (error) {
-        // This provider has no price for something in the request.
-        if (!(error instanceof Rejection)) throw error;
-        this.untried.splice(this.untried.indexOf(model), 1);
+        this.skip(model, error);
       }
     }
     return false;
+  }
+
+  /** A fallback's rejection must not end a call that a paused provider may still serve. */
+  private prepareFirst(): ModelRequest {
+    for (;;) {
+      const model = this.best([]) ?? (this.untried[0] as Model);
+      try {
+        return this.prepare(model);
+      } catch (error) {
+        this.skip(model, error);
+        if (model === this.primary || this.best([]) === undefined) throw error;
+      }
+    }
+  }
+
+  /** The provider lacks the request's history, or a price for something in it. */
+  private skip(model: Model, error: unknown): void {
+    if (!(error instanceof Rejection)) throw error;
+    this.canReplay ||= error.code === 'thread_not_found';
+    this.untried.splice(this.untried.indexOf(model), 1);
   }
 
   private begin(model: Model): void {

@@ -27,6 +27,10 @@ export const CONTEXT_UNKNOWN: ProviderFailure = {
 export const MODEL_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'model_unknown' };
 /** A file, a vector store or a container exists only in the account that created it. */
 export const FILE_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'file_unknown' };
+/** A cloud also gets fields, flags and tools later than their vendor. */
+export const FEATURE_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'feature_unknown' };
+/** The provider could serve the conversation if the client sent all of it. */
+export const THREAD_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'thread_unknown' };
 /** The silence may also be one request's large input or hidden reasoning. */
 export const STALLED: ProviderFailure = { cause: 'stalled', scope: 'caller', isCostly: true };
 export const STREAM_BROKEN: ProviderFailure = {
@@ -58,6 +62,11 @@ const FILE_ERRORS = [
   /Expected an ID that begins with '(?:assistant|file)/,
   // A Messages API without Anthropic's Files API.
   /\.source: Input tag 'file' found/,
+];
+const FEATURE_ERRORS = [
+  /Extra inputs are not permitted|does not match any of the expected tags/,
+  /invalid beta flag|for the `anthropic-beta` header/i,
+  /^(?:unknown_parameter|unsupported_parameter|unsupported_value) |Unrecognized request argument/,
 ];
 const CREDIT_CODE =
   /^(?:billing_|insufficient_quota$|credit_balance_)|(?:spend|usage)_limit_(?:exceeded|reached)$/;
@@ -120,11 +129,14 @@ export function failureOf(
     return { cause: status === 402 ? '402' : '429', scope: 'request', isLasting: true };
   }
   if (isOutOfCredit(status, error)) return OUT_OF_CREDIT;
+  if (code === 'thread_not_found') return THREAD_UNKNOWN;
   if (CONTEXT_ERRORS.some((one) => one.test(`${code} ${message}`))) return CONTEXT_UNKNOWN;
   const lacksFile = FILE_ERRORS.some((one) => one.test(`${code} ${message}`));
   if (lacksFile && status < 500) return FILE_UNKNOWN;
   const lacksModel = status === 404 || MODEL_ERRORS.some((one) => one.test(`${code} ${message}`));
   if (lacksModel && status < 500) return MODEL_UNKNOWN;
+  const lacksFeature = FEATURE_ERRORS.some((one) => one.test(`${code} ${message}`));
+  if (lacksFeature && status === 400) return FEATURE_UNKNOWN;
   if (status < 300) {
     if (CAPACITY_ERROR.test(code || type)) return { cause: 'error_event', scope: 'model' };
     if (REQUEST_ERROR.test(`${code} ${type}`)) return undefined;

@@ -10,6 +10,7 @@ import { quoted, Rejection } from '../../errors.js';
 import { invalid, type JsonObject } from '../../http/json-object.js';
 import { unpriced } from '../cost/unpriced.js';
 import type { Endpoint } from '../endpoints.js';
+import { prepareHistory } from './history.js';
 import { inputSize } from './input-size.js';
 import { type FallbackAttempt, NO_FALLBACKS, prepareFallbacks } from './refusal-fallbacks.js';
 import { type Content, inspectContent, toolName } from './request-content.js';
@@ -100,19 +101,26 @@ export function prepareRequest(
   { stored, modelNamed }: RequestContext,
 ): ModelRequest {
   const { price } = model;
-  if (price === undefined) throw unpriced(`The model ${quoted(model.name)}`);
-  if (body.get('background')) throw invalid('"background" is not supported: it cannot be killed.');
+  if (price === undefined)
+    throw unpriced(`The model ${quoted(model.name)}`).forFeature('model', model.name);
+  if (body.get('background'))
+    throw invalid('"background" is not supported: it cannot be killed.').forFeature(
+      'field',
+      'background',
+    );
   for (const key of FALLBACK_FIELDS[endpoint.dialect]) {
-    if (body.get(key) !== undefined) throw invalid(`"${key}" is not supported: name one model.`);
+    if (body.get(key) !== undefined)
+      throw invalid(`"${key}" is not supported: name one model.`).forFeature('field', key);
   }
+  prepareHistory(body, model.provider);
   const content = inspectContent(body);
   const { hasAudio, providerTools, otherModels } = content;
   if (endpoint.tool !== undefined) providerTools.add(endpoint.tool);
-  if (hasAudio && !price.isFree) throw unpriced('Audio');
+  if (hasAudio && !price.isFree) throw unpriced('Audio').forFeature('field', 'audio');
   for (const tool of providerTools) {
     if (model.providerTools.some((listed) => toolName(listed) === tool)) continue;
     const message = `The provider-run tool ${quoted(tool)} is not in this model's providerTools.`;
-    throw new Rejection('provider_tool_denied', message);
+    throw new Rejection('provider_tool_denied', message).forFeature('tool', tool);
   }
   const isStream = body.get('stream') ?? false;
   if (typeof isStream !== 'boolean') throw invalid('"stream" must be true or false.');
@@ -171,7 +179,8 @@ function advisorPrices(
   for (const [name, tool] of otherModels) {
     if (tool !== 'advisor') continue;
     const { price, providerModel = name } = modelNamed(name);
-    if (price === undefined) throw unpriced(`The advisor ${quoted(name)}`);
+    if (price === undefined)
+      throw unpriced(`The advisor ${quoted(name)}`).forFeature('model', name);
     if (providerModel !== name) throw invalid(`The advisor ${quoted(name)} must not be an alias.`);
     prices.set(name, price);
   }
@@ -247,7 +256,7 @@ function textIn(body: JsonObject, key: string): string | undefined {
 function tierOf(body: JsonObject, price: Price): string | undefined {
   const tier = body.get('speed') === 'fast' ? 'fast' : textIn(body, 'service_tier');
   if (price.isFree || price.hasTier(tier)) return tier;
-  throw unpriced(`The service tier ${quoted(tier ?? '')}`);
+  throw unpriced(`The service tier ${quoted(tier ?? '')}`).forFeature('tier', tier ?? '');
 }
 
 /** The request asks for spare capacity, so it can wait or be rejected at a healthy provider. */

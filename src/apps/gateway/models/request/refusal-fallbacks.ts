@@ -4,6 +4,7 @@
  */
 import type { Price } from '#pricing/price.js';
 import { isRecord } from '#runtime/json.js';
+import { supports } from '../../clouds/features.js';
 import type { Model, Provider } from '../../config/model.js';
 import { quoted } from '../../errors.js';
 import { invalid, type JsonObject } from '../../http/json-object.js';
@@ -56,12 +57,13 @@ export function prepareFallbacks(
     const model = servedBy(request.provider, modelNamed(entry.model));
     if (model === undefined) continue;
     const { price, outputCap = Infinity, providerModel: name = model.name } = model;
-    if (price === undefined) throw unpriced(`The fallback ${quoted(entry.model)}`);
+    if (price === undefined)
+      throw unpriced(`The fallback ${quoted(entry.model)}`).forFeature('model', model.name);
     const wanted = (entry['max_tokens'] as number | null | undefined) ?? request.outputTokens;
     const outputTokens = Math.min(wanted, outputCap);
     const tier = entry['speed'] === 'fast' ? 'fast' : request.tier;
     if (entry['speed'] === 'fast' && !price.isFree && !price.hasTier(tier)) {
-      throw unpriced(`Fast mode of the fallback ${quoted(entry.model)}`);
+      throw unpriced(`Fast mode of the fallback ${quoted(entry.model)}`).forFeature('tier', 'fast');
     }
     sent.push({ ...entry, model: name, ...(wanted > outputCap && { max_tokens: outputCap }) });
     attempts.push({ name, price, outputTokens, tier });
@@ -86,8 +88,7 @@ function isEntry(entry: unknown): entry is Entry {
   return isLimit && Object.keys(entry).every((key) => ENTRY_KEYS.includes(key));
 }
 
-/** Of the clouds, only Vertex AI has the feature. */
-function servedBy({ name, cloud }: Provider, model: Model): Model | undefined {
-  if (cloud !== undefined && cloud.type !== 'vertex') return undefined;
-  return (model.candidates ?? [model]).find(({ provider }) => provider.name === name);
+function servedBy(provider: Provider, model: Model): Model | undefined {
+  if (!supports(provider, FIELD)) return undefined;
+  return (model.candidates ?? [model]).find((one) => one.provider.name === provider.name);
 }

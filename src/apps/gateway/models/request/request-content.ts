@@ -41,6 +41,10 @@ const INLINE = new Set([
   'tool_search_output',
   'tool_addition',
   'tool_removal',
+  'configuration_update',
+  'clock_call',
+  'clock_call_output',
+  'fallback',
 ]);
 const IMAGES = new Set(['image', 'image_url', 'input_image', 'computer_screenshot']);
 const DOCUMENTS = new Set(['document', 'file', 'input_file']);
@@ -60,6 +64,8 @@ const CLIENT_TOOLS = new Set([
   'memory',
   'wait',
 ]);
+/** Tools whose `execution` says who runs them. */
+const EITHER_SIDE_TOOLS = new Set(['tool_search', 'video_read']);
 /** Request fields that refer to input stored at the provider. */
 const STORED_CONTEXT = ['previous_response_id', 'conversation', 'prompt', 'container', 'thread'];
 /** Request fields that enable a provider-run tool, and that tool's name. */
@@ -132,7 +138,7 @@ function visitParts(parts: unknown, content: Content): void {
   if (typeof parts !== 'object') return;
   for (const part of listOf(parts)) {
     if (!isRecord(part)) continue;
-    const { type, audio, tool } = part;
+    const { type, audio, tool, tools } = part;
     if (isRecord(audio) || (typeof type === 'string' && type.includes('audio'))) {
       content.hasAudio = true;
     }
@@ -140,7 +146,8 @@ function visitParts(parts: unknown, content: Content): void {
     visitParts(part['content'], content);
     visitParts(part['output'], content);
     visitParts(part['tool_changes'], content);
-    visitTools(part['tools'], content);
+    if (type === 'configuration_update' && isRecord(tools)) visitToolUpdate(tools, content);
+    else visitTools(tools, content);
     if (isRecord(tool)) visitTools(tool['definition'], content);
   }
 }
@@ -186,6 +193,22 @@ function visitTools(tools: unknown, content: Content): void {
   }
 }
 
+/** An operation or an entry of an unknown form counts as a provider-run tool of that name. */
+function visitToolUpdate(update: Json, content: Content): void {
+  for (const [operation, entries] of Object.entries(update)) {
+    if (operation === 'remove') continue;
+    if (operation !== 'add' && operation !== 'replace') content.providerTools.add(operation);
+    for (const { definition, reference, ...others } of listOf(entries).filter(isRecord)) {
+      visitTools(definition, content);
+      // A reference does not say who runs its tool. The definition did, and was checked.
+      for (const one of listOf(reference).filter(isRecord)) {
+        visitTools({ execution: 'client', ...one }, content);
+      }
+      if (Object.keys(others).length > 0) visitTools(others, content);
+    }
+  }
+}
+
 /** A choice can force a hosted tool. It names other tools only by type, without their settings. */
 function visitToolChoice(choice: unknown, content: Content): void {
   if (!isRecord(choice)) return;
@@ -217,7 +240,7 @@ function providerToolName(tool: Json): string | undefined {
   }
   const name = typeof type === 'string' ? toolName(type) : 'unnamed';
   if (name === 'shell' && (!isRecord(environment) || environment['type'] === 'local')) return;
-  if (name === 'tool_search' && execution === 'client') return;
+  if (EITHER_SIDE_TOOLS.has(name) && execution === 'client') return;
   return CLIENT_TOOLS.has(name) ? undefined : name;
 }
 

@@ -1,11 +1,11 @@
 /** The outbound client of a command that works on a setup, with the settings of its server. */
 import { join, resolve } from 'node:path';
-import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import { readAssignments } from '#cli/files/environment-file.js';
-import { hasCode, readText, whyUnreadable } from '#cli/files/private-file.js';
-import type { Variables } from '#cli/options/outbound-options.js';
-import { openOutboundFrom } from '#cli/options/outbound-settings.js';
 import type { OutboundClient } from '#http/outbound/client.js';
+import { ENVIRONMENT_FILE } from '../api/local-server.js';
+import { readAssignments } from '../files/environment-file.js';
+import { hasCode, readText, whyUnreadable } from '../files/private-file.js';
+import type { Variables } from './outbound-options.js';
+import { openOutboundFrom } from './outbound-settings.js';
 
 export interface SetupOutbound {
   readonly outbound: OutboundClient;

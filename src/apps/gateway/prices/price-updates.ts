@@ -1,0 +1,170 @@
+/** With `priceUpdates`, downloads prices daily and gives them to the active model table. */
+import { hash } from 'node:crypto';
+import { dirname, join } from 'node:path';
+import { whyUnreadable } from '#cli/files/private-file.js';
+import { STATUS_LIMITS } from '#client/catalog.js';
+import { BUNDLED_CATALOG } from '#pricing/catalog-file.js';
+import type { DownloadTask } from '#pricing/cpu-tasks.js';
+import type { ReviewedPrices } from '#pricing/download-review.js';
+import type { Log } from '#runtime/log/log.js';
+import { programFile } from '#runtime/program-file.js';
+import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
+import type { GatewayConfig } from '../config/config.js';
+import { DOWNLOAD_FILE, type Download, readDownload, saveDownload } from './saved-download.js';
+
+const CHECK_MS = 1_000;
+/** Doubles after each failure, up to an hour. */
+const RETRY_MS = 60_000;
+/** For the download and its review, which take a few seconds. */
+const TASK_MS = 120_000;
+
+export interface PriceStatus {
+  readonly source: 'bundled' | 'installed' | 'downloaded';
+  readonly datedAtMs: number;
+  readonly automatic: boolean;
+  readonly failures: number;
+  readonly error: string | undefined;
+  readonly skipped: readonly string[];
+}
+
+export class PriceUpdates {
+  private readonly path: string;
+  private digests = { catalogDigest: '', sourceDigest: '' };
+  private last: Download | undefined;
+  private failure: { count: number; reason: string; retryAtMs: number } | undefined;
+  private timer: Timer | undefined;
+  private pool: CpuPool | undefined;
+  private isClosed = false;
+
+  constructor(
+    private config: GatewayConfig,
+    usageDir: string,
+    private readonly clock: Clock,
+    private readonly log: Log,
+  ) {
+    this.path = join(usageDir, DOWNLOAD_FILE);
+  }
+
+  /** Undefined if no model uses the catalog. */
+  get status(): PriceStatus | undefined {
+    const { config, download, failure } = this;
+    if (!config.models.usesCatalog) return undefined;
+    const installedAtMs = config.catalog?.updatedAtMs;
+    const installed = installedAtMs === undefined ? 'bundled' : 'installed';
+    return {
+      source: download === undefined ? installed : 'downloaded',
+      datedAtMs: download?.atMs ?? installedAtMs ?? Date.parse(BUNDLED_CATALOG.publishedAt),
+      automatic: config.priceUpdates !== false,
+      failures: failure?.count ?? 0,
+      error: failure?.reason,
+      skipped: download?.skipped ?? [],
+    };
+  }
+
+  /** Applies the saved download. It does not wait for a new one. */
+  async start(): Promise<void> {
+    try {
+      this.last = await readDownload(this.path);
+      this.follow(this.config);
+    } catch (error) {
+      this.log.warn({ path: this.path, reason: whyUnreadable(error) }, 'Ignoring saved prices.');
+      this.last = undefined;
+      this.follow(this.config);
+    }
+    if (!this.isClosed) this.timer = repeat(this.clock, CHECK_MS, () => this.updateIfDue());
+  }
+
+  /** Call before a configuration serves its first call. */
+  follow(config: GatewayConfig): void {
+    const catalogDigest = digestOf([BUNDLED_CATALOG.version, config.catalog?.providers]);
+    const sourceDigest = digestOf(config.priceUpdates);
+    if (
+      catalogDigest !== this.digests.catalogDigest ||
+      sourceDigest !== this.digests.sourceDigest
+    ) {
+      this.digests = { catalogDigest, sourceDigest };
+      this.failure = undefined;
+    }
+    this.config = config;
+    config.models.useDownload(this.download?.providers ?? [], this.clock.wallMs());
+  }
+
+  /** Never rejects. */
+  async updateIfDue(): Promise<void> {
+    const { digests, clock, log } = this;
+    const { priceUpdates: source, models } = this.config;
+    if (source === false || !models.usesCatalog || !this.isDue()) return;
+    const isObsolete = (): boolean => this.isClosed || digests !== this.digests;
+    try {
+      const { providers, skipped: all } = await this.runTask(source);
+      if (isObsolete()) return;
+      const skipped = all.slice(0, STATUS_LIMITS.skipped).map(shortened);
+      const download = { providers, skipped, atMs: clock.wallMs(), ...digests };
+      // Saved first, so that a restart never changes prices.
+      await saveDownload(this.path, download);
+      if (isObsolete()) return;
+      this.config.models.useDownload(providers, clock.wallMs());
+      this.last = download;
+      this.failure = undefined;
+      log.info({ models: providers.flatMap((one) => one.models).length }, 'Downloaded prices.');
+      if (all.length > 0)
+        log.warn({ count: all.length, reasons: skipped.join('; ') }, 'Skipped doubtful prices.');
+    } catch (error) {
+      if (isObsolete()) return;
+      const count = (this.failure?.count ?? 0) + 1;
+      const reason = shortened((error as Error).message);
+      const retryAtMs = clock.monotonicMs() + Math.min(RETRY_MS * 2 ** (count - 1), HOUR_MS);
+      this.failure = { count, reason, retryAtMs };
+      log.warn({ reason }, 'Cannot update prices; keeping the previous ones.');
+    }
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    this.timer?.cancel();
+    await this.pool?.close();
+  }
+
+  /** The last download, if it applies to this configuration. */
+  private get download(): Download | undefined {
+    const { config, last, digests } = this;
+    return config.priceUpdates && last?.catalogDigest === digests.catalogDigest ? last : undefined;
+  }
+
+  private isDue(): boolean {
+    const { download, failure, clock } = this;
+    if (failure !== undefined) return clock.monotonicMs() >= failure.retryAtMs;
+    if (download?.sourceDigest !== this.digests.sourceDigest) return true;
+    // A date in the future comes from a clock that was wrong.
+    return Math.abs(clock.wallMs() - download.atMs) >= DAY_MS;
+  }
+
+  private async runTask(source: DownloadTask['source']): Promise<ReviewedPrices> {
+    const [configPath = ''] = this.config.sources.keys();
+    const task: DownloadTask = {
+      source,
+      setupDir: dirname(configPath),
+      installed: this.config.catalog,
+      previous: this.download?.providers ?? [],
+      nowMs: this.clock.wallMs(),
+    };
+    const deadline = new AbortController();
+    const timer = this.clock.schedule(() => deadline.abort(), TASK_MS);
+    this.pool ??= openCpuPool(programFile('pricing/cpu-tasks.js'), 1);
+    try {
+      return await this.pool.run('downloadPrices', task, deadline.signal);
+    } finally {
+      timer.cancel();
+    }
+  }
+}
+
+function digestOf(value: unknown): string {
+  return hash('sha256', JSON.stringify(value), 'base64url');
+}
+
+function shortened(reason: string): string {
+  return reason.slice(0, STATUS_LIMITS.reason).toWellFormed() || 'unknown error';
+}

@@ -1,0 +1,44 @@
+/** The last accepted download, which a gateway keeps in `--usage-dir` for its next start. */
+import { array, assert, literal, number, string, type } from 'superstruct';
+import { hasCode, readText } from '#cli/files/private-file.js';
+import { parseCatalogData } from '#pricing/catalog-data.js';
+import { saveCatalog } from '#pricing/catalog-file.js';
+import { CATALOG_PROVIDERS } from '#pricing/catalog-providers.js';
+import type { ReviewedPrices } from '#pricing/download-review.js';
+import { fromJson } from '#runtime/json.js';
+
+export const DOWNLOAD_FILE = 'downloaded-prices.json';
+const FORMAT = 1;
+
+export interface Download extends ReviewedPrices {
+  readonly atMs: number;
+  /** Identifies the installed catalog that it was compared with. It applies to no other. */
+  readonly catalogDigest: string;
+  readonly sourceDigest: string;
+}
+
+const savedFile = type({
+  format: literal(FORMAT),
+  atMs: number(),
+  catalogDigest: string(),
+  sourceDigest: string(),
+  skipped: array(string()),
+  providers: array(type({ id: string() })),
+});
+
+/** Undefined if there is no such file. Throws if it is damaged. */
+export async function readDownload(path: string): Promise<Download | undefined> {
+  try {
+    const file: unknown = fromJson(await readText(path));
+    assert(file, savedFile, 'it has another format');
+    const ids = CATALOG_PROVIDERS.filter((id) => file.providers.some((one) => one.id === id));
+    return { ...file, providers: parseCatalogData(file.providers, ids) };
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    throw error;
+  }
+}
+
+export function saveDownload(path: string, download: Download): Promise<void> {
+  return saveCatalog(path, `${JSON.stringify({ format: FORMAT, ...download })}\n`);
+}

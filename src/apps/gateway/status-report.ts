@@ -1,0 +1,51 @@
+/** Reports the state of the gateway's prices, and the features that it rejected. */
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+import type { Gateway } from './gateway.js';
+
+/** Callers can cause at most one write in this time. */
+const CHECK_MS = 3_000;
+/** The server shows a process's prices for 20 minutes. */
+const REFRESH_MS = 5 * 60_000;
+/** An older server lacks the route until it is upgraded. */
+const RETRY_MS = 30_000;
+const CALL_MS = 5_000;
+
+export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Clock): Timer {
+  const calls = new ServerCalls(access, clock);
+  const stopping = new AbortController();
+  let last = '';
+  let dueMs = 0;
+  const timer = repeat(clock, CHECK_MS, async () => {
+    const body = JSON.stringify(statusOf(gateway, clock.wallMs()));
+    if (body === last && clock.monotonicMs() < dueMs) return;
+    last = body;
+    const { status } = await calls.call('PUT', '/api/v1/catalog/status', {
+      body,
+      headers: gateway.process.headers(),
+      withinMs: CALL_MS,
+      isValidBody: () => true,
+      needsRoute: true,
+      signal: stopping.signal,
+    });
+    dueMs = clock.monotonicMs() + (status === 200 ? REFRESH_MS : RETRY_MS);
+  });
+  return {
+    cancel: () => {
+      timer.cancel();
+      stopping.abort();
+    },
+  };
+}
+
+function statusOf({ prices, config, modelState: { gaps } }: Gateway, nowMs: number): object {
+  const rejected = gaps.rejected.map(({ lastAtMs, ...feature }) => ({
+    lastAt: new Date(lastAtMs),
+    ...feature,
+  }));
+  if (prices.status === undefined) return { rejected };
+  const { datedAtMs, ...status } = prices.status;
+  const estimated = gaps.estimatedUnder(config.models.at(nowMs));
+  return { prices: { datedAt: new Date(datedAtMs), estimated, ...status }, rejected };
+}

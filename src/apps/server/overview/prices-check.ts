@@ -1,0 +1,91 @@
+/** The overview's problems about outdated prices. */
+import { calls, type SpendReport } from '#actors/calls/contract.js';
+import { catalogs, type ProcessPrices } from '#actors/catalog/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { MICROUSD_PER_DOLLAR, roundedText } from '#runtime/text/dollars.js';
+import { DAY_MS } from '#runtime/time/units.js';
+import type { OverviewContext } from './context.js';
+import { onHosts } from './host-list.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+type Context = Pick<OverviewContext, 'ask' | 'clock'>;
+
+const DAYS = 7;
+/** Less than this hardly moves a budget, and the first few calls prove nothing. */
+const MATERIAL = { share: 0.1, microusd: 5 * MICROUSD_PER_DOLLAR };
+const MODELS_MAX = 200;
+const NAMED_MAX = 5;
+/** A source that is down for a few hours needs no action. */
+const LASTING = { failures: 3, ageMs: 2 * DAY_MS };
+/** A spend report reads storage, which is too costly for every second. */
+const CACHED_MS = 10_000;
+
+const cache = new WeakMap<Ask, { readonly atMs: number; readonly report: SpendReport }>();
+
+export async function checkPrices(context: Context): Promise<{ problems: Problem[] }> {
+  const all = await context.ask(catalogs).prices();
+  return {
+    problems: [...failingUpdates(all, context.clock.wallMs()), ...(await estimates(all, context))],
+  };
+}
+
+function failingUpdates(all: readonly ProcessPrices[], nowMs: number): Problem[] {
+  const failing = all.filter(({ failures, source, datedAtMs }) => {
+    const isRecent = source === 'downloaded' && nowMs - datedAtMs < LASTING.ageMs;
+    return failures >= LASTING.failures && !isRecent;
+  });
+  const [oldest] = failing.sort((one, other) => one.datedAtMs - other.datedAtMs);
+  if (oldest === undefined) return [];
+  const day = new Date(oldest.datedAtMs).toISOString().slice(0, 10);
+  return [
+    {
+      code: 'price_updates_failing',
+      severity: 'warning',
+      title: `Price updates keep failing${onHosts(failing)}`,
+      detail: `Gateway ${oldest.name} keeps the prices of ${day}. The last error: ${oldest.error}.`,
+      nextStep:
+        'Let the gateway reach the source, or set priceUpdates in gateway.yaml to a mirror.',
+    },
+  ];
+}
+
+/** Counts only models that still lack a price, so that a fix ends it and cut streams cause none. */
+async function estimates(all: readonly ProcessPrices[], context: Context): Promise<Problem[]> {
+  const estimating = all.filter(({ estimated }) => estimated.length > 0);
+  if (estimating.length === 0) return [];
+  const names = new Set(estimating.flatMap(({ estimated }) => estimated));
+  const { items, total } = await weekOfSpend(context);
+  const affected = items
+    .filter(({ model = '', estimatedMicrousd }) => names.has(model) && estimatedMicrousd > 0)
+    .sort((one, other) => other.estimatedMicrousd - one.estimatedMicrousd);
+  const microusd = affected.reduce((sum, one) => sum + one.estimatedMicrousd, 0);
+  if (microusd < Math.max(MATERIAL.microusd, total.microusd * MATERIAL.share)) return [];
+  const percent = Math.round((100 * microusd) / total.microusd);
+  const named = affected.slice(0, NAMED_MAX).map(({ model }) => model);
+  const more = affected.length > NAMED_MAX ? ` and ${affected.length - NAMED_MAX} more` : '';
+  return [
+    {
+      code: 'prices_estimated',
+      severity: 'warning',
+      title: `${percent}% of the last week’s spend is estimated`,
+      detail:
+        `Calls to ${named.join(', ')}${more} were charged ${roundedText(microusd, 'microusd')} ` +
+        'without an exact price, so budgets can run out early or late.',
+      nextStep: estimating.every(({ automatic }) => automatic)
+        ? 'Add the prices of these models, with their tiers and tools, to the gateway’s price file.'
+        : 'Set priceUpdates: true in gateway.yaml, run `halo prices update`, or add the prices ' +
+          'to the gateway’s price file.',
+    },
+  ];
+}
+
+async function weekOfSpend({ ask, clock }: Context): Promise<SpendReport> {
+  const atMs = clock.monotonicMs();
+  const last = cache.get(ask);
+  if (last !== undefined && atMs - last.atMs < CACHED_MS) return last.report;
+  const report = await ask(calls).spend({ by: ['model'], filter: {}, days: DAYS, top: MODELS_MAX });
+  cache.set(ask, { atMs, report });
+  return report;
+}

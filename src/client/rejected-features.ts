@@ -1,0 +1,34 @@
+/** The list of rejected features, which gateways and servers bound in the same way. */
+import { DAY_MS } from '../runtime/time/units.js';
+import { STATUS_LIMITS } from './catalog.js';
+
+export const FEATURE_KINDS = ['tool', 'tier', 'model', 'field'] as const;
+export const REJECTIONS_KEPT_MS = 7 * DAY_MS;
+/** So that one caller cannot push the others off the list. */
+const PER_CALLER_MAX = 10;
+
+export interface RejectedFeature {
+  readonly kind: (typeof FEATURE_KINDS)[number];
+  readonly name: string;
+  readonly model: string;
+  readonly caller: string;
+  readonly lastAtMs: number;
+}
+
+/** Newest first, with one entry for each feature, model and caller. */
+export function recentRejections(
+  all: readonly RejectedFeature[],
+  nowMs: number,
+): RejectedFeature[] {
+  const byCaller = new Map<string, Set<string>>();
+  const kept: RejectedFeature[] = [];
+  for (const one of all.toSorted((first, second) => second.lastAtMs - first.lastAtMs)) {
+    if (kept.length === STATUS_LIMITS.rejected || nowMs - one.lastAtMs >= REJECTIONS_KEPT_MS) break;
+    const seen = byCaller.get(one.caller) ?? new Set();
+    const key = `${one.kind}\n${one.name}\n${one.model}`;
+    if (seen.has(key) || seen.size === PER_CALLER_MAX) continue;
+    byCaller.set(one.caller, seen.add(key));
+    kept.push(one);
+  }
+  return kept;
+}

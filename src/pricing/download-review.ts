@@ -1,0 +1,169 @@
+/**
+ * Chooses the prices that a gateway accepts from an unattended download. Each is compared with the
+ * installed catalog, never with an earlier download, so small changes cannot add up. Pure.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { ModelInfo } from '@pydantic/genai-prices';
+import { lostSuccessors, undoneChange } from './catalog-age.js';
+import { broadRules } from './catalog-changes.js';
+import { type CatalogData, parseCatalogData } from './catalog-data.js';
+import type { CatalogFile } from './catalog-file.js';
+import { CATALOG_PROVIDERS, REQUIRED_PROVIDERS } from './catalog-providers.js';
+import { ModelFamilies } from './model-family.js';
+import { type PriceChange, priceDoubts } from './price-doubts.js';
+import { sampleTimes } from './price-periods.js';
+import { PriceCatalog } from './published-prices.js';
+
+/** A model has cost a tenth of its predecessor. A change in units is a factor of a thousand. */
+const FAMILY_FACTOR_MAX = 100;
+
+type Listing = CatalogData[number];
+
+export interface ReviewBasis {
+  /** Undefined for the bundled catalog. */
+  readonly installed: CatalogFile | undefined;
+  /** What was last accepted. A skipped or missing model keeps these prices. */
+  readonly previous: CatalogData;
+  readonly nowMs: number;
+}
+
+export interface ReviewedPrices {
+  /** Only the models that are new, or whose prices differ from the installed ones. */
+  readonly providers: CatalogData;
+  /** One reason for each model or provider that was skipped. */
+  readonly skipped: readonly string[];
+}
+
+/** Throws an `Error` if the data as a whole is unusable. */
+export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPrices {
+  const review = new Review(basis);
+  const providers = CATALOG_PROVIDERS.map((id) => ({ id, models: review.modelsOf(id, source) }));
+  return {
+    providers: providers.filter(({ models }) => models.length > 0),
+    skipped: review.skipped,
+  };
+}
+
+class Review {
+  readonly skipped: string[] = [];
+  private readonly before: PriceCatalog;
+
+  constructor(private readonly basis: ReviewBasis) {
+    this.before = new PriceCatalog(basis.installed?.providers, basis.nowMs);
+  }
+
+  modelsOf(id: string, source: unknown): ModelInfo[] {
+    const previous = this.basis.previous.find((one) => one.id === id)?.models ?? [];
+    try {
+      const [listing] = parseCatalogData(source, [id], (reason) => this.skipped.push(reason));
+      if (listing === undefined) return previous;
+      this.requireCurrent(listing);
+      return this.accepted(listing, previous);
+    } catch (error) {
+      if (REQUIRED_PROVIDERS.includes(id)) throw error;
+      this.skipped.push(`${id}: ${(error as Error).message}`);
+      return previous;
+    }
+  }
+
+  /** A mirror that has stopped must not bring back old prices. */
+  private requireCurrent(listing: Listing): void {
+    const { id, models } = listing;
+    if (models.length === 0) {
+      if (REQUIRED_PROVIDERS.includes(id)) throw new Error(`it has no valid model of ${id}`);
+      return;
+    }
+    if (this.seemsNewer(listing)) return;
+    const invalid = this.before
+      .all(id)
+      .filter((model) => this.skipped.some((reason) => reason.startsWith(`${id}/${model.id}:`)));
+    const [sign] = lostSuccessors({ id, models: [...models, ...invalid] }, this.before);
+    if (sign !== undefined) throw new Error(`it is older than the installed catalog: it ${sign}`);
+  }
+
+  /** The data has no date, but catalogs grow. A renamed model counts once on each side. */
+  private seemsNewer({ id, models }: Listing): boolean {
+    const known = new Set(this.before.ids(id));
+    const listed = new Set(models.map((model) => model.id));
+    const added = [...listed].filter((model) => !known.has(model));
+    const missing = [...known].filter(
+      (model) =>
+        !listed.has(model) && this.before.listedEntry(id, model, new Date(this.basis.nowMs)),
+    );
+    return added.length > 0 && added.length >= missing.length;
+  }
+
+  private accepted(listing: Listing, previous: readonly ModelInfo[]): ModelInfo[] {
+    const { id } = listing;
+    const after = this.before.withDownload([listing]);
+    const families = new ModelFamilies(this.before.models(id));
+    const unchanged = new Set<string>();
+    const changed = new Map<string, ModelInfo>();
+    // Of two entries with one ID, the catalog uses the last.
+    for (const model of new Map(listing.models.map((one) => [one.id, one])).values()) {
+      try {
+        const changes = this.changesOf(id, model, after);
+        const [doubt] = changes.flatMap((change) =>
+          this.doubtsOf(change, listing, after, families),
+        );
+        if (doubt !== undefined) this.skipped.push(doubt);
+        else if (changes.length === 0) unchanged.add(model.id);
+        else changed.set(model.id, model);
+      } catch (error) {
+        // The library validates an entry only when it looks up a price.
+        this.skipped.push(`${id}/${model.id}: ${(error as Error).message}`);
+      }
+    }
+    this.removeBroadRules(listing, changed);
+    const kept = previous.filter((model) => !changed.has(model.id) && !unchanged.has(model.id));
+    return [...changed.values(), ...kept];
+  }
+
+  /** Includes announced prices and peak hours. */
+  private changesOf(provider: string, given: ModelInfo, after: PriceCatalog): PriceChange[] {
+    const { id: model } = given;
+    const known = this.before.all(provider).filter(({ id }) => id === model);
+    return sampleTimes([given, ...known], this.basis.nowMs)
+      .map((atMs) => ({
+        provider,
+        model,
+        before: this.before.listedEntry(provider, model, new Date(atMs)),
+        after: after.listedEntry(provider, model, new Date(atMs)),
+      }))
+      .filter((change) => !isDeepStrictEqual(change.before, change.after));
+  }
+
+  private doubtsOf(
+    change: PriceChange,
+    listing: Listing,
+    after: PriceCatalog,
+    families: ModelFamilies,
+  ): string[] {
+    const { before } = this;
+    const { provider, model } = change;
+    const now = new Date(this.basis.nowMs);
+    const doubts = priceDoubts(change);
+    if (change.before === undefined) {
+      const [relative] = families.relativesOf(model);
+      if (relative === undefined) return doubts;
+      const estimate = before.listedEntry(provider, relative, now);
+      return [...doubts, ...priceDoubts({ ...change, before: estimate }, FAMILY_FACTOR_MAX)];
+    }
+    // A provider can withdraw a price that it had announced.
+    if (this.seemsNewer(listing)) return doubts;
+    const predatesRelease = this.basis.installed?.predatesRelease ?? false;
+    const undone = undoneChange(change, { data: [listing], before, after, predatesRelease, now });
+    return undone === undefined ? doubts : [...doubts, `the data ${undone}`];
+  }
+
+  /** Repeats, because one broad rule can hide another. */
+  private removeBroadRules(listing: Listing, changed: Map<string, ModelInfo>): void {
+    for (let size = Infinity; changed.size > 0 && changed.size < size; ) {
+      size = changed.size;
+      const after = this.before.withDownload([{ id: listing.id, models: [...changed.values()] }]);
+      for (const { model, doubt } of broadRules(listing, this.before, after)) {
+        if (changed.delete(model)) this.skipped.push(doubt);
+      }
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/** Decides whether a change to one model's prices is plausible. */
+import type { PriceEntry } from './price-file.js';
+
+/** Providers have cut prices to a fifth. A change in units is a factor of a thousand. */
+const FACTOR_MAX = 10;
+
+export interface PriceChange {
+  readonly provider: string;
+  readonly model: string;
+  /** Absent for a new model. */
+  readonly before?: PriceEntry | undefined;
+  /** Absent if the model has lost its price. */
+  readonly after?: PriceEntry | undefined;
+}
+
+export function priceDoubts(
+  { provider, model, before, after }: PriceChange,
+  factorMax = FACTOR_MAX,
+): string[] {
+  const name = `${provider}/${model}`;
+  if (after === undefined) return [];
+  if (before === undefined) return after.input + after.output === 0 ? [`${name} is free`] : [];
+  const earlier = pricesIn(before);
+  return [...pricesIn(after)].flatMap(([kind, price]) => {
+    // A new tier is compared with the standard one. A free preview may get any price.
+    const old = (earlier.get(kind) ?? earlier.get(kind.replace(/^.*\./, ''))) || price;
+    const isNear = price <= old * factorMax && old <= price * factorMax;
+    return isNear ? [] : [`the ${kind} price of ${name} changes from $${old} to $${price}`];
+  });
+}
+
+/** Every price of an entry, by a path such as `tiers.flex.input`. */
+export function pricesIn(entry: object, prefix = ''): Map<string, number> {
+  return new Map(
+    Object.entries(entry).flatMap(([key, value]): [string, number][] => {
+      if (typeof value === 'object') return [...pricesIn(value, `${prefix}${key}.`)];
+      return key === 'above' ? [] : [[prefix + key, value]];
+    }),
+  );
+}

@@ -1,0 +1,11 @@
+import { isLoopback } from '#cli/options/option-values.js';
+
+/** Prices decide how fast budgets are used, so nothing on the network may change them. */
+export function isProtected(address: string): boolean {
+  if (!URL.canParse(address)) return false;
+  const { protocol, hostname, username, password } = new URL(address);
+  return (
+    username + password === '' &&
+    (protocol === 'https:' || (protocol === 'http:' && isLoopback(hostname)))
+  );
+}

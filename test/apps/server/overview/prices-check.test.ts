@@ -1,0 +1,43 @@
+/** When outdated prices are worth an administrator's attention. */
+import t from 'tap';
+import { checkPrices } from '#apps/server/overview/prices-check.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { DAY_MS } from '#runtime/time/units.js';
+
+async function codesFor(status: object, estimatedDollars = 0, totalDollars = 0): Promise<string[]> {
+  const healthy = {
+    name: 'g',
+    source: 'downloaded',
+    datedAtMs: Date.now(),
+    failures: 0,
+    estimated: [],
+  };
+  const actors = {
+    prices: async () => [healthy, { ...healthy, ...status }],
+    spend: async () => ({
+      items: [{ model: 'new', estimatedMicrousd: estimatedDollars * 1e6 }],
+      total: { microusd: totalDollars * 1e6 },
+    }),
+  };
+  const { problems } = await checkPrices({
+    ask: (() => actors) as unknown as Ask,
+    clock: systemClock,
+  });
+  return problems.map(({ code }) => code);
+}
+
+t.test('estimates are reported if they are material and still apply', async (t) => {
+  t.strictSame(await codesFor({ estimated: ['new'] }, 10, 100), ['prices_estimated']);
+  t.strictSame(await codesFor({ estimated: ['new'] }, 9, 100), []);
+  t.strictSame(await codesFor({ estimated: ['new'] }, 4, 4), []);
+  t.strictSame(await codesFor({ estimated: ['other'] }, 50, 100), []);
+});
+
+t.test('one process’s failures are reported once they last', async (t) => {
+  const datedAtMs = Date.now() - 3 * DAY_MS;
+  t.strictSame(await codesFor({ failures: 3, datedAtMs }), ['price_updates_failing']);
+  t.strictSame(await codesFor({ failures: 3, source: 'bundled' }), ['price_updates_failing']);
+  t.strictSame(await codesFor({ failures: 2, datedAtMs }), []);
+  t.strictSame(await codesFor({ failures: 9 }), []);
+});
