@@ -10,13 +10,16 @@ const USER_AGENT = /^claude-(cli|code)\//;
 const SHOWN_STATUS = 424;
 /** Begins the message with which it reports that a background task or a sub-agent has ended. */
 const WAKE_UP = /^(?:<system-reminder>\s*\[SYSTEM NOTIFICATION|<task-notification>)/;
+/** In the user agent of a turn from `/loop` or `ScheduleWakeup`, whose text looks like a user's. */
+const SCHEDULED = /\bworkload\/cron\b/;
 const HOOKED_TOOLS = /^(?:Bash|Read|Write|Edit|Glob|Grep)$/;
 
 export const gateway: GatewayPart = {
   isSender: (headers) => USER_AGENT.test(headers['user-agent'] ?? ''),
   sessionHeaders: ['x-claude-code-session-id'],
   promptIdOf: (headers) => headers['x-claude-code-prompt-id'],
-  isAutomaticTurn: (_, body) => isWakeUp(body.get('messages')),
+  isAutomaticTurn: (headers, body) =>
+    SCHEDULED.test(headers['user-agent'] ?? '') || isWakeUp(body.get('messages')),
 
   statusOf({ code, status }) {
     // Claude Code responds to this 401 by showing why its credential helper failed.

@@ -10,6 +10,8 @@ const SHOWN_STATUS = 400;
 /** Upgrade Required. After it, Codex replaces a WebSocket connection with HTTP. */
 const NO_WEBSOCKET = 426;
 const SESSION_ID = /^[0-9a-f-]{36}$/;
+/** The next turn of a `/goal`, or an automation that its schedule has started. */
+const AUTOMATIC_TRIGGER = /^(?:goal|automation_\w+_scheduled)$/;
 /** Codex has two bars for budgets. */
 const WINDOWS = ['primary', 'secondary'];
 const HOOKED_TOOLS = /^(?:exec_command|shell_command|apply_patch)$/;
@@ -35,7 +37,10 @@ export const gateway: GatewayPart = {
     return turn['root_turn_id'] ?? turn['turn_id'];
   },
   remoteUrlOf,
-  isAutomaticTurn: (headers) => turnOf(headers)['turn_trigger'] === 'goal',
+  isAutomaticTurn(headers) {
+    const { turn_trigger: trigger } = turnOf(headers);
+    return typeof trigger === 'string' && AUTOMATIC_TRIGGER.test(trigger);
+  },
   // Such as the thread that names a session.
   isSideThread(headers) {
     const { thread_source: source = 'user' } = turnOf(headers);

@@ -67,6 +67,21 @@ t.test('a call whose turn has ended is stopped', async (t) => {
   matches(t, await waiting, /aborted/);
 });
 
+t.test('the result of a background task starts no new prompt', async (t) => {
+  const { plugin, file } = await load(t);
+  writeFileSync(file, JSON.stringify({ gateway: {} }));
+  for (const [id, parts, expected] of [
+    ['first', [{}], 'first'],
+    ['result', [{ synthetic: true }], 'first'],
+    ['attachment', [{ synthetic: true }, {}], 'attachment'],
+  ] as const) {
+    const headers = {};
+    await plugin['chat.message']({ sessionID: 's' }, { message: { id }, parts });
+    await plugin['chat.headers']({ sessionID: 's' }, { headers });
+    t.strictSame(headers, { 'x-halo-prompt': expected });
+  }
+});
+
 t.test('a token is reused until the gateway rejects it', async (t) => {
   const { plugin, file } = await load(t);
   const seen: unknown[] = [];

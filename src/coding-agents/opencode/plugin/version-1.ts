@@ -44,8 +44,11 @@ export const Halos = async ({ client, directory, worktree }) => {
       if (type === 'session.idle') halos.end(properties.sessionID);
     },
 
-    'chat.message': ({ sessionID }, { message }) =>
-      halos.prompt(sessionID, message.id, !process.argv.includes('run')),
+    async 'chat.message'({ sessionID }, { message, parts = [] }) {
+      // The result of a background task continues the user's last prompt.
+      if (parts.length > 0 && parts.every(({ synthetic }) => synthetic)) return;
+      await halos.prompt(sessionID, message.id, !process.argv.includes('run'));
+    },
 
     async 'chat.headers'({ sessionID }, { headers }) {
       if (readSettings().gateway === undefined) return;

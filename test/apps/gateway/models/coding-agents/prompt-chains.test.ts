@@ -28,7 +28,20 @@ t.test('a wake-up and its sub-agents count toward the session’s last real prom
     t.equal(chains.rootOf(session, id, body), root, id);
 });
 
-t.test('the turns in which Codex pursues a goal count toward one prompt', async (t) => {
+t.test('Claude Code’s scheduled turns count toward the user’s last message', async (t) => {
+  const chains = new PromptChains();
+  for (const [id, workload, root] of [
+    ['loop', '', 'loop'],
+    ['tick-1', ', workload/cron', 'loop'],
+    ['tick-2', ', workload/cron', 'loop'],
+    ['message', '', 'message'],
+  ] as const) {
+    const headers = { 'user-agent': `claude-cli/2.1.358 (external, cli${workload})` };
+    t.equal(chains.rootOf('ann', id, turn('Check the build'), headers), root, id);
+  }
+});
+
+t.test('the turns of Codex’s goals and schedules count toward one prompt', async (t) => {
   const chains = new PromptChains();
   for (const [id, trigger, source, root] of [
     ['goal-1', 'goal', 'user', 'goal-1'],
@@ -36,6 +49,8 @@ t.test('the turns in which Codex pursues a goal count toward one prompt', async 
     ['goal-2', 'goal', 'user', 'goal-1'],
     ['message', 'user', 'user', 'message'],
     ['goal-3', 'goal', 'user', 'message'],
+    ['tick', 'automation_heartbeat_scheduled', 'user', 'message'],
+    ['click', 'automation_heartbeat_run_now', 'user', 'click'],
   ] as const) {
     const metadata = JSON.stringify({ turn_trigger: trigger, thread_source: source });
     t.equal(chains.rootOf('ann', id, turn(), { 'x-codex-turn-metadata': metadata }), root, id);
