@@ -1,4 +1,11 @@
-/** What a gateway reports about a secret in a tool result. */
+/** Per user. It fits a large `.env` file, but an agent that prints a vault cannot fill the log. */
+export const OPEN_FINDINGS_MAX = 100;
+/** Begins the ID of a finding, and of its notice. */
+export const FINDING_PREFIX = 'sec_';
+/** The `tool` of a secret in a user's text. No tool's name has a space. */
+export const USER_MESSAGE = 'a user message';
+
+/** What a gateway reports about a secret that a provider has received. */
 export interface FindingReport {
   readonly kind: string;
   readonly user?: string | undefined;
@@ -8,4 +15,12 @@ export interface FindingReport {
   readonly provider: string;
   /** The secret's SHA-256, in hex. It must not be stored or logged. */
   readonly digest: string;
+}
+
+/** All providers that have received a finding's secret. */
+export function providersText(finding: {
+  readonly provider: string;
+  readonly otherProviders?: readonly string[] | undefined;
+}): string {
+  return [finding.provider, ...(finding.otherProviders ?? [])].join(' and ');
 }

@@ -1,7 +1,7 @@
 /**
  * The findings actor.
  *
- * Owns the findings of secrets that gateways have seen in tool results. They are documents, so it
+ * Owns the findings of secrets that gateways have seen in model calls. They are documents, so it
  * follows no stream and keeps nothing in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';

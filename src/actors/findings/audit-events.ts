@@ -1,4 +1,4 @@
-/** Audit events for secrets in tool results. They hold no part of a secret. */
+/** Audit events for secrets in model calls. They hold no part of a secret. */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 
 const SUBJECT = {
@@ -9,14 +9,14 @@ const SUBJECT = {
 
 export const findingAuditEvents = {
   'finding.opened': {
-    when: 'A secret in a tool result reached a model provider. Recorded once per user and secret.',
+    when: 'A secret reached a model provider. Recorded once per user and secret.',
     by: ['gateway'],
     data: {
       ...SUBJECT,
       agent: 'the agent, or null',
       session: 'the client’s session ID, or null',
-      tool: 'the tool’s name, or null',
-      provider: 'the provider’s name',
+      tool: 'the tool’s name, `a user message`, or null',
+      provider: 'the first provider that received it',
     },
     sentence: 'A secret ({secretKind}) reached {provider}',
     restore: {

@@ -3,6 +3,7 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import { parseChoice } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { factsText, printable } from '#cli/program/console.js';
+import { providersText } from '#client/secret-findings.js';
 import { finding, RESOLUTIONS } from './schemas.js';
 
 const PATH = '/api/v1/secret-findings';
@@ -14,7 +15,7 @@ function findingText(one: Received<typeof finding>): string {
     ['finding', one.id],
     ['secret', one.kind + (one.hasMore ? ', and later ones that were not recorded' : '')],
     ['caller', [one.agent, one.user].filter(Boolean).join(' for ')],
-    ['sent', `from ${one.tool ?? 'a tool'} to ${one.provider} at ${one.foundAt}`],
+    ['sent', `from ${one.tool ?? 'a tool'} to ${providersText(one)} at ${one.foundAt}`],
   ]);
 }
 

@@ -1,4 +1,4 @@
-/** The findings actor's calls for secrets that gateways have seen in tool results. */
+/** The findings actor's calls for secrets that gateways have seen in model calls. */
 import type { Party } from '#audit/format/event.js';
 import type { FindingReport } from '#client/secret-findings.js';
 import type { KeyPage } from '#http/routes/paging.js';
@@ -15,6 +15,8 @@ export interface NoteFinding extends Omit<FindingReport, 'digest'> {
   readonly by: Party;
 }
 
+export type NoteOutcome = 'new' | 'known' | 'full';
+
 export interface CloseFinding extends ByAdmin {
   readonly id: string;
   readonly resolution: (typeof RESOLUTIONS)[number];
@@ -28,8 +30,8 @@ export const secretFindings = actor(
   {
     /** The open findings of all users, or of one. Sorted by ID, which keeps a user's together. */
     list: read<KeyPage & { readonly user?: string | undefined }, readonly Finding[]>(),
-    /** False if the user has had this finding before, or has too many open ones. */
-    note: write<NoteFinding, boolean>(),
+    /** With `full`, the user has too many open findings, and this one is not stored. */
+    note: write<NoteFinding, NoteOutcome>(),
     close: write<CloseFinding, Finding>(),
   },
 );

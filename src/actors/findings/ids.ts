@@ -1,11 +1,10 @@
 /** A finding's ID names its owner's documents, and has a keyed hash of the secret. */
 import { createHmac, hash } from 'node:crypto';
-import type { FindingReport } from '#client/secret-findings.js';
+import { FINDING_PREFIX, type FindingReport } from '#client/secret-findings.js';
 
-const PREFIX = 'sec_';
 const OWNER_LENGTH = 24;
 const HASH_LENGTH = 24;
-const FINDING_ID = new RegExp(`^${PREFIX}[0-9a-f]{${OWNER_LENGTH + HASH_LENGTH}}$`);
+const FINDING_ID = new RegExp(`^${FINDING_PREFIX}[0-9a-f]{${OWNER_LENGTH + HASH_LENGTH}}$`);
 
 export function isFindingId(text: string): boolean {
   return FINDING_ID.test(text);
@@ -18,11 +17,11 @@ export function ownerIdOf({ user, agent }: Pick<FindingReport, 'user' | 'agent'>
 }
 
 export function ownerIdIn(findingId: string): string {
-  return findingId.slice(PREFIX.length, PREFIX.length + OWNER_LENGTH);
+  return findingId.slice(FINDING_PREFIX.length, FINDING_PREFIX.length + OWNER_LENGTH);
 }
 
 export function findingIdOf(report: FindingReport, key: Uint8Array): string {
   const owner = ownerIdOf(report);
   const keyed = createHmac('sha256', key).update(`${owner} ${report.digest}`).digest('hex');
-  return PREFIX + owner + keyed.slice(0, HASH_LENGTH);
+  return FINDING_PREFIX + owner + keyed.slice(0, HASH_LENGTH);
 }

@@ -1,4 +1,4 @@
-/** Gateways report secrets in tool results. Their users and administrators close the findings. */
+/** Gateways report secrets in model calls. Their users and administrators close the findings. */
 import { array, optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
@@ -16,7 +16,7 @@ const PATH = '/api/v1/secret-findings';
 
 const reportFinding = defineRoute({
   operationId: 'reportSecretFinding',
-  summary: 'Report that a secret in a tool result has reached a model provider',
+  summary: 'Report that a secret has reached a model provider',
   method: 'POST',
   path: PATH,
   callers: ['gateway'],
@@ -29,7 +29,10 @@ const reportFinding = defineRoute({
     {
       status: 200,
       description: 'The result.',
-      body: fields({ isNew: yesOrNo('False if it is known, or its user has too many findings.') }),
+      body: fields({
+        isNew: yesOrNo('False if it is known, or its user has too many findings.'),
+        isFull: optional(yesOrNo('It was not stored, so report it again when it next appears.')),
+      }),
     },
   ],
   handle: async ({ body, caller }, { ask, findingIds }) => {
@@ -37,7 +40,8 @@ const reportFinding = defineRoute({
     const report = { ...body, user: body.user && canonicalUser(body.user) };
     const { digest: _, ...kept } = report;
     const noted = { ...kept, ids: findingIds(report), by: { type: 'gateway', id } };
-    return { status: 200, body: { isNew: await ask(secretFindings).note(noted) } };
+    const outcome = await ask(secretFindings).note(noted);
+    return { status: 200, body: { isNew: outcome === 'new', isFull: outcome === 'full' } };
   },
 });
 

@@ -1,4 +1,4 @@
-import { boolean, optional } from 'superstruct';
+import { array, boolean, optional } from 'superstruct';
 import { fields, name, textLike, time, userName, word } from '#http/schema/schema.js';
 
 export const RESOLUTIONS = ['rotated', 'harmless'] as const;
@@ -8,7 +8,7 @@ const origin = {
   user: optional(userName()),
   agent: optional(name('The agent that made the call. Absent for a device or an API key.')),
   session: optional(name('The client’s session ID.')),
-  tool: optional(name('The tool whose result contained the secret.')),
+  tool: optional(name('The tool whose result contained the secret, or `a user message`.')),
   provider: name('The provider that received it.'),
 };
 
@@ -22,6 +22,7 @@ export const findingReport = fields({
 export const finding = fields({
   id: findingId,
   ...origin,
+  otherProviders: optional(array(name('A further provider that received it.'))),
   foundAt: time('When a gateway first reported it.'),
   /** Set on a user's newest finding. */
   hasMore: optional(boolean()),

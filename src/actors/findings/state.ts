@@ -2,18 +2,20 @@
  * The stored findings: for each owner, one document with the open ones, and one with the IDs of
  * the closed ones. Lists read only the first kind, which most users do not have.
  */
+
+import { OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import { problemError } from '#runtime/problem.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { CloseFinding, Finding, NoteFinding } from './contract.js';
+import type { CloseFinding, Finding, NoteFinding, NoteOutcome } from './contract.js';
 import { ownerIdIn, ownerIdOf } from './ids.js';
 import { findingProblems } from './problems.js';
 
-/** Nobody acts on a longer list, and an agent that prints a vault must not fill the audit log. */
-export const OPEN_MAX = 20;
+/** More than a gateway usually has. */
+const OTHER_PROVIDERS_MAX = 16;
 const CLOSED_MAX = 1_000;
 /** A document of closed findings lasts this long after its last change. */
 const CLOSED_KEPT_MS = 400 * DAY_MS;
@@ -41,17 +43,23 @@ export async function listFindings(
     .slice(0, limit);
 }
 
-export function noteFinding(unit: OpenUnitOfWork, { ids, by, ...report }: NoteFinding): boolean {
+export function noteFinding(
+  unit: OpenUnitOfWork,
+  { ids, by, ...report }: NoteFinding,
+): NoteOutcome {
   const [id] = ids;
   const owner = ownerIdIn(id);
   const open = OPEN.get(unit, owner) ?? [];
-  const known = [...open.map((one) => one.id), ...(CLOSED.get(unit, owner) ?? [])];
-  if (ids.some((one) => known.includes(one))) return false;
-  const newest = open.at(-1);
-  if (newest !== undefined && open.length >= OPEN_MAX) {
-    const marked = [...open.slice(0, -1), { ...newest, hasMore: true }];
-    if (!newest.hasMore) OPEN.put(unit, owner, marked);
-    return false;
+  const known = open.find((one) => ids.includes(one.id));
+  if (known !== undefined) {
+    const updated = withProvider(known, report.provider);
+    if (updated !== known) OPEN.put(unit, owner, open.with(open.indexOf(known), updated));
+    return 'known';
+  }
+  if (CLOSED.get(unit, owner)?.some((one) => ids.includes(one))) return 'known';
+  if (open.length >= OPEN_FINDINGS_MAX) {
+    if (!open.some(({ hasMore }) => hasMore)) OPEN.put(unit, owner, markedIncomplete(open));
+    return 'full';
   }
   // The client chooses these two.
   const session = report.session && unit.evidence.mask('session', report.session);
@@ -69,7 +77,18 @@ export function noteFinding(unit: OpenUnitOfWork, { ids, by, ...report }: NoteFi
     provider: report.provider,
   };
   unit.evidence.record({ kind: 'finding.opened', by, data });
-  return true;
+  return 'new';
+}
+
+function withProvider(finding: Finding, provider: string): Finding {
+  const { otherProviders = [] } = finding;
+  const isListed = finding.provider === provider || otherProviders.includes(provider);
+  if (isListed || otherProviders.length >= OTHER_PROVIDERS_MAX) return finding;
+  return { ...finding, otherProviders: [...otherProviders, provider] };
+}
+
+function markedIncomplete(open: readonly Finding[]): Finding[] {
+  return open.map((one) => (one === open.at(-1) ? { ...one, hasMore: true } : one));
 }
 
 export function closeFinding(unit: OpenUnitOfWork, input: CloseFinding): Finding {
@@ -82,7 +101,7 @@ export function closeFinding(unit: OpenUnitOfWork, input: CloseFinding): Finding
   }
   const others = open.filter((one) => one !== finding);
   if (others.length === 0) unit.deleteDocument(OPEN.key(owner));
-  else OPEN.put(unit, owner, others);
+  else OPEN.put(unit, owner, finding.hasMore ? markedIncomplete(others) : others);
   const closed = [...(CLOSED.get(unit, owner) ?? []), id].slice(-CLOSED_MAX);
   CLOSED.put(unit, owner, closed);
   const data = { finding: id, secretKind: finding.kind, user: finding.user ?? null, resolution };

@@ -208,12 +208,12 @@ export class GatewayMetrics {
       ),
       counter(
         'halo_gateway_secret_scan_bytes_total',
-        'Bytes of new tool results that were scanned for secrets, or skipped.',
+        'Bytes of new tool results and user text that were scanned for secrets, or skipped.',
         by('outcome', Object.entries(readings.secretScans)),
       ),
       counter(
         'halo_gateway_secret_reports_total',
-        'Reports of secrets in tool results that were sent, are to be retried, or were dropped.',
+        'Reports of secrets that were sent, are to be retried, or were dropped.',
         by('outcome', Object.entries(readings.findings)),
       ),
       counter(

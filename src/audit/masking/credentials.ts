@@ -21,16 +21,37 @@ const TOKEN = new RegExp(alternativesOf(CREDENTIAL_FORMS.map(([, pattern]) => pa
 const ISSUERS = CREDENTIAL_FORMS.map(
   ([issuer, pattern]) => [issuer, new RegExp(`^${pattern}`)] as const,
 );
-/** Within a word, a prefix is a coincidence. Escapes and color codes do not count as a word. */
-const IN_WORD = /(?<!\\[nrt]|\\u00[\da-fA-F]{2}|%[0-9A-F]{2}|\[[\d;]*[mK])(?<=\w|\w-)$/;
+/** Within a word, a prefix is a coincidence. Escapes, colors and grep's `12-` are no words. */
+const IN_WORD =
+  /(?<!\\[nrt]|\\u00[\da-fA-F]{2}|%[0-9A-F]{2}|\[[\d;]*[mK]|(?:\b|\\n)\d+-)(?<=\w|\w-)$/;
 const CONTEXT_LENGTH = 48;
 
-/** An AWS secret key has no prefix, so only its name identifies it. */
+/** An AWS secret key has no prefix, so its name identifies it, or a key ID close to it. */
 const AWS_SECRET =
   /secret_?access_?key[\s\\"':=>,]+(?:value[\s\\"':]+)?([a-z0-9/+]{40})(?![\w/+])/gi;
 /** Covers the name, and the padding of a table or the indentation of a manifest. */
 const AWS_CONTEXT_LENGTH = 96;
 const AWS_SECRET_LENGTH = 40;
+/** Both letter cases, which a commit's hash lacks. */
+const AWS_SECRET_SHAPE = /^(?=.*[a-z])(?=.*[A-Z])[A-Za-z0-9/+]{40}$/;
+const AWS_KEY_ID = /A[KS]IA[A-Z0-9]{16}(?!\w)(?<!EXAMPLE)/;
+/** The two halves of a pair are at most a few lines apart. */
+const AWS_PAIR_DISTANCE = 200;
+
+/** The encoded length of the shortest token. */
+const BASE64_LENGTH_MIN = 32;
+/** Fits a private key or a service account. Longer values are files, such as source maps. */
+const BASE64_LENGTH_MAX = 16_384;
+/** Text has no high bits, which rules out nearly all hashes and names without decoding them. */
+const BASE64_OF_TEXT = /^(?:[C-Za-f][A-HQ-Xg-nw-z0-3][ABEFIJMNQRUVYZcdghklopstwx014589][\w+/]){8}/;
+
+/** From the `://` of a URL with a password. Variables and templates have other characters. */
+const URL_WITH_PASSWORD = /:\/\/([\w.%+~@-]{0,128}):([\w.%+~!&=^*$-]{8,256})@([\w.-]{1,253})/y;
+/** Includes a name without a dot, such as that of a service in a Compose file. */
+const LOCAL_HOST = /^[^.]*$|^(?:127|0)\.|\.(?:localhost|local|test|invalid|docker\.internal)$/i;
+const PASSWORD_PLACEHOLDER = /^[$%*]|p(?:a|%40|4)ss|pwd|secret|token|changeme/i;
+/** Passwords are shorter than tokens, and people choose some of them. */
+const PASSWORD_CHANGES_MIN = 3;
 
 const KEY_MARKER = ' PRIVATE KEY';
 const KEY_HEADER = /^-----BEGIN (?:RSA |DSA |EC |OPENSSH |PGP )?PRIVATE KEY(?: BLOCK)?-----/;
@@ -39,11 +60,14 @@ const KEY_WINDOW_LENGTH = 800;
 const KEY_LINE = /[A-Za-z0-9+/]{60,}/g;
 /** A key's first line begins within this distance of its header. */
 const KEY_GAP_MAX = 300;
+/** The start of an OpenSSH key whose cipher is not `none`. */
+const OPENSSH_WITH_PASSPHRASE = /^b3BlbnNzaC1rZXktdjEAAAAA(?!BG5vbm)/;
 
 const PLACEHOLDER =
   /example|sample|dummy|fake|placeholder|redacted|your|[_-]test[_-]|xxxx|abcdef|123456|(.)\1{7}/i;
 /** Examples in vendors' documentation that look random. */
-const DOCUMENTED = /16C7e42F292c6912E7710c838347Ae178B4a|1B4a2e77838347a7E420ce178F2E7c69/;
+const DOCUMENTED =
+  /16C7e42F292c6912E7710c838347Ae178B4a|1B4a2e77838347a7E420ce178F2E7c69|Eby8vdM02xNOcqFlqUw/;
 /** Random text changes between digits, capitals and small letters at least this often. */
 const CLASS_CHANGES_MIN = 6;
 const CLASS_CHANGE = /\d(?=[A-Za-z])|[a-z](?=[A-Z\d])|[A-Z](?=[a-z\d])/g;
@@ -51,37 +75,78 @@ const CLASS_CHANGE = /\d(?=[A-Za-z])|[a-z](?=[A-Z\d])|[A-Z](?=[a-z\d])/g;
 /** Takes time in proportion to the text, and stops after `countMax` different credentials. */
 export function findCredentials(text: string, countMax: number): Credential[] {
   const found = new Map<string, Credential>();
-  for (const search of [tokensIn, privateKeysIn]) {
-    for (const credential of search(text)) {
-      found.set(credential.value, credential);
-      if (found.size >= countMax) return [...found.values()];
-    }
+  for (const credential of credentialsIn(text, true)) {
+    // A token that serves as a URL's password keeps the name of its issuer.
+    if (!found.has(credential.value)) found.set(credential.value, credential);
+    if (found.size >= countMax) break;
   }
   return [...found.values()];
 }
 
-function* tokensIn(text: string): Generator<Credential> {
+interface Run {
+  readonly start: number;
+  readonly end: number;
+}
+
+function* credentialsIn(text: string, decodes: boolean): Generator<Credential> {
   for (let run = nextRun(text, 0); run !== undefined; run = nextRun(text, run.end)) {
-    const { start, end } = run;
-    for (const match of allMatches(text.slice(start, end), TOKEN)) {
-      const at = start + match.index;
-      // A sentence can end right after a token.
-      const value = match[0].replace(/\.+$/, '');
-      if (IN_WORD.test(text.slice(Math.max(0, at - CONTEXT_LENGTH), at))) continue;
-      if (!looksRandom(value)) continue;
-      const [issuer] = ISSUERS.find(([, form]) => form.test(value)) ?? [];
-      if (issuer !== undefined) yield { kind: `${issuer} token`, value };
+    const word = text.slice(run.start, run.end);
+    for (const match of allMatches(word, TOKEN)) {
+      const token = tokenAt(text, run.start + match.index, match[0]);
+      if (token !== undefined) yield token;
     }
-    if (end - start < AWS_SECRET_LENGTH) continue;
-    const named = text.slice(Math.max(0, start - AWS_CONTEXT_LENGTH), end);
-    for (const [, value = ''] of allMatches(named, AWS_SECRET)) {
-      if (looksRandom(value)) yield { kind: 'AWS secret key', value };
-    }
+    if (word.length < BASE64_LENGTH_MIN) continue;
+    // A run can be `NAME=value`, and a value can end with two signs of padding.
+    const value = word.slice(word.lastIndexOf('=', word.length - 3) + 1);
+    if (word.length >= AWS_SECRET_LENGTH) yield* awsSecretsAt(text, run, value);
+    if (!decodes || value.length > BASE64_LENGTH_MAX || !BASE64_OF_TEXT.test(value)) continue;
+    const decoded = Buffer.from(value, 'base64').toString('latin1');
+    yield* credentialsIn(decoded, false);
+    // In a Kubernetes secret, the name is not encoded.
+    yield* namedAwsSecrets(textBefore(text, run.end - value.length, AWS_CONTEXT_LENGTH) + decoded);
+  }
+  yield* privateKeysIn(text);
+  yield* urlPasswordsIn(text);
+}
+
+function textBefore(text: string, at: number, length: number): string {
+  return text.slice(Math.max(0, at - length), at);
+}
+
+function tokenAt(text: string, at: number, match: string): Credential | undefined {
+  // A sentence can end right after a token.
+  const value = match.replace(/(?<!\.)\.+$/, '');
+  if (IN_WORD.test(textBefore(text, at, CONTEXT_LENGTH)) || !looksRandom(value)) return undefined;
+  const [issuer] = ISSUERS.find(([, form]) => form.test(value)) ?? [];
+  return issuer === undefined ? undefined : { kind: `${issuer} token`, value };
+}
+
+function awsSecretsAt(text: string, { start, end }: Run, value: string): Credential[] {
+  if (value.length === AWS_SECRET_LENGTH && AWS_SECRET_SHAPE.test(value)) {
+    const around = text.slice(Math.max(0, start - AWS_PAIR_DISTANCE), end + AWS_PAIR_DISTANCE);
+    if (AWS_KEY_ID.test(around) && looksRandom(value)) return [{ kind: 'AWS secret key', value }];
+  }
+  return namedAwsSecrets(text.slice(Math.max(0, start - AWS_CONTEXT_LENGTH), end));
+}
+
+function namedAwsSecrets(text: string): Credential[] {
+  return allMatches(text, AWS_SECRET)
+    .map(([, value = '']) => ({ kind: 'AWS secret key', value }))
+    .filter(({ value }) => looksRandom(value));
+}
+
+function* urlPasswordsIn(text: string): Generator<Credential> {
+  for (let at = text.indexOf('://'); at >= 0; at = text.indexOf('://', at + 1)) {
+    URL_WITH_PASSWORD.lastIndex = at;
+    const [, user, value, host = ''] = URL_WITH_PASSWORD.exec(text) ?? [];
+    if (value === undefined || value === user || LOCAL_HOST.test(host)) continue;
+    if (PLACEHOLDER.test(value) || PASSWORD_PLACEHOLDER.test(value)) continue;
+    if (changesClassOften(value, PASSWORD_CHANGES_MIN)) yield { kind: 'URL password', value };
   }
 }
 
 /** The next run of at least `RUN_LENGTH_MIN` of the characters that tokens consist of. */
-function nextRun(text: string, from: number): { start: number; end: number } | undefined {
+function nextRun(text: string, from: number): Run | undefined {
   let start = from;
   while (start + RUN_LENGTH_MIN <= text.length) {
     let at = start + RUN_LENGTH_MIN - 1;
@@ -104,7 +169,7 @@ function isRunCharacter(text: string, at: number): boolean {
 /** A key is known by its first two lines, whatever a tool has printed around them. */
 function* privateKeysIn(text: string): Generator<Credential> {
   for (let at = text.indexOf(KEY_MARKER); at >= 0; at = text.indexOf(KEY_MARKER, at + 1)) {
-    const before = text.slice(Math.max(0, at - CONTEXT_LENGTH), at);
+    const before = textBefore(text, at, CONTEXT_LENGTH);
     const start = at - before.length + before.lastIndexOf('-----BEGIN');
     const window = text.slice(start, start + KEY_WINDOW_LENGTH);
     const [header] = KEY_HEADER.exec(window) ?? [];
@@ -116,6 +181,7 @@ function* privateKeysIn(text: string): Generator<Credential> {
     const lines = allMatches(body, KEY_LINE).slice(0, 2);
     if (body.includes('ENCRYPTED') || (lines[0]?.index ?? Infinity) > KEY_GAP_MAX) continue;
     const value = lines.map(([line]) => line).join('');
+    if (OPENSSH_WITH_PASSPHRASE.test(value)) continue;
     if (changesClassOften(value)) yield { kind: 'private key', value };
   }
 }
@@ -124,6 +190,6 @@ function looksRandom(value: string): boolean {
   return !PLACEHOLDER.test(value) && !DOCUMENTED.test(value) && changesClassOften(value);
 }
 
-function changesClassOften(value: string): boolean {
-  return allMatches(value, CLASS_CHANGE).length >= CLASS_CHANGES_MIN;
+function changesClassOften(value: string, countMin = CLASS_CHANGES_MIN): boolean {
+  return allMatches(value, CLASS_CHANGE).length >= countMin;
 }

@@ -35,6 +35,8 @@ const FORMS: readonly Form[] = [
   ['Figma', 'fig[dou][a-z]?_[\\w-]{40,200}'],
   ['Flutterwave', 'FLWSECK(?:_TEST)?-[A-Za-z0-9]{12,64}'],
   ['Fly.io', 'f(?:m1[ar]|m2|o1)_[\\w+/=-]{40,2048}'],
+  // An installation token is `ghs_APPID_JWT`.
+  ['GitHub', 'ghs_[A-Za-z0-9]{1,32}_[\\w.-]{36,8192}'],
   ['GitHub', 'gh[oprsu]_[A-Za-z0-9]{36,255}'],
   ['GitHub', 'github_pat_\\w{22,255}'],
   ['GitLab', 'gl(?:agent|cbt|dt|ffct|ft|imt|oas|pat|ptt|rt|soat|wt)-[\\w.-]{20,300}'],
@@ -70,7 +72,7 @@ const FORMS: readonly Form[] = [
   ['ReadMe', 'rdme_[a-z0-9]{36,80}'],
   ['Replicate', 'r8_[A-Za-z0-9]{32,64}'],
   ['RubyGems', 'rubygems_[a-f0-9]{48}'],
-  ['SendGrid', 'SG\\.[\\w=.-]{32,128}'],
+  ['SendGrid', 'SG\\.[\\w=.-]{32,128}', AMBIGUOUS],
   ['Sentry', 'sntry[su]_[\\w+/=]{40,512}'],
   ['Shippo', 'shippo_(?:live|test)_[a-fA-F0-9]{40}'],
   ['Shopify', 'shp(?:at|ca|pa|ss)_[A-Za-z0-9]{32,64}'],
@@ -92,13 +94,16 @@ const FORMS: readonly Form[] = [
   ['Yandex', 'AQVN[\\w-]{35,38}'],
 ];
 
-/** The parts of ambiguous forms that only a credential has. */
+/** The parts of ambiguous forms that only a credential has, and secrets with what precedes them. */
 const NARROWED_FORMS: readonly Form[] = [
   ['Anthropic', 'sk-ant-[a-z]{3,5}[0-9]{2}-[\\w-]{40,255}'],
   ['OpenAI', 'sk-(?:admin|proj|svcacct)-[\\w-]{40,255}'],
   ['OpenAI', 'sk-[A-Za-z0-9]{20}T3BlbkFJ[A-Za-z0-9]{20}'],
   ['OpenRouter', 'sk-or-v1-[a-f0-9]{64}'],
   ['New Relic', 'NRAK-[A-Z0-9]{27}'],
+  ['SendGrid', 'SG\\.[\\w-]{22}\\.[\\w-]{43}'],
+  ['Slack webhook', 'hooks\\.slack\\.com/services/T[A-Z0-9]{8,12}/B[A-Z0-9]{8,12}/\\w{24}'],
+  ['Azure storage', 'AccountKey=[A-Za-z0-9+/]{86}=='],
   ['Square', 'sq0(?:atp|csp)-[\\w-]{22,64}'],
 ];
 

@@ -18,7 +18,7 @@ function note({ ask }: BackendReplica, user: string, secret: string, keys = [OLD
   return ask(secretFindings).note({ ...kept, ids, by: { type: 'gateway', id: 'gw_1' } });
 }
 
-function list({ ask }: BackendReplica, user?: string, after = '', limit = 100) {
+function list({ ask }: BackendReplica, user?: string, after = '', limit = 200) {
   return ask(secretFindings).list({ user, after, limit });
 }
 
@@ -27,28 +27,35 @@ onEachBackend(
   WANTED,
   async (one, two, t) => {
     const first = await Promise.all([note(one, 'ann', 'a'), note(two, 'ann', 'a')]);
-    t.strictSame(first.sort(), [false, true]);
-    t.equal(await note(two, 'ann', 'a', [NEW_KEY, OLD_KEY]), false);
-    t.equal(await note(two, 'bob', 'a'), true);
+    t.strictSame(first.sort(), ['known', 'new']);
+    t.equal(await note(two, 'ann', 'a', [NEW_KEY, OLD_KEY]), 'known');
+    t.equal(await note(two, 'bob', 'a'), 'new');
     t.equal((await list(one)).length, 2);
   },
 );
 
 onEachBackend(
-  'a user has at most 20 open findings, and pages omit none',
+  'a full list says so until it is empty, and pages omit no finding',
   WANTED,
   async (one, two, t) => {
-    for (let index = 0; index < 22; index += 1) await note(one, 'ann', `${index}`);
+    for (let index = 0; index < 100; index += 1) await note(one, 'ann', `${index}`);
+    t.equal(await note(two, 'ann', 'late'), 'full');
     for (const user of ['bob', 'cy', 'di']) await note(one, user, 'a');
     const own = await list(two, 'ann');
-    t.strictSame([own.length, own.filter(({ hasMore }) => hasMore).length], [20, 1]);
+    t.strictSame([own.length, own.filter(({ hasMore }) => hasMore).length], [100, 1]);
     const paged = [];
     for (let page = await list(two, undefined, '', 2); page.length > 0; ) {
       paged.push(...page);
       page = await list(two, undefined, page.at(-1)!.id, 2);
     }
-    t.equal(paged.length, 23);
+    t.equal(paged.length, 103);
     t.strictSame(paged, await list(two));
+    const { id } = own.find(({ hasMore }) => hasMore)!;
+    await one
+      .ask(secretFindings)
+      .close({ id, resolution: 'harmless', by: { type: 'admin', id: 'a' } });
+    t.equal((await list(two, 'ann')).filter(({ hasMore }) => hasMore).length, 1);
+    t.equal(await note(two, 'ann', 'late'), 'new');
   },
 );
 
@@ -67,7 +74,7 @@ onEachBackend(
       (await send(secret, 'POST', `${path}/${id}/close`, { resolution: 'rotated' })).status;
     const [ofBob] = await list(one, 'bob');
     t.strictSame([await close(ofBob!.id), await close(items[0].id)], [404, 200]);
-    t.equal(await note(one, 'ann', 'a'), false);
+    t.equal(await note(one, 'ann', 'a'), 'known');
     t.strictSame(await list(one), [ofBob]);
   },
 );

@@ -16,8 +16,8 @@ testWithRelease(t, RELEASE_1_4, 'it shares findings, also after a rollback', asy
   const old = await HaloServer.start(cluster.installation, cluster.storage(), [], program);
   t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
   const { token } = (await old.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
-  const report = async (server: HaloServer, digit: string) => {
-    const body = { user: 'ann', kind: 'npm token', provider: 'mock', digest: digit.repeat(64) };
+  const report = async (server: HaloServer, digit: string, provider = 'mock') => {
+    const body = { user: 'ann', kind: 'npm token', provider, digest: digit.repeat(64) };
     return (await server.call('POST', PATH, { token, body })).json.isNew;
   };
   const list = async (server: HaloServer) => (await server.admin('GET', PATH)).json.items;
@@ -30,7 +30,11 @@ testWithRelease(t, RELEASE_1_4, 'it shares findings, also after a rollback', asy
   const closing = current.admin('POST', `${PATH}/${closed.id}/close`, { resolution: 'rotated' });
   matches(t, await closing, { status: 200 });
 
+  for (const digit of 'abc')
+    await Promise.all([report(current, digit, 'spare'), report(current, digit, 'spare')]);
+  matches(t, await list(current), Array(2).fill({ provider: 'mock', otherProviders: ['spare'] }));
+
   await current.stop('SIGTERM');
   for (const digit of 'abc') t.equal(await report(old, digit), false);
-  t.strictSame(await list(old), open);
+  matches(t, await list(old), open);
 });

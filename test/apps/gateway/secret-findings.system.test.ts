@@ -7,6 +7,7 @@ import { GatewaySite, spawnPatientGateway, WITHIN_MS } from '../../fixtures/gate
 import { StandIn } from '../../fixtures/gateway/stand-in.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
+import { freePort } from '../../fixtures/postgres/server.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 
 const site = await GatewaySite.start(t, {}, 2);
@@ -50,7 +51,9 @@ function longId(index: number): string {
 async function findingsOf(user: string, count: number): Promise<any[]> {
   let items: any[] = [];
   const hasAll = async () => {
-    ({ items } = (await servers[1]!.admin('GET', `/api/v1/secret-findings?user=${user}`)).json);
+    ({ items } = (
+      await servers[1]!.admin('GET', `/api/v1/secret-findings?user=${user}&limit=200`)
+    ).json);
     return items.length >= count;
   };
   await eventually(hasAll, WITHIN_MS, 'the findings');
@@ -80,13 +83,13 @@ t.test('each API’s new results are scanned once, and forwarded unchanged', asy
   t.equal(plain.metric(SCANNED, { outcome: 'scanned' }), 0, 'nothing without the key');
 });
 
-t.test('a repeated short ID hides nothing, and a denied call reports nothing', async (t) => {
+t.test('a repeated ID hides nothing, and a denied call reports nothing', async (t) => {
   const gateway = await site.gateway(t, { config });
   const { user, credential } = await site.device();
   const send = (name: string) =>
     gateway.call(
       credential,
-      conversation('chat', [gitHubToken(name)], () => 'call_0'),
+      conversation('chat', [gitHubToken(name)], () => 'functions.read_file:0'),
     );
   await site.setLimit(user, 0);
   t.not((await send('denied')).outcome, '200');
@@ -94,6 +97,64 @@ t.test('a repeated short ID hides nothing, and a denied call reports nothing', a
   for (const name of ['first', 'second']) await send(name);
   await findingsOf(user, 2);
   t.equal(gateway.metric(SCANNED, { outcome: 'scanned' }), 80);
+});
+
+t.test('a user’s text is scanned only with its own key', async (t) => {
+  const gateway = await site.gateway(t, { config: { ...config, scanUserText: true } });
+  const plain = await site.gateway(t, { config });
+  for (const api of APIS) {
+    const { user, credential } = await site.device();
+    const text = `<bash-stdout>${gitHubToken(api)}</bash-stdout>`;
+    const messages = [{ role: 'user', content: api === 'chat' ? text : [{ type: 'text', text }] }];
+    const body = requestFor(api, api === 'responses' ? { input: text } : { messages });
+    for (const one of [plain, gateway]) await one.call(credential, { path: PATHS[api], body });
+    matches(t, await findingsOf(user, 1), [{ tool: 'a user message' }], api);
+  }
+  t.equal(plain.metric(SCANNED, { outcome: 'scanned' }), 0);
+});
+
+t.test('a secret that did not fit is reported when it appears again', async (t) => {
+  const gateway = await site.gateway(t, { config });
+  const { user, credential } = await site.device();
+  const tokens = Array.from({ length: 101 }, (_, at) => gitHubToken(`many ${at}`));
+  await gateway.call(credential, conversation('chat', [tokens.join('\n')]));
+  await eventually(() => gateway.metric(REPORTS, { outcome: 'dropped' }) === 1, WITHIN_MS);
+  const { id } = (await findingsOf(user, 100)).find(({ hasMore }) => hasMore);
+  await server.admin('POST', `/api/v1/secret-findings/${id}/close`, { resolution: 'harmless' });
+  await gateway.call(credential, conversation('chat', tokens.slice(-1)));
+  t.equal((await findingsOf(user, 100)).length, 100);
+});
+
+t.test('a finding names the providers that got the request, and no other', async (t) => {
+  const failing = await StandIn.start();
+  t.teardown(() => failing.close());
+  failing.onCall = (upstream) => upstream.reply(500, {});
+  const urls = {
+    closed: `http://127.0.0.1:${await freePort()}`,
+    failing: failing.url,
+    openai: provider.url,
+  };
+  const providers = Object.entries(urls).map(([name, url]) => ({
+    name,
+    dialect: 'openai',
+    url: `${url}/v1`,
+  }));
+  const models = [
+    {
+      name: 'mini',
+      maxInputTokens: 10_000,
+      maxOutputTokens: 1_000,
+      providers: providers.map(({ name }) => ({ name })),
+    },
+  ];
+  const gateway = await site.gateway(t, { config: { ...config, providers, models } });
+  const { user, credential } = await site.device();
+  t.equal(
+    (await gateway.call(credential, conversation('chat', [gitHubToken('moved')]))).outcome,
+    '200',
+  );
+  await eventually(() => gateway.metric(REPORTS, { outcome: 'sent' }) === 2, WITHIN_MS);
+  matches(t, await findingsOf(user, 1), [{ provider: 'failing', otherProviders: ['openai'] }]);
 });
 
 t.test('the work for one call is bounded, and the rest is counted', async (t) => {
@@ -162,7 +223,7 @@ t.test('gateways and restarts cause one finding, which keeps no part of it', asy
   t.strictSame(await noticesOf(), []);
   for (const kind of ['finding.opened', 'finding.closed']) {
     const isRecorded = async () =>
-      (await server.admin('GET', `/api/v1/audit?kind=${kind}`)).text.includes(finding.id);
+      (await server.admin('GET', `/api/v1/audit?kind=${kind}&tail=5`)).text.includes(finding.id);
     await eventually(isRecorded, WITHIN_MS, kind);
   }
 

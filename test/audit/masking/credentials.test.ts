@@ -6,6 +6,8 @@ import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 const TOKEN = gitHubToken('one');
 const find = (text: string) => findCredentials(text, 100);
 const random = (length: number) => randomText('other', length);
+const base64 = (text: string) => Buffer.from(text).toString('base64');
+const KEY_ID = `AKIA${random(16).toUpperCase()}`;
 
 t.test('a token is the same finding however a tool prints it', async (t) => {
   for (const text of [
@@ -14,6 +16,10 @@ t.test('a token is the same finding however a tool prints it', async (t) => {
     `ann 4711 0.0 deploy --token=${TOKEN} --yes`,
     `+ export GITHUB_TOKEN='${TOKEN}'`,
     `-${TOKEN}`,
+    `11:The key:\n12-${TOKEN}`,
+    `notes.txt-12-${TOKEN}`,
+    `data:\n  token: ${base64(TOKEN)}\n`,
+    `AUTH=${base64(`ann:${TOKEN}`)}`,
     `It is ${TOKEN}.`,
     `\u001b[01;31m\u001b[K${TOKEN}\u001b[m`,
     `/login?token\\u003d${TOKEN}`,
@@ -33,6 +39,15 @@ t.test('each finding names what to rotate', async (t) => {
   for (const [text, kind] of [
     [`sk-ant-api03-${random(93)}AA`, 'Anthropic token'],
     [`sk-proj-${random(120)}`, 'OpenAI token'],
+    [`ghs_48213_eyJ${random(30)}.eyJ${random(380)}.${random(86)}`, 'GitHub token'],
+    [`DATABASE_URL=postgres://app:${random(16)}@db.acme.example:5432/shop`, 'URL password'],
+    [base64(`rediss://:${random(16)}@10.1.2.3`), 'URL password'],
+    [`S3_KEY=${KEY_ID}\nS3_SECRET=${random(40)}`, 'AWS secret key'],
+    [`ann,${random(40)},${KEY_ID}`, 'AWS secret key'],
+    [`  AWS_SECRET_ACCESS_KEY: ${base64(random(40))}`, 'AWS secret key'],
+    [`AccountName=shop;AccountKey=${random(86)}==;`, 'Azure storage token'],
+    [`https://hooks.slack.com/services/T04K7Q2LM/B05R8W3NP/${random(24)}`, 'Slack webhook token'],
+    [`SG.${random(22)}.${random(43)}`, 'SendGrid token'],
     [`glpat-${random(20)}`, 'GitLab token'],
     [`xoxb-2714803951-5519027348216-${random(24)}`, 'Slack token'],
     [`sk_live_${random(24)}`, 'Stripe token'],
@@ -64,6 +79,7 @@ t.test('a private key is one finding, also with line numbers or inside JSON', as
     found.map(({ kind }) => kind),
     ['private key'],
   );
+  t.strictSame(find(`client-key-data: ${base64(pem)}`), found);
   const locked = { cipher: 'aes-128-cbc', passphrase: 'a passphrase', format: 'pem' } as const;
   for (const text of [
     publicKey.export({ type: 'spki', format: 'pem' }),
@@ -77,7 +93,14 @@ t.test('a private key is one finding, also with line numbers or inside JSON', as
 
 t.test('identifiers, publishable keys and examples are not findings', async (t) => {
   for (const text of [
-    `AKIA${random(16).toUpperCase()}`,
+    KEY_ID,
+    `${KEY_ID} in commit ${'3fa9c07b1e'.repeat(4)}`,
+    'SG.DefaultSecurityGroupIngressRuleForLoadBalancer',
+    ...['localhost', '127.0.0.1', 'db'].map((host) => `postgres://app:${random(16)}@${host}/shop`),
+    ...['$DbAdmin1', 'MyPassword1', 'postgres'].map(
+      (word) => `postgres://app:${word}@db.acme.example`,
+    ),
+    base64(base64(TOKEN)),
     `AIza${random(35)}`,
     `pk_live_${random(24)}`,
     `sk_test_${random(24)}`,
@@ -93,6 +116,14 @@ t.test('identifiers, publishable keys and examples are not findings', async (t) 
   ]) {
     t.strictSame(find(text), [], text);
   }
+});
+
+t.test('an OpenSSH key is a finding unless it has a passphrase', async (t) => {
+  const keyWith = (cipher: string) => {
+    const body = `openssh-key-v1\0\0\0\0${String.fromCharCode(cipher.length)}${cipher}`;
+    return `-----BEGIN OPENSSH PRIVATE KEY-----\n${base64(body + random(200))}`;
+  };
+  t.strictSame([find(keyWith('none')).length, find(keyWith('aes256-ctr')).length], [1, 0]);
 });
 
 t.test('the search stops at its limit', async (t) => {

@@ -65,6 +65,7 @@ export const configFile = object({
   requirePosture: defaulted(flag, false),
   showKillReasons: optional(flag),
   secretNotices: optional(flag),
+  scanUserText: optional(flag),
   drain: defaulted(duration('5s', '10m'), '5s'),
   onOutage: optional(
     object({

@@ -73,6 +73,8 @@ export interface GatewayConfig {
   /** For kills of callers. Undefined: only to the calls that a kill ends. */
   readonly showKillReasons: boolean | undefined;
   readonly secretNotices: boolean;
+  /** With `secretNotices`, users' messages are scanned too. */
+  readonly scanUserText: boolean;
   readonly shadow: { readonly url: string; readonly token: string; readonly sample: number } | null;
   /** Reloading these changes the keys of providers and MCP servers, and the shadow token. */
   readonly keyFiles: readonly KeyFile[];
@@ -148,6 +150,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     },
     showKillReasons: file.showKillReasons,
     secretNotices: file.secretNotices ?? false,
+    scanUserText: file.scanUserText ?? false,
     shadow: shadow ? shadowOf(shadow, await reloadable(shadow.jobTokenFile, firstToken)) : null,
     keyFiles,
     sources,

@@ -3,16 +3,16 @@
  * reports wait only in memory and are never logged. After a restart, the resent history causes
  * them again.
  */
-import type { FindingReport } from '#client/secret-findings.js';
+import { type FindingReport, OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { mayBlameToken, ServerCalls } from '#client/transport/server-calls.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';
 
 const PATH = '/api/v1/secret-findings';
-const WAITING_MAX = 1_000;
+const WAITING_MAX = 2_000;
 /** So that one user's findings cannot displace the others' during an outage. */
-const WAITING_PER_CALLER_MAX = 40;
+const WAITING_PER_CALLER_MAX = 2 * OPEN_FINDINGS_MAX;
 const KNOWN_KEPT = 10_000;
 const REPORT_MS_MAX = 10_000;
 const RETRY_MS = 5_000;
@@ -22,7 +22,7 @@ export class FindingReports {
   private readonly calls: ServerCalls;
   private readonly waiting: FindingReport[] = [];
   /** Those that are waiting or sent. The server ignores a repetition too. */
-  private readonly known = new RecentMap<string, true>(KNOWN_KEPT);
+  private readonly known = new RecentMap<string, boolean>(KNOWN_KEPT);
   private readonly closing = new AbortController();
   private sending: Promise<void> | undefined;
   private retry: Timer | undefined;
@@ -36,10 +36,11 @@ export class FindingReports {
 
   add(report: FindingReport): void {
     const { waiting } = this;
-    const owner = ownerOf(report);
-    const key = `${owner} ${report.digest}`;
+    const key = keyOf(report);
     if (this.known.get(key)) return;
-    const own = waiting.filter((one) => ownerOf(one) === owner);
+    const own = waiting.filter(
+      ({ user, agent }) => user === report.user && (user !== undefined || agent === report.agent),
+    );
     if (waiting.length >= WAITING_MAX || own.length >= WAITING_PER_CALLER_MAX) {
       this.counts.dropped += 1;
       return;
@@ -82,11 +83,18 @@ export class FindingReports {
         this.retry = this.clock.schedule(() => this.start(), RETRY_MS);
         break;
       }
-      waiting.shift();
-      counts[result.status === 200 ? 'sent' : 'dropped'] += 1;
+      const report = waiting.shift() as FindingReport;
+      const isStored = result.status === 200 && result.body['isFull'] !== true;
+      // It is reported again when the secret next appears, and the list may have capacity by then.
+      if (!isStored) this.known.set(keyOf(report), false);
+      counts[isStored ? 'sent' : 'dropped'] += 1;
     }
     this.sending = undefined;
   }
+}
+
+function keyOf(report: FindingReport): string {
+  return `${ownerOf(report)} ${report.provider} ${report.digest}`;
 }
 
 function ownerOf({ user, agent }: FindingReport): string {

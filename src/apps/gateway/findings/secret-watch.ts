@@ -1,34 +1,41 @@
 /**
- * Looks for credentials in the tool results that a call has sent to a provider. It only reads, and
- * it does so after the response, so it neither changes nor delays a call.
+ * Looks for credentials in what a call has sent to a provider. It only reads, and it scans after
+ * the response.
  *
- * Clients resend their history, so it keeps marks of the results that it has scanned, and reads a
- * conversation backward only as far as a mark. Bounds: the `CALL_…` limits for each
- * call, and twice `MARKS_KEPT` marks.
+ * Clients resend their history, so it marks each scanned turn by its position and content, and
+ * scans only what follows the last mark. A mark has the findings up to its turn, because the
+ * history can go to another provider later. Bounds: the `CALL_…` limits for each call, and twice
+ * `MARKS_KEPT` marks.
  */
 import { hash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { findCredentials } from '#audit/masking/credentials.js';
 import type { Caller } from '#client/admissions/admission-types.js';
+import { type FindingReport, OPEN_FINDINGS_MAX, USER_MESSAGE } from '#client/secret-findings.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { JsonObject } from '../http/json-object.js';
 import type { FindingReports } from './finding-reports.js';
-import { type ToolResult, visitResults } from './tool-results.js';
+import { type Turn, turnsOf } from './turns.js';
 
 /** About half of the largest context window. Ordinary text of this length takes some 10 ms. */
 const CALL_LENGTH_MAX = 2 * 1024 * 1024;
-const CALL_RESULTS_MAX = 2_000;
-/** As many as a user can have open. */
-const CALL_FINDINGS_MAX = 20;
+const CALL_TURNS_MAX = 2_000;
+/** One more than a user can have open, so that the server learns of an overflow. */
+const CALL_FINDINGS_MAX = OPEN_FINDINGS_MAX + 1;
 /** About 10 MB when full. */
 const MARKS_KEPT = 20_000;
-/** More than the newest result, because users go back a few turns. */
-const MARKS_PER_CALL = 8;
-/** Providers' IDs are longer, and unique. Local models repeat short ones, such as `call_0`. */
-const UNIQUE_ID = /^[!-~]{20,128}$/;
+/** Bounds the size of a mark. Only this many of the newest secrets follow a change of provider. */
+const MARK_SECRETS_MAX = 20;
 const TOOL_NAME = /^[\w.:-]{1,128}$/;
 
-interface NewResult extends ToolResult {
-  readonly mark: string;
+type Secret = Pick<FindingReport, 'kind' | 'digest' | 'tool'>;
+
+interface Mark {
+  readonly checksum: number;
+  /** Those in this turn and the earlier ones. */
+  readonly secrets: readonly Secret[];
+  /** Those that have received all of the secrets. */
+  readonly providers: readonly string[];
 }
 
 /** The part of a request that has not been scanned. */
@@ -36,63 +43,93 @@ export interface Unscanned {
   readonly caller: Caller;
   readonly session: string | undefined;
   /** Newest first. */
-  readonly results: readonly NewResult[];
-  readonly tools: ReadonlyMap<string, string>;
+  readonly turns: readonly Turn[];
+  /** The mark of the turn before them. */
+  readonly before: Mark | undefined;
+  /** Where the mark of the request's last turn belongs. */
+  readonly key: string;
 }
 
 export class SecretWatch {
   /** In bytes, because a body is parsed as Latin-1. */
   readonly counts = { scanned: 0, skipped: 0 };
-  private readonly marks = new RecentMap<string, true>(MARKS_KEPT);
+  private readonly marks = new RecentMap<string, Mark>(MARKS_KEPT);
 
   constructor(private readonly reports: Pick<FindingReports, 'add'>) {}
 
-  /** Undefined if nothing is new. Never throws. */
-  collect(caller: Caller, session: string | undefined, body: JsonObject): Unscanned | undefined {
-    const results: NewResult[] = [];
-    const conversation = `${caller.user ?? caller.agent} ${session} `;
-    let visited = 0;
+  /** Undefined if the request has nothing to scan. Never throws. */
+  collect(
+    caller: Caller,
+    session: string | undefined,
+    body: JsonObject,
+    withUserText: boolean,
+  ): Unscanned | undefined {
+    let all: Turn[];
     try {
-      const tools = visitResults(body, ({ id, texts }) => {
-        visited += 1;
-        if (visited > CALL_RESULTS_MAX) {
-          for (const { length } of texts) this.counts.skipped += length;
-          return true;
-        }
-        const name = UNIQUE_ID.test(id) ? id : hash('sha1', id + texts.join(), 'base64');
-        const mark = conversation + name;
-        // An equal result of another call says nothing about the results before it.
-        if (this.marks.get(mark)) return name !== id;
-        results.push({ id, texts, mark });
-        return true;
-      });
-      return results.length === 0 ? undefined : { caller, session, results, tools };
+      all = turnsOf(body, withUserText);
     } catch {
       // A key has another letter case. The scan must never fail a call, so it skips this body.
       return undefined;
     }
+    const last = all.at(-1);
+    if (last === undefined) return undefined;
+    const keyOf = ({ offset }: Turn) => `${caller.user ?? caller.agent} ${session} ${offset}`;
+    const turns: Turn[] = [];
+    let before: Mark | undefined;
+    for (const turn of all.reverse()) {
+      if (turns.length === CALL_TURNS_MAX) {
+        this.counts.skipped += turn.offset;
+        break;
+      }
+      const mark = this.marks.get(keyOf(turn));
+      if (mark !== undefined && mark.checksum === checksumOf(turn)) {
+        before = mark;
+        break;
+      }
+      turns.push(turn);
+    }
+    return { caller, session, turns, before, key: keyOf(last) };
   }
 
-  /** Call it once `provider` has received the request. */
-  scan({ caller, session, results, tools }: Unscanned, provider: string): void {
+  /** `providers` are those to which the request was written. */
+  scan({ caller, session, turns, before, key }: Unscanned, providers: readonly string[]): void {
+    if (providers.length === 0) return;
+    const { user, agent } = caller;
+    const found = this.secretsIn(turns);
+    const earlier = before?.secrets ?? [];
+    const all = found.length === 0 ? earlier : [...found, ...earlier];
+    for (const provider of providers) {
+      const secrets = before?.providers.includes(provider) ? found : all;
+      for (const secret of secrets) this.reports.add({ user, agent, session, provider, ...secret });
+    }
+    const [newest] = turns;
+    if (newest === undefined) return;
+    const secrets = all.length > MARK_SECRETS_MAX ? all.slice(0, MARK_SECRETS_MAX) : all;
+    this.marks.set(key, { checksum: checksumOf(newest), secrets, providers });
+  }
+
+  private secretsIn(turns: readonly Turn[]): Secret[] {
     const { counts } = this;
+    const secrets = new Map<string, Secret>();
     let lengthLeft = CALL_LENGTH_MAX;
-    let findingsLeft = CALL_FINDINGS_MAX;
-    for (const [index, { id, texts, mark }] of results.entries()) {
-      if (index < MARKS_PER_CALL || !UNIQUE_ID.test(id)) this.marks.set(mark, true);
-      for (const text of texts) {
-        const part = findingsLeft === 0 ? '' : text.slice(0, lengthLeft);
+    for (const { inputs } of turns) {
+      for (const { source = '', text } of inputs.toReversed()) {
+        const part = secrets.size >= CALL_FINDINGS_MAX ? '' : text.slice(0, lengthLeft);
         lengthLeft -= part.length;
         counts.scanned += part.length;
         counts.skipped += text.length - part.length;
-        for (const { kind, value } of findCredentials(part, findingsLeft)) {
-          findingsLeft -= 1;
-          const { user, agent } = caller;
-          const tool = TOOL_NAME.exec(tools.get(id) ?? '')?.[0];
-          const digest = hash('sha256', value, 'hex');
-          this.reports.add({ user, agent, session, tool, provider, kind, digest });
+        if (part === '') continue;
+        for (const { kind, value } of findCredentials(part, CALL_FINDINGS_MAX)) {
+          const tool = source === USER_MESSAGE || TOOL_NAME.test(source) ? source : undefined;
+          secrets.set(value, { kind, tool, digest: hash('sha256', value, 'hex') });
         }
       }
     }
+    return [...secrets.values()];
   }
+}
+
+/** It only tells one caller's turns at one position apart, so it need not resist an attack. */
+function checksumOf({ inputs }: Turn): number {
+  return inputs.reduce((sum, { text }) => crc32(text, sum), 0);
 }

@@ -65,7 +65,7 @@ export class ModelRoutes {
   }
 
   private async serve(received: ReceivedCall): Promise<void> {
-    const { admission, buffers, secrets } = this.options;
+    const { admission, buffers, secrets, config } = this.options;
     const { request, response } = received;
     let latest: ModelCall = received;
     const reach = <Stage extends ModelCall>(stage: Stage): Stage => {
@@ -82,12 +82,18 @@ export class ModelRoutes {
         const routed = reach(this.route(authenticated, body));
         pass.watch(this.options.config.models.aliases.killTargets(routed.model));
         const inSession = reach(this.joinSession(routed, body));
-        const unscanned = secrets?.collect(pass.caller, clientSession(request), body.parsed);
+        const unscanned = secrets?.collect(
+          pass.caller,
+          clientSession(request),
+          body.parsed,
+          config.scanUserText,
+        );
         const failover = this.prepare(inSession, body);
         const admitted = reach(await this.admit(inSession, failover));
         if (this.begin(admitted)) {
-          const { model } = reach(await this.forwarder.forward(admitted));
-          if (unscanned !== undefined) secrets?.scan(unscanned, model.provider.name);
+          const recipients: string[] = [];
+          reach(await this.forwarder.forward(admitted, recipients));
+          if (unscanned !== undefined) secrets?.scan(unscanned, recipients);
         }
       }
       if (latest.result?.rejection !== undefined) throw latest.result.rejection;

@@ -177,6 +177,7 @@ holds: metered # users can spend their whole budget; with maximum, none is ever 
 likelyHolds: 64 # with metered, this many unstreamed calls fit an unspent budget, and can exceed it
 showKillReasons: false # true also tells a killed user, device, agent or team the reason
 secretNotices: true # tells a user when a tool's output has sent a secret to a model
+scanUserText: true # secret notices also cover users' messages, with @file and !command output
 # If the server is unavailable in observe mode, coding agents keep the models that they were using.
 onOutage: {codingAgents: auto}
 

@@ -46,7 +46,7 @@ export const PROMPT_OPTIONS = [
   ...SHARED,
 ];
 
-interface Response {
+export interface NoticesResponse {
   readonly notices: readonly { id: string; text: string; path?: string; expiresAt: string }[];
   readonly consoleUrl: string;
 }
@@ -151,7 +151,8 @@ async function fetchNotices(
     const state = stateOf(given, host);
     if (state.contact(device.identity).hasProfile) startUpkeep(device, state, host);
     const call = { path: '/hooks/prompts', body: parseObject(body) ?? {} };
-    const { notices = [], consoleUrl = device.identity.url } = await device.call<Response>(call);
+    const { notices = [], consoleUrl = device.identity.url } =
+      await device.call<NoticesResponse>(call);
     const endingOf = (id: string, path: string | undefined): string => {
       if (path !== undefined) return ` ${consoleUrl}${path}`;
       return id === UPDATE_NOTICE ? ` ${updateAdvice(console.environment, host)}` : '';

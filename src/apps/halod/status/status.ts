@@ -16,6 +16,7 @@ import type { StateDirectory } from '../state.js';
 import { evidenceRows, notSetUpRows } from './agents.js';
 import { type ClientStatus, inspectClients } from './clients.js';
 import { currentProfile } from './guards.js';
+import { openSecretFindings } from './secrets.js';
 
 type Row = readonly [string, string];
 
@@ -79,9 +80,10 @@ export async function readStatus(
   const { items: budgets = [], needsTeam = false } = own ?? {};
   const { cache, findings: ofProfile } = await currentProfile(accepted, surroundings);
   const guards = { budgets, needsTeam, cache };
-  const [clients, agents] = await Promise.all([
+  const [clients, agents, secrets = []] = await Promise.all([
     inspectClients({ ...surroundings, ...guards, device: accepted }),
     surveyAgents(surroundings, 'all'),
+    accepted && openSecretFindings(accepted).catch(() => []),
   ]);
   // After a failure, the next upkeep reports them.
   if (accepted) await reportCoverage(agents, accepted, surroundings).catch(() => undefined);
@@ -101,6 +103,7 @@ export async function readStatus(
     findings: [
       ...deviceFindings(failure, state),
       ...ofProfile,
+      ...secrets,
       ...(clients.length > 0 ? accessFindings(failure, state, clients) : []),
     ],
     clients,

@@ -16,7 +16,7 @@ export async function checkFindings({ ask }: OverviewContext): Promise<{ problem
     code: 'secret_findings_open',
     severity: 'warning',
     title: `${length === 1 ? 'A secret has' : `${count} secrets have`} reached a model provider`,
-    detail: 'Tools printed them, and no one has closed the findings yet.',
+    detail: 'No one has closed the findings yet.',
     nextStep: 'Have each one rotated, then close its finding. `halo finding` lists them.',
     // Its user gets a message, and it is no reason to wake an operator.
     silent: true,

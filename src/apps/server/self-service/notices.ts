@@ -6,8 +6,8 @@
 import { agents } from '#actors/agents/contract.js';
 import { rollingMs } from '#actors/budgets/periods.js';
 import { type Finding, secretFindings } from '#actors/findings/contract.js';
-import { OPEN_MAX } from '#actors/findings/state.js';
 import { type RequestView, requests } from '#actors/requests/contract.js';
+import { OPEN_FINDINGS_MAX, providersText, USER_MESSAGE } from '#client/secret-findings.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
@@ -29,6 +29,8 @@ const SIGN_IN_WARNING_MS = 5 * DAY_MS;
 const LAST_HOURS_MS = 4 * HOUR_MS;
 /** After that, an open finding is only in the console. */
 const FINDING_NOTICE_MS = 90 * DAY_MS;
+/** Of the newest findings. More would hold back the other notices for many prompts. */
+const FINDING_NOTICES_MAX = 20;
 const SIGN_IN = '/auth/login?return=/console/me';
 const BUDGETS_SCREEN = '/console/me/budgets';
 
@@ -39,10 +41,10 @@ export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Pro
     ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
     waitingFor(ask, user),
     ask(agents).signInDue(user),
-    ask(secretFindings).list({ user, after: '', limit: OPEN_MAX }),
+    ask(secretFindings).list({ user, after: '', limit: OPEN_FINDINGS_MAX }),
   ]);
   return [
-    ...findings.map(findingNotice),
+    ...findingNotices(findings),
     ...signInNotices(signInDueAtMs, nowMs),
     ...own.flatMap((request) => decisionNotice(request, nowMs) ?? []),
     ...budgets.flatMap((usage) => budgetNotice(usage, nowMs) ?? []),
@@ -50,11 +52,20 @@ export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Pro
   ];
 }
 
-function findingNotice({ id, kind, tool = 'a tool', provider, foundAtMs }: Finding): Notice {
-  const text =
-    `A secret in the output of ${tool} was sent to the model provider ${provider}. ` +
-    `Rotate that ${kind}, then close the finding:`;
-  return { id, text, path: '/console/me', expiresAtMs: foundAtMs + FINDING_NOTICE_MS };
+function findingNotices(findings: readonly Finding[]): Notice[] {
+  const newestFirst = findings.toSorted((one, other) => other.foundAtMs - one.foundAtMs);
+  const isIncomplete = findings.some(({ hasMore }) => hasMore);
+  const count = `${findings.length} findings are open${isIncomplete ? ', and more did not fit' : ''}. `;
+  const total = isIncomplete || findings.length > FINDING_NOTICES_MAX ? count : '';
+  return newestFirst.slice(0, FINDING_NOTICES_MAX).map((finding) => {
+    const { id, kind, tool = 'a tool', foundAtMs } = finding;
+    const source =
+      tool === USER_MESSAGE ? 'your message or its attachments' : `the output of ${tool}`;
+    const text =
+      `${total}A secret in ${source} was sent to the model provider ${providersText(finding)}. ` +
+      `Rotate that ${kind}, then close the finding:`;
+    return { id, text, path: '/console/me', expiresAtMs: foundAtMs + FINDING_NOTICE_MS };
+  });
 }
 
 /** Once a day, and once more in the last hours. */

@@ -1,5 +1,6 @@
-/** Secrets in tool results that have reached a model provider. */
+/** Secrets that have reached a model provider. */
 import type { VNode } from 'preact';
+import { providersText } from '#client/secret-findings.js';
 import { path } from '../../api/client.js';
 import type { Finding } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
@@ -9,15 +10,15 @@ import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { UserLink } from '../links.js';
 
-const ADVICE =
-  'A tool printed each of these, and a model provider received it. Rotate it, then close it.';
-const MORE = 'Later findings were not recorded, because 20 were open';
+const ADVICE = 'A model provider has received each of these. Rotate it, then close it.';
+const MORE = 'Later findings were not recorded, because the list was full';
 
-function close({ id, kind, tool, provider }: Finding): Action {
+function close(finding: Finding): Action {
+  const { id, kind, tool } = finding;
   return {
     title: 'Close this finding',
     verb: 'Close finding',
-    target: [kind, `From ${tool ?? 'a tool'} to ${provider}`],
+    target: [kind, `From ${tool ?? 'a tool'} to ${providersText(finding)}`],
     effect: 'Halos rotates nothing itself, and does not report this secret of this user again.',
     fields: [
       {
@@ -44,8 +45,8 @@ const SECRET: Column<Finding> = [
 const USER: Column<Finding> = ['User', ({ user }) => user && <UserLink user={user} />];
 const DETAILS: readonly Column<Finding>[] = [
   ['Agent', ({ agent, session }) => <Named sub={session}>{agent ?? 'An application'}</Named>],
-  ['Tool', ({ tool }) => tool],
-  ['Provider', ({ provider }) => provider],
+  ['Source', ({ tool }) => tool],
+  ['Provider', providersText],
   ['Found', ({ foundAt }) => <Time at={foundAt} />],
   ['Actions', (finding) => <ActionButton action={close(finding)} />, 'actions'],
 ];

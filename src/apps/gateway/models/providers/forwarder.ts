@@ -27,7 +27,8 @@ export class Forwarder {
     await Promise.all([...this.upstreams.values()].map((upstream) => upstream.close()));
   }
 
-  async forward(call: AdmittedCall): Promise<SettledCall> {
+  /** Adds to `recipients` each provider to which the request is written. */
+  async forward(call: AdmittedCall, recipients: string[]): Promise<SettledCall> {
     const { shadow, metrics, log, clock } = this.options;
     const { failover } = call;
     const sample = shadow?.sample(failover.request);
@@ -35,7 +36,7 @@ export class Forwarder {
     const onText = call.release?.watch(sample?.add) ?? sample?.add;
     for (;;) {
       const { model } = failover.request;
-      const settled = await this.attempt({ ...call, model }, onText);
+      const settled = await this.attempt({ ...call, model }, onText, recipients);
       if (settled !== undefined) {
         if (outcomeOf(settled.result) === 'ok') sample?.submit(clock.monotonicMs() - sentAtMs);
         return settled;
@@ -54,6 +55,7 @@ export class Forwarder {
   private attempt(
     call: AdmittedCall,
     onText: RelayOptions['onText'],
+    recipients: string[],
   ): Promise<SettledCall | undefined> {
     const { admission, budgets } = this.options;
     const { pass, failover, meter, grant } = call;
@@ -65,6 +67,7 @@ export class Forwarder {
       let charged = NO_CHARGE;
       const onEnd = (result: RelayResult | undefined): void => {
         checkpoint?.end();
+        if (relay.isSent) recipients.push(request.model.provider.name);
         resolve(result && { charge: charged, result, ...call });
       };
       const onCharge = (charge: Charge, reader: ResponseReader): void => {

@@ -59,6 +59,10 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResourc
     return this.end.result;
   }
 
+  get isSent(): boolean {
+    return this.parts.attempt.isSent;
+  }
+
   progress(): Progress {
     return this.parts.attempt.current();
   }
