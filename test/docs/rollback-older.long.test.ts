@@ -77,7 +77,9 @@ testWithRelease(t, RELEASE_1_1, 'the rollback table is complete', async (t, serv
   }
 
   writeFileSync(join(setup.home, 'halos/policy/connections.yaml'), CONNECTIONS);
-  // The only steps that a new setup needs, for 1.3.0, 1.2.0 and then 1.1.0.
+  // The only steps that a new setup needs, for each release from 1.4.0 back to 1.1.0.
+  setup.edit('halos/gateway.yaml', (text) => text.replace(/^scanUserText:.*\n/m, ''));
+  setup.edit('halos/policy/audit-log.yaml', (text) => text.replace(/^keepTargets:.*\n/m, ''));
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^secretNotices:.*\n/m, ''));
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^likelyHolds:.*\n/m, ''));
   setup.edit('halos/gateway.yaml', (text) => text.replaceAll(', catalogIds: true', ''));

@@ -50,6 +50,13 @@ testWithRelease(
       }
     }
 
+    for (const [file, key] of [
+      ['gateway.yaml', 'scanUserText'],
+      ['policy/audit-log.yaml', 'keepTargets'],
+    ]) {
+      matches(t, notes, containing(`\`${key}: true\``));
+      setup.edit(`halos/${file}`, (text) => text.replace(new RegExp(`^${key}:.*\n`, 'm'), ''));
+    }
     matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
     if (release === RELEASE_1_3 || release === RELEASE_1_2) {
       matches(t, notes, /`secretNotices: true`[^-]*remove it before a rollback/);

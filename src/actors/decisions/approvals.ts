@@ -38,6 +38,8 @@ import {
 /** Labels for domain separation of the HMACs. */
 const REQUEST_LABEL = 'decision-request';
 const CALL_LABEL = 'decision-call';
+/** Masks lengthen a reason, which must fit into a decision's `message` with the approver's name. */
+const NOTE_LENGTH_MAX = 500;
 
 export interface FoundApproval {
   readonly ref: string;
@@ -199,7 +201,9 @@ export class ApprovalsDraft {
       by,
       data: { decision: ref, reason },
     });
-    const settled: Approval = { ...approval, status, by: by.id, atMs: this.unit.nowMs };
+    const masked = this.unit.evidence.mask('reason', reason);
+    const note = { status, reason: masked.slice(0, NOTE_LENGTH_MAX).toWellFormed() };
+    const settled: Approval = { ...approval, status, note, by: by.id, atMs: this.unit.nowMs };
     this.put(key, settled);
     return { isDone: true, ref: recorded, approval: approvalView(settled) };
   }

@@ -81,7 +81,7 @@ export const decisionAuditEvents = {
         'for a hook call: its `session` and `tool`, whether the user must `confirm` it, and the ' +
         'result that observe mode `observed`; if it needs approval, its `directory` and ' +
         '`repository`; if it was confirmed in the console, the `confirmation`; ' +
-        'if other actions of the call have further `targets`, all of them; otherwise null',
+        'if `context` lacks some of the call’s `targets`, all that are kept; otherwise null',
     },
     sentence: '{principal.id} asked to {action} on {resource.id}',
     restore: { repeated: useUpAgain },

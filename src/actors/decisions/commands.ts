@@ -100,7 +100,10 @@ function settleCommand(word: keyof typeof SETTLING, withDecisions: WithDecisions
   return {
     usage: `${word} <ref>`,
     description: SETTLING[word],
-    options: [REASON_OPTION, ...ONE_SHOT_OPTIONS],
+    options: [
+      { ...REASON_OPTION, help: 'Reason, for the audit log and the requester (required)' },
+      ...ONE_SHOT_OPTIONS,
+    ],
     prepare: ({ words, given }) => {
       const ref = refOf(words[0] ?? '');
       const place = oneShotLocation(given);

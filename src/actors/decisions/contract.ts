@@ -113,7 +113,7 @@ export interface Decided {
   /** For a tool call: the ref of its approval, whether pending, redeemed, denied or withdrawn. */
   readonly approval?: string;
   readonly mandate?: string;
-  /** The `@message` of a policy that denied the request, or requires approval or confirmation. */
+  /** The `@message` of a policy that stopped the request, or its approver's name and reason. */
   readonly message?: string;
   /** A rule that stopped the request, and to which its user can request an exception. */
   readonly exceptable?: string;

@@ -19,7 +19,7 @@ import type { MandatesDraft } from './mandates/draft.js';
 import { agentOf, ownersOfChain, usersOfAgent } from './owners.js';
 import { principalPosture } from './posture.js';
 import type { Outcome } from './resolution.js';
-import { type PolicyHolder, requestersOf } from './state.js';
+import { type PolicyHolder, requestersOf, settlementText } from './state.js';
 
 /**
  * Above this fill ratio of the file backend, a request with oversized arguments cannot open an
@@ -107,7 +107,8 @@ export class Recording {
     }
     const approval = input.arguments && (opens ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
-    const message = isExplained ? verdict.message : undefined;
+    const settlement = input.hook && redeems && settlementText(redeems.approval);
+    const message = isExplained ? verdict.message : settlement;
     const canRequest = isExplained && policy && this.evaluation?.hasGrantee(input);
     const exceptable = canRequest ? exceptableRule(policy, verdict) : undefined;
     const isConfirmable = this.drafts.confirmations.note(input, { ref, decision, message });
@@ -139,9 +140,9 @@ export class Recording {
       approval === undefined &&
       use === undefined &&
       !usesException(verdict);
-    const omitsText =
-      isAllowed && holder.active?.settings(auditLogFile).allowedCommands === 'programs';
-    return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText });
+    const { allowedCommands, keepTargets = false } = holder.active?.settings(auditLogFile) ?? {};
+    const omitsText = isAllowed && allowedCommands === 'programs';
+    return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText, keepTargets });
   }
 
   private allowRound(ref: string, input: NormalizedDecide, outcome: Outcome, policy: Policy): void {

@@ -9,7 +9,7 @@ import type { Decided, NormalizedDecide } from './contract.js';
 import type { Evaluated } from './evaluation.js';
 import type { MandatesDraft, MandateUse } from './mandates/draft.js';
 import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
-import { type DecisionsState, requestersOf } from './state.js';
+import { type Approval, type DecisionsState, requestersOf, settlementText } from './state.js';
 
 /** A request that the policies permit only with approval. */
 export interface Held extends Evaluated {
@@ -87,7 +87,7 @@ export class Resolution {
   private byApproval({ input, verdict, parties }: Held, ref: string): Outcome {
     const approval = this.approvals.live(input, ref);
     const unusable = this.approvals.unusable(approval, input, parties);
-    if (unusable !== undefined) return deniedByApproval(ref, unusable);
+    if (unusable !== undefined) return deniedByApproval(ref, unusable, approval);
     return {
       verdict: allowed(verdict),
       approval: ref,
@@ -104,7 +104,7 @@ export class Resolution {
     const { nowMs } = this.unit;
     if (status === 'denied' || status === 'withdrawn') {
       if (nowMs >= atMs + held.policy.approvalTtlMs) return undefined;
-      return deniedByApproval(ref, status);
+      return deniedByApproval(ref, status, found.approval);
     }
     if (status === 'pending' && nowMs < expiresAtMs) {
       return { verdict: held.verdict, approval: ref };
@@ -142,6 +142,8 @@ function allowed(verdict: Verdict): Verdict {
   return { ...verdict, result: 'allow' };
 }
 
-function deniedByApproval(approval: string, fault: string): Outcome {
-  return { verdict: denied({ code: 'approval', fault }), approval };
+function deniedByApproval(ref: string, fault: string, approval: Approval | undefined): Outcome {
+  // With any other fault, the approval can be that of another caller.
+  const message = approval?.status === fault ? settlementText(approval) : undefined;
+  return { verdict: { message, ...denied({ code: 'approval', fault }) }, approval: ref };
 }

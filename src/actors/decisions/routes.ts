@@ -184,7 +184,7 @@ function settleRoute(word: keyof typeof SETTLING): Route {
     callers: ['approver'],
     pathParameters: byRef,
     body: {
-      struct: fields({ reason: name('The reason, recorded in the audit log.') }),
+      struct: fields({ reason: name('The reason, for the audit log and the requester.') }),
       example: { reason: 'Requested by the customer.' },
     },
     answers: [{ status: 200, description: 'The current approval status.', body: approvalStatus }],

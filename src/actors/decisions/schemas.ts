@@ -41,7 +41,9 @@ export const madeDecision = fields({
     name('With `arguments`: the ref of the approval that the call awaits, used or was denied by.'),
   ),
   mandate: optional(name('The ID of the mandate that allowed the request.')),
-  message: optional(opaque(1_000, 'The `@message` of a policy that did not allow the request.')),
+  message: optional(
+    opaque(1_000, 'The `@message` of a policy that stopped the request, or its approver’s reason.'),
+  ),
 });
 
 export const policyFiles = fields({

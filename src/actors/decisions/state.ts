@@ -39,7 +39,7 @@ export function approvalKeys(ref: string): DocumentKey[] {
   return APPROVAL_KINDS.map((kind) => ({ kind, id: ref }));
 }
 
-/** The document of a decision that needs approval. It contains nothing that needs masking. */
+/** The document of a decision that needs approval. Nothing in it is secret. */
 export interface Approval {
   readonly requestHmac: string;
   /** The caller that may redeem it. A gateway's tool call may be redeemed by any gateway. */
@@ -55,6 +55,8 @@ export interface Approval {
   readonly isCanceled?: boolean;
   readonly by?: string;
   readonly atMs?: number;
+  /** Masked. It has its own status, because release 1.4 settles an approval without updating it. */
+  readonly note?: { readonly status: string; readonly reason: string };
   /** The temporary grant under which `by` approved. The approval is unusable once that ends. */
   readonly backedBy?: string;
   /** The ref of the decision that redeemed it. */
@@ -75,6 +77,12 @@ export function keptUntilMs({ status, expiresAtMs }: Approval): number {
 
 export function approvalOf(body: string): Approval {
   return fromJson(body) as Approval;
+}
+
+/** Who settled it and why, for the requester. Earlier reasons were not written for them. */
+export function settlementText({ status, by, note }: Approval): string | undefined {
+  if (note?.status !== status) return undefined;
+  return `${status.charAt(0).toUpperCase()}${status.slice(1)} by ${by}: “${note.reason}”.`;
 }
 
 export function approvalView(approval: Approval): ApprovalView {

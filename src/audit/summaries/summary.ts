@@ -3,7 +3,7 @@
  * is no further copy of a command that must expire or be erased.
  */
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
-import { TARGETS } from '#coding-agents/hooks/facts.js';
+import { exactTargetsIn } from '#coding-agents/hooks/facts.js';
 import type { View } from '#http/schema/view.js';
 import type { Result } from '#policy/verdict.js';
 import { isRecord, parseObject } from '#runtime/json.js';
@@ -46,12 +46,8 @@ export function summaryOfRecord(text: string): RecordedSummary | undefined {
 }
 
 export function summaryOf(data: DecisionData): RecordedSummary {
-  const { action, resource, context, policy, hook } = data;
-  const own = TARGETS.flatMap((name) => {
-    const value = context?.[name];
-    return typeof value === 'string' && value !== '' ? `${name}=${value}` : [];
-  });
-  const targets = Array.isArray(hook?.targets) ? hook.targets.map(String) : own;
+  const { action, resource, policy, hook } = data;
+  const targets = commandTargetsOf(data);
   const allowedBy = data.decision === 'allow' ? allowancesOf(data) : [];
   return {
     ...(action && { action }),
@@ -63,6 +59,11 @@ export function summaryOf(data: DecisionData): RecordedSummary {
     ...(allowedBy.length > 0 && { allowedBy }),
     ...(policy && { policy }),
   };
+}
+
+/** Such as `kubeContext=prod`. */
+export function commandTargetsOf({ hook, context }: DecisionData): string[] {
+  return Array.isArray(hook?.targets) ? hook.targets.map(String) : exactTargetsIn(context ?? {});
 }
 
 /** A hook's command, or that of a decision that was requested through the API. */

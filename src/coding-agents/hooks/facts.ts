@@ -32,10 +32,23 @@ interface TargetFacts extends Record<Target, string> {
   readonly variables: readonly string[];
   /** The names of its targets of every kind. Rules see them in lower case, with their words. */
   readonly targets: readonly string[];
+  /** Its hosts, applications and further names. See `DESTINATION_KIND`. */
+  readonly destinations: readonly string[];
+  /** It is not `readOnly`, but what it sends to its destination only reads. */
+  readonly inspects: boolean;
 }
 export const TARGET_FACTS: readonly string[] = ['variables', 'targets', ...TARGETS];
+/** Begins a destination whose kind is known. Any other can be an arbitrary operand. */
+export const DESTINATION_KIND = new RegExp(`^(?:host|app|gcloudProject|${TARGETS.join('|')})=`);
+/** Release 1.4 does not know these facts. */
+export const DESTINATION_FACTS: readonly string[] = ['destinations', 'inspects'];
 /** Release 1.3 does not know these facts. */
-export const LATEST_FACTS: readonly string[] = ['targets', 'readOnly', 'keyless'];
+export const LATEST_FACTS: readonly string[] = [
+  'targets',
+  'readOnly',
+  'keyless',
+  ...DESTINATION_FACTS,
+];
 
 export interface CommandFacts {
   /** The program with each number of its leading operands: `git`, `git stash`, `git stash pop`. */
@@ -128,6 +141,12 @@ export function withoutFacts<Fields extends object>(fields: Fields): Fields {
   return Object.fromEntries(entries) as Fields;
 }
 
+/** An action or context as release 1.4 knows it. */
+export function withoutDestinations<Fields extends object>(fields: Fields): Fields {
+  const entries = Object.entries(fields).filter(([name]) => !DESTINATION_FACTS.includes(name));
+  return Object.fromEntries(entries) as Fields;
+}
+
 /** An action or context as release 1.3 knows it. */
 export function withoutLatestFacts<Fields extends object>(fields: Fields): Fields {
   const entries = Object.entries(fields).filter(([name]) => !LATEST_FACTS.includes(name));
@@ -154,4 +173,18 @@ export function withoutNewerFacts<Fields extends object>(fields: Fields): Fields
 export function withoutDefaults(facts: Facts): Facts {
   const isSet = (value: unknown): boolean => (Array.isArray(value) ? value.length > 0 : !!value);
   return Object.fromEntries(Object.entries(facts).filter(([, value]) => isSet(value)));
+}
+
+/** The targets in a request's context whose kind is known, as `KIND=NAME`. */
+export function exactTargetsIn(context: Readonly<Record<string, unknown>>): string[] {
+  const selected = TARGETS.flatMap((kind) => {
+    const name = context[kind];
+    return typeof name === 'string' && name !== '' ? `${kind}=${name}` : [];
+  });
+  const { destinations } = context;
+  const others = Array.isArray(destinations) ? destinations : [];
+  return [
+    ...selected,
+    ...others.filter((one) => typeof one === 'string' && DESTINATION_KIND.test(one)),
+  ];
 }

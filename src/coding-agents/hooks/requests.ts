@@ -8,10 +8,10 @@ import { canonicalHost } from '#policy/request/egress.js';
 import { type CanonicalRequest, canonicalRequest } from '#policy/request/request.js';
 import type { Result, Verdict } from '#policy/verdict.js';
 import { withDerivedFacts } from '../targets/derived.js';
-import { namesAndWords } from '../targets/names.js';
+import { fitting, namesAndWords } from '../targets/names.js';
 import { withUnknownTargets } from '../targets/programs.js';
 import { ARGS_MAX, type LocalAction, RESOURCE_TYPES } from './actions.js';
-import { DEFAULT_FACTS, type Facts, TARGETS, UNKNOWN } from './facts.js';
+import { DEFAULT_FACTS, DESTINATION_KIND, type Facts, TARGETS, UNKNOWN } from './facts.js';
 import { looksGenerated } from './generated.js';
 import { statementsInArguments } from './sql.js';
 
@@ -24,17 +24,21 @@ const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}]/gu;
 
 export function localRequest(
   principal: EntityUid,
-  { action, resource, targets = [], ...facts }: LocalAction,
+  { action, resource, targets = [], destinations = [], ...facts }: LocalAction,
   directory: string,
   project = directory,
 ): CanonicalRequest {
   const type = RESOURCE_TYPES[action];
   const id = type === 'Host' ? (canonicalHost(resource, 443) ?? resource) : resource;
+  const names = namesAndWords(targets, capacityBeside(facts.args));
   const context = {
     ...DEFAULT_FACTS[action],
     ...(type === 'File' && inferredLoss(id, facts)),
     ...facts,
-    ...(targets.length > 0 && { targets: namesAndWords(targets, capacityBeside(facts.args)) }),
+    ...(targets.length > 0 && { targets: names }),
+    ...(destinations.length > 0 && {
+      destinations: destinationNames(destinations, capacityBeside(facts.args, names)),
+    }),
     ...(type === 'File' && { path: id }),
     directory,
     ...(action in DEFAULT_FACTS && { project }),
@@ -49,9 +53,16 @@ export function localRequest(
   return { ...request, hidesUndeclared: true };
 }
 
-/** The arguments and the targets share a request's limit on values. */
-function capacityBeside(args: readonly string[] = []): number {
-  return Math.max(ARGS_MAX - args.length, 1);
+/** Arguments, targets and destinations share a request's limit on values. */
+function capacityBeside(args: readonly string[] = [], names: readonly string[] = []): number {
+  return Math.max(ARGS_MAX - args.length - names.length, 1);
+}
+
+/** Each `KIND=NAME` as it is, and then all names as in `targets`. */
+function destinationNames(destinations: readonly string[], countMax: number): string[] {
+  const exact = destinations.filter((one) => DESTINATION_KIND.test(one));
+  const names = destinations.map((one) => one.replace(DESTINATION_KIND, ''));
+  return fitting([...exact, ...namesAndWords(names, countMax)], countMax);
 }
 
 /** Rules that were written for a laptop apply behind `ssh` only once the schema opts in. */
@@ -89,6 +100,12 @@ export function knownTargets(requests: readonly CanonicalRequest[]): string[] {
 export function knownTargetNames(requests: readonly CanonicalRequest[]): string[] {
   const names = requests.flatMap(({ context }) => (context?.['targets'] ?? []) as string[]);
   return [...new Set(names)].filter((name) => name !== UNKNOWN).sort();
+}
+
+/** Likewise for hosts and applications, which a variable can select. */
+export function knownHosts(requests: readonly CanonicalRequest[]): string[] {
+  const all = requests.flatMap(({ context }) => (context?.['destinations'] ?? []) as string[]);
+  return [...new Set(all)].filter((one) => /^(?:host|app)=/.test(one)).sort();
 }
 
 /** A device before release 1.2 does not report `unrecoverable`. */

@@ -173,7 +173,7 @@ export class Script {
     // the same result.
     if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
       const run = runOf(program, args, computed);
-      for (const facts of this.factsOf(program, args, outer)) actions.add({ ...run, ...facts });
+      for (const facts of this.factsOf(name, args, outer)) actions.add({ ...run, ...facts });
       if (inner === undefined && operands) this.addEffects(program, operands, outer);
     } else {
       if ('command' in inner) {
@@ -234,10 +234,11 @@ export class Script {
   }
 
   /** Several only for a push of several branches, or if several targets are possible. */
-  private factsOf(program: string, args: readonly Argument[], outer: Outer): Facts[] {
+  private factsOf(name: Argument, args: readonly Argument[], outer: Outer): Facts[] {
+    const program = programOf(name);
     const { flow, git, pipe, targets } = this.found;
-    const input = (): string =>
-      [pipe.upstream, ...this.inputsOf(outer).map(({ value }) => value)].join(';');
+    const inputs = (): string[] => this.inputsOf(outer).map(({ value }) => value);
+    const input = (): string => [pipe.upstream, ...inputs()].join(';');
     const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
     const hasSucceeded = (): boolean => flow.hasSucceeded(outer.key);
     const isGit = program === 'git' && !own.dryRun;
@@ -245,7 +246,13 @@ export class Script {
     const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
     const printed = pipe.isPrinted;
     const reached = targets.factsOf(program, args);
-    const reach = targets.reachOf(program, args, !!own.dryRun);
+    const reach = targets.reachOf({
+      program,
+      args,
+      path: name.value,
+      dryRun: !!own.dryRun,
+      inputs,
+    });
     if (!own.dryRun) targets.noteSwitch(own.subcommands ?? [], args, outer.key);
     return all.flatMap((facts) =>
       reached.map((one) => ({

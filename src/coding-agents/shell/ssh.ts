@@ -1,6 +1,6 @@
 /** The command that `ssh` runs on another machine, about whose files nothing is known. */
 import { ActionList, type LocalAction } from '../hooks/actions.js';
-import type { Workspace } from '../hooks/files.js';
+import type { Text, Workspace } from '../hooks/files.js';
 import { assumedRepositories } from '../hooks/git.js';
 import { UNKNOWN_PROGRAM } from './programs.js';
 import type { Argument } from './words.js';
@@ -21,21 +21,27 @@ export const REMOTE_WORKSPACE: Workspace = {
   exists: () => false,
 };
 
-export interface RemoteCall {
+export interface RemoteCall<Word extends Text = Argument> {
   readonly host: string;
+  /** The argument that names the host. */
+  readonly address: Word;
   /** The arguments that can name files of this device. */
-  readonly local: readonly Argument[];
+  readonly local: readonly Word[];
   /** The remote shell joins these with spaces. */
-  readonly command: readonly Argument[];
+  readonly command: readonly Word[];
   /** Whether standard input is a script for a remote shell. */
   readonly runsInput: boolean;
 }
 
-export function remoteCallOf(program: string, args: readonly Argument[]): RemoteCall | undefined {
+export function remoteCallOf<Word extends Text>(
+  program: string,
+  args: readonly Word[],
+): RemoteCall<Word> | undefined {
   if (program !== 'ssh') return undefined;
   const hostAt = afterOptions(args, 0);
-  const host = args[hostAt]?.value.replace(/^ssh:\/\//, '').replace(/^.*@/s, '');
-  if (host === undefined) return undefined;
+  const address = args[hostAt];
+  if (address === undefined) return undefined;
+  const host = address.value.replace(/^ssh:\/\//, '').replace(/^.*@/s, '');
   // Options can also follow the host.
   const commandAt = afterOptions(args, hostAt + 1);
   const command = args.slice(commandAt);
@@ -45,13 +51,14 @@ export function remoteCallOf(program: string, args: readonly Argument[]): Remote
     .split(' -- ');
   return {
     host,
+    address,
     local: LOOPBACK.test(host) ? args : args.slice(0, commandAt),
     command,
     runsInput: source === '' || SHELL_ON_INPUT.test(source),
   };
 }
 
-function afterOptions(args: readonly Argument[], from: number): number {
+function afterOptions(args: readonly Text[], from: number): number {
   let at = from;
   while (args[at]?.value.startsWith('-')) at += VALUED.test(args[at]?.value ?? '') ? 2 : 1;
   return at;

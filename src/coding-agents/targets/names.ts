@@ -20,7 +20,8 @@ export interface Selection {
 }
 
 /** Programs that act on this device or a repository, whatever variables are set. */
-const LOCAL = wordSet(`: [ [[ test true false cd pushd popd pwd export unset set local declare read
+export const LOCAL =
+  wordSet(`: [ [[ test true false cd pushd popd pwd export unset set local declare read
   eval exit echo printf printenv env which type sleep wait kill date ls tree stat file du find cat
   bat head tail less wc cut tr sort uniq column diff grep egrep fgrep rg sed awk jq yq base64 tee cp
   mv rm rmdir ln mkdir mktemp touch chmod tar zip unzip open code git gh ssh curl shellcheck kubectx
@@ -59,7 +60,7 @@ export function namesAndWords(names: readonly string[], countMax: number): strin
   return fitting([...new Set(all)], countMax);
 }
 
-function fitting(names: string[], countMax: number): string[] {
+export function fitting(names: string[], countMax: number): string[] {
   return names.length <= countMax ? names : [UNKNOWN, ...names.slice(0, countMax - 1)];
 }
 
@@ -143,7 +144,7 @@ function optionValues(args: readonly Text[], options: readonly string[]): string
   return options.flatMap((option) => flag(args, option) ?? []);
 }
 
-function entriesOf(variables: readonly string[]): [name: string, value: string][] {
+export function entriesOf(variables: readonly string[]): [name: string, value: string][] {
   return variables.flatMap((entry) => {
     const at = entry.indexOf('=');
     return at < 0 ? [] : [[entry.slice(0, at), entry.slice(at + 1)] as [string, string]];

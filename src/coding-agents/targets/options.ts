@@ -11,13 +11,8 @@ export function wordSet(text: string): ReadonlySet<string> {
 
 /** The possible values of an option. The last occurrence wins. */
 export function flag(args: readonly Text[], ...names: readonly string[]): string[] | undefined {
-  const at = args.findLastIndex(({ value }) => names.includes(value.split('=', 1)[0] ?? ''));
-  const option = args[at];
-  if (option === undefined) return undefined;
-  const start = option.value.indexOf('=') + 1;
-  if (start === 0) return possibleValues(args[at + 1] ?? known(UNKNOWN));
-  const guesses = option.guesses?.map((one) => one.slice(start));
-  return possibleValues({ value: option.value.slice(start), computed: option.computed, guesses });
+  const last = optionArguments([...args, known(UNKNOWN)], names).at(-1);
+  return last && possibleValues(last);
 }
 
 /** What follows `--` belongs to another program. */
@@ -30,4 +25,18 @@ export function ownArguments(args: readonly Text[]): readonly Text[] {
 export function operandsOf(args: readonly Text[], takesValue: (option: string) => boolean): Text[] {
   const isValue = (previous = ''): boolean => /^--?\w[^=]*$/.test(previous) && takesValue(previous);
   return args.filter(({ value }, at) => !value.startsWith('-') && !isValue(args[at - 1]?.value));
+}
+
+/** The values of every occurrence of these options. */
+export function optionArguments(args: readonly Text[], names: readonly string[]): Text[] {
+  return args.flatMap(({ value, computed, guesses }, at) => {
+    if (!names.includes(value.split('=', 1)[0] ?? '')) return [];
+    const start = value.indexOf('=') + 1;
+    if (start === 0) return args[at + 1] ?? [];
+    return {
+      value: value.slice(start),
+      computed,
+      guesses: guesses?.map((one) => one.slice(start)),
+    };
+  });
 }

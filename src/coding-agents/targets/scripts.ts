@@ -12,7 +12,9 @@ export interface Script {
 }
 
 /** Programs that can run several tasks at once. */
-const TASK_LISTS = wordSet('make gmake just task rake gradle gradlew mvn mvnw invoke fab turbo nx');
+export const TASK_LISTS = wordSet(
+  'make gmake just task rake gradle gradlew mvn mvnw invoke fab turbo nx',
+);
 const INTERPRETER = /^(?:python[\d.]*|node|tsx|ts-node|deno|ruby|php|(?:ba|z)?sh|source|\.)$/;
 /** Programs whose first operand is a task of the project. */
 const FRAMEWORKS = wordSet('rails mix artisan manage.py django-admin cap kamal cross-env');

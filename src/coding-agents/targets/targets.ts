@@ -17,11 +17,11 @@ import {
   variablesOf,
 } from './environment.js';
 import { currentContextIn, namespaceIn } from './kubeconfig.js';
-import { isName, namedNamespaces, type Selection, targetNames } from './names.js';
+import { isName, namedNamespaces, type Selection } from './names.js';
 import { flag, ownArguments } from './options.js';
 import { targetsOf } from './programs.js';
-import { isReadOnly } from './read-only.js';
-import { type Invocation, invocationOf, type Source } from './tools.js';
+import { reachOf, type SimpleCommand } from './reach.js';
+import type { Invocation, Source } from './tools.js';
 
 /** Bounds the reads of one call. People list a file for each cluster in `KUBECONFIG`. */
 const FILES_MAX = 64;
@@ -92,11 +92,8 @@ export class Targets {
     return combinations;
   }
 
-  /** `targets` and `readOnly`. For a command without a target, the server derives the latter. */
-  reachOf(program: string, args: readonly Text[], dryRun: boolean): Facts {
-    const invocation = invocationOf(program, args);
-    const targets = targetNames(invocation, this.selection());
-    return targets === undefined ? {} : { targets, readOnly: isReadOnly(invocation, dryRun) };
+  reachOf(command: SimpleCommand): Facts {
+    return reachOf(command, this.selection(), (name) => this.variable(name));
   }
 
   private selection(): Selection {

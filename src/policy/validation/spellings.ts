@@ -27,7 +27,11 @@ export function spellingIssues(
   for (const policy of policies) {
     if (issues.length >= WARNINGS_MAX) break;
     const { json } = policy;
-    const messages = [...entityMistakes(actions, json), ...valueMistakes(actions, json)];
+    const messages = [
+      ...entityMistakes(actions, json),
+      ...valueMistakes(actions, json),
+      ...targetMistakes(json.conditions),
+    ];
     for (const message of new Set(messages)) {
       issues.push(issueAt(policy, 'warning', 'never_matches', message));
     }
@@ -99,4 +103,21 @@ function* valueMistakes(actions: ActionFacts, policy: PolicyJson): Generator<str
       yield `${never} if Halos supplies it: it is one of ${POSTURES.join(', ')}`;
     }
   }
+}
+
+/** Names with capitals that a rule looks for in the hook's `targets` or `destinations`. */
+function* targetMistakes(part: unknown): Generator<string> {
+  if (typeof part !== 'object' || part === null) return;
+  const { left, right } = part as {
+    left?: { '.'?: { left: { Var?: string }; attr: string } };
+    right?: { Value?: unknown; Set?: { Value?: unknown }[] };
+  };
+  const { left: owner, attr } = left?.['.'] ?? {};
+  if (owner?.Var === 'context' && (attr === 'targets' || attr === 'destinations')) {
+    for (const { Value: name } of right?.Set ?? [right ?? { Value: '' }]) {
+      if (typeof name !== 'string' || name.includes('=') || name === name.toLowerCase()) continue;
+      yield `a hook’s context.${attr} never has ${JSON.stringify(name)}: write it in lower case`;
+    }
+  }
+  for (const member of Object.values(part)) yield* targetMistakes(member);
 }

@@ -15,8 +15,9 @@ const policy = policyOf({ ...BASE, 'own.cedar': rule('confirm', 'confirm', 'depl
 const WANTED = { actors: [(environment: StreamEnvironment) => deciding(environment, policy)] };
 
 onEachBackend('a confirmation covers only its own target', WANTED, async (one, two, t) => {
-  for (const target of [...TARGETS, 'targets']) {
-    const factOf = (name: string) => (target === 'targets' ? [name] : name);
+  for (const target of [...TARGETS, 'targets', 'destinations']) {
+    const factOf = (name: string) =>
+      ({ targets: [name], destinations: [`host=${name}`] })[target] ?? name;
     const run = (name: string) =>
       decide(two.ask, hookInput('ann', 'deploy', 'laptop', false, { [target]: factOf(name) }));
     const { ref } = await run('dev');

@@ -67,6 +67,6 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await row.getByRole('link', { name: 'Approved by boss' }).click();
     await tab.sees('boss approved an agent’s action');
     await tab.page.getByLabel('Target', { exact: true }).fill('kubeContext=prod');
-    await tab.sees('not a command’s target');
+    await tab.sees('Target: kubeContext=prod', row);
   });
 }

@@ -184,7 +184,7 @@ const CHANGES = lines(`
   kubectl auth reconcile -f roles.yaml
   kubectl rollout undo deploy/status
   kubectl exec web -- rake jobs
-  kubectl exec web -- sh -c ls
+  kubectl exec web -- sh -c 'ls; reboot'
   kubectl cp dump web:/tmp -c app
   kubectl $VERB pods
   kubectl frobnicate list

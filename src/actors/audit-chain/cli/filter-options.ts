@@ -13,7 +13,7 @@ import type { Period } from '../reading/period-export.js';
 export type RecordFilter = EvidenceFilter & Pick<PartyFilter, (typeof CALL_FILTERS)[number]>;
 
 /** With one of these, `halo audit tail` prints each call's summary instead of its data. */
-export const CALL_FILTERS = ['user', 'program', 'rule', 'exception'] as const;
+export const CALL_FILTERS = ['user', 'program', 'target', 'rule', 'exception'] as const;
 const DECISIONS = ['allow', 'deny', 'needs_approval'];
 
 export const PERIOD_OPTIONS = [
@@ -35,6 +35,11 @@ export const FILTER_OPTIONS = [
   },
   { name: 'user', value: 'NAME', help: 'Only what this user and their agents did' },
   { name: 'program', value: 'NAME', help: 'Only commands that run this program, in any position' },
+  {
+    name: 'target',
+    value: 'NAME',
+    help: 'Only records about this ID, or this context, profile, project or host',
+  },
   { name: 'rule', value: 'ID', help: 'Only calls that this policy rule decided' },
   {
     name: 'exception',

@@ -96,7 +96,7 @@ async function exportedPeriod(api: Api, period: Period): Promise<ExportedChain> 
 }
 
 function queryText(query: PageQuery): string {
-  const { kind, principal, decision, user, program, rule, exception } = query.filter;
+  const { kind, principal, decision, user, program, target, rule, exception } = query.filter;
   return encoded({
     ...('tail' in query ? { tail: query.tail, before: query.before } : { limit: PAGE_LIMIT }),
     ...('after' in query && query.after >= 0 ? { after: query.after } : {}),
@@ -105,6 +105,7 @@ function queryText(query: PageQuery): string {
     decision,
     user,
     program,
+    target,
     rule,
     exception,
     archives: query.archives,

@@ -89,7 +89,9 @@ const readAudit = (explain: Explain) =>
         ),
       ),
       actor: optional(nameWithText('Only events whose `by.id` is this user, token name or ID.')),
-      target: optional(nameWithText('Only events that concern this ID or name.')),
+      target: optional(
+        nameWithText('Only events that concern this ID, name, or target of a command.'),
+      ),
       orTarget: optional(nameWithText('With `target`: also events that concern this ID.')),
       rule: optional(
         textLike(RULE_ID, 'the ID of a policy rule', 'Only decisions with this reason.'),

@@ -1,7 +1,8 @@
 /** The filters that no index of the live log covers, so that records are scanned. */
 
-import { type DecisionData, reasonsOf } from '#audit/summaries/summary.js';
+import { commandTargetsOf, type DecisionData, reasonsOf } from '#audit/summaries/summary.js';
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
+import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
 import { ProgramFilter } from './program-filter.js';
@@ -10,7 +11,7 @@ import { ProgramFilter } from './program-filter.js';
 export interface PartyFilter {
   /** Who acted: the record's `by.id`. */
   readonly actor?: string | undefined;
-  /** What was acted on: the value or ID of one of `TARGET_FIELDS`. */
+  /** What was acted on: the value or ID of one of `TARGET_FIELDS`, or a command's target. */
   readonly target?: string | undefined;
   /** With `target`: a second ID that matches in its place. */
   readonly orTarget?: string | undefined;
@@ -61,10 +62,11 @@ export function partyMatcher(filter: PartyFilter): (text: string) => boolean {
   const users = usersOf(filter);
   const program = filter.program === undefined ? undefined : new ProgramFilter(filter.program);
   const actors = spellingsOf(actor);
-  const targets = spellingsOf(target)?.concat(orTarget ?? []);
-  // Records are canonical JSON, so most can be ruled out without parsing them.
+  const targets = targetSpellingsOf(target)?.concat(orTarget ?? []);
+  // Records are canonical JSON, so most can be ruled out without parsing them. The opening quote
+  // is omitted, because a command's target follows its kind.
   const quoted = [actors, targets, users].flatMap((names) =>
-    names ? [names.map((name) => JSON.stringify(name))] : [],
+    names ? [names.map((name) => JSON.stringify(name).slice(1))] : [],
   );
   return (text) => {
     if (!quoted.every((names) => names.some((name) => text.includes(name)))) return false;
@@ -113,10 +115,16 @@ export function spellingsOf(name: string | undefined): readonly unknown[] | unde
   return name === undefined ? undefined : [name.trim(), canonicalUser(name)];
 }
 
+/** A command's target can be copied with its kind, as in `kubeContext=prod`. */
+export function targetSpellingsOf(name: string | undefined): readonly unknown[] | undefined {
+  return spellingsOf(name)?.concat(name?.trim().replace(DESTINATION_KIND, ''));
+}
+
 export function targetsOf({ kind, data = {} }: Parties): unknown[] {
   // In `decision.made`, the field `decision` is the outcome; elsewhere it is a decision's ref.
   const fields = kind === 'decision.made' ? TARGET_FIELDS : [...TARGET_FIELDS, 'decision'];
   const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
+  const reached = commandTargetsOf(data).map((one) => one.replace(DESTINATION_KIND, ''));
   // The user, teams, device and agents behind a decision.
-  return [...ids, ...Object.values(data['caller'] ?? {}).flat()];
+  return [...ids, ...reached, ...Object.values(data['caller'] ?? {}).flat()];
 }

@@ -8,13 +8,14 @@ import { parseObject } from '#runtime/json.js';
 import {
   type Parties,
   spellingsOf,
+  targetSpellingsOf,
   targetsOf,
   usersOf,
 } from '../../audit-chain/reading/party-filter.js';
 import type { ArchiveFilter } from '../../audit-chain/reading/whole-log.js';
 
 /** Raise it when the filters match more, so that older indexes are ignored and rebuilt. */
-export const INDEX_VERSION = 1;
+export const INDEX_VERSION = 2;
 
 export interface ArchiveIndex {
   readonly version: number;
@@ -72,7 +73,7 @@ export function namesWanted(filter: ArchiveFilter): string[][] {
   const { actor, target, orTarget, principal, rule } = filter;
   return [
     spellingsOf(actor),
-    spellingsOf(target)?.concat(orTarget),
+    targetSpellingsOf(target)?.concat(orTarget),
     usersOf(filter),
     [principal?.id],
     [rule],

@@ -6,7 +6,7 @@
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { withoutFacts, withoutNewerFacts } from '#coding-agents/hooks/facts.js';
-import { knownTargetNames, knownTargets } from '#coding-agents/hooks/requests.js';
+import { knownHosts, knownTargetNames, knownTargets } from '#coding-agents/hooks/requests.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -33,6 +33,8 @@ interface Binding {
   readonly reach?: string;
   /** The HMAC of the names of all its targets, which release 1.3 does not know. */
   readonly names?: string;
+  /** The HMAC of its hosts and applications, which release 1.4 does not know. */
+  readonly hosts?: string;
 }
 
 interface Request extends Binding {
@@ -87,7 +89,8 @@ export class ConfirmationsDraft {
     if (permission === undefined) return undefined;
     const differs = (key: keyof Binding): boolean =>
       !!permission[key] && !!binding[key] && permission[key] !== binding[key];
-    if (differs('facts') || differs('reach') || differs('names')) return undefined;
+    if (differs('facts') || differs('reach') || differs('names') || differs('hosts'))
+      return undefined;
     const parties = [
       { type: 'agent', id: call.agent },
       { type: 'device', id: call.device },
@@ -125,7 +128,7 @@ export class ConfirmationsDraft {
   confirm({ ref, by }: Confirm): string | null {
     const request = ownRequest(this.unit.document(requestKey(ref)), this.state, by.id);
     if (request.isConfirmed) return null;
-    const { call, facts, reach, names, device, expiresAtMs } = request;
+    const { call, facts, reach, names, hosts, device, expiresAtMs } = request;
     const data = { decision: ref, device };
     const recorded = this.unit.evidence.record({ kind: 'decision.confirmed', by, data });
     const permission: Permission = {
@@ -133,6 +136,7 @@ export class ConfirmationsDraft {
       ...(facts && { facts }),
       ...(reach && { reach }),
       ...(names && { names }),
+      ...(hosts && { hosts }),
       ref,
       atMs: this.unit.nowMs,
     };
@@ -157,7 +161,8 @@ export class ConfirmationsDraft {
     const reach = this.recorder.hmac(PERMISSION_KIND, canonicalJson(knownTargets(requests)));
     const names = this.recorder.hmac(PERMISSION_KIND, canonicalJson(knownTargetNames(requests)));
     const facts = this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts));
-    return { call, reach, names, facts };
+    const hosts = this.recorder.hmac(PERMISSION_KIND, canonicalJson(knownHosts(requests)));
+    return { call, reach, names, hosts, facts };
   }
 }
 

@@ -52,7 +52,7 @@ export interface HookOutcome {
 
 /** What the activity log keeps of a hook call, already masked. */
 export interface HookActivity {
-  /** Its programs and hosts. */
+  /** Its programs and hosts. With `command`, also the targets that its audit record keeps. */
   readonly names: readonly string[];
   /** Only if the audit record has its hash instead. */
   readonly command?: string;

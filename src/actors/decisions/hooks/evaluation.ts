@@ -2,7 +2,12 @@
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { TARGETS, withoutFacts } from '#coding-agents/hooks/facts.js';
-import { isDecidedBy, knownTargetNames, knownTargets } from '#coding-agents/hooks/requests.js';
+import {
+  isDecidedBy,
+  knownHosts,
+  knownTargetNames,
+  knownTargets,
+} from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import { combined, denied, exceptionsOf, strictness } from '#policy/verdict.js';
@@ -35,6 +40,7 @@ export function evaluateActions(
   const names = policy.declaresContext('shell:run', 'targets')
     ? knownTargetNames(call.requests)
     : [];
+  if (policy.declaresContext('shell:run', 'destinations')) names.push(...knownHosts(call.requests));
   const bound = { ...(bindsTargets && { targets }), ...(names.length > 0 && { names }) };
   const evaluate = (whole: CanonicalRequest): Evaluated => {
     const request = policy.normalize(whole, agentOf(first), first.arguments);

@@ -23,6 +23,7 @@ const TEXT_FIELDS = [
   'path',
   'homePath',
   'projectPath',
+  'destinations',
   ...TARGET_FACTS,
 ];
 /** More than one command line reaches in practice. */
@@ -42,13 +43,15 @@ export interface Recording {
   readonly atMs: number;
   /** Whether a command that was allowed without any condition is recorded by its programs. */
   readonly omitsText: boolean;
+  /** Whether such a record has the targets of a known kind. */
+  readonly keepTargets: boolean;
 }
 
 /** `data` is what `recordedData` selected. */
 export function hookRecord(
   input: NormalizedDecide,
   data: RecordedData,
-  { recorder, atMs, omitsText }: Recording,
+  { recorder, atMs, omitsText, keepTargets }: Recording,
 ): HookRecord {
   const call = new RecordedHookCall(input, recorder);
   const names = call.names('Program', 'Host');
@@ -62,11 +65,13 @@ export function hookRecord(
       .replaceAll('\0', '\ufffd');
     const hmac = recorder.hmac(COMMAND_LABEL, hashedText(atMs, command));
     const fields = Object.entries(data.context).filter(([name]) => !TEXT_FIELDS.includes(name));
+    const targets = keepTargets ? call.exactTargets().slice(0, TARGETS_MAX) : [];
     return {
+      ...(targets.length > 0 && { targets }),
       context: Object.fromEntries(fields),
       arguments: { programs: call.names('Program'), hmac },
       resourceId: data.context['path'] === undefined ? call.resourceId : OMITTED,
-      activity: { names, command },
+      activity: { names: [...names, ...targets], command },
     };
   }
   const shown = fittingRecord(input, call.masked(data), recorder);

@@ -8,7 +8,7 @@ import {
   type TextMasking,
 } from '#audit/masking/commands/masked-command.js';
 import { premasked } from '#audit/masking/walk.js';
-import { TARGETS, UNKNOWN } from '#coding-agents/hooks/facts.js';
+import { DESTINATION_KIND, exactTargetsIn, TARGETS, UNKNOWN } from '#coding-agents/hooks/facts.js';
 import { namesAndWords } from '#coding-agents/targets/names.js';
 import type { NormalizedDecide } from '../contract.js';
 import type { RecordedData } from '../exact-request.js';
@@ -39,21 +39,21 @@ export class RecordedHookCall {
     return [...new Set(ids)].map((id) => this.name(id));
   }
 
-  /** Such as `kubeContext=prod`, masked and without duplicates. */
+  /** Such as `kubeContext=prod` and `host=db`, masked and without duplicates. */
+  exactTargets(): string[] {
+    const all = this.input.hook?.requests.flatMap(({ context = {} }) => this.exactIn(context));
+    return [...new Set(all)];
+  }
+
+  /** Like `exactTargets`, with the other names in the fact `targets`, which can be operands. */
   targets(): string[] {
     const all = this.input.hook?.requests.flatMap(({ context = {} }) => {
-      const selected = TARGETS.flatMap((target) => {
-        const name = context[target];
-        if (typeof name !== 'string' || name === '') return [];
-        return `${target}=${name === UNKNOWN ? name : this.word(name)}`;
-      });
-      const exact = TARGETS.map((target) => context[target]).filter(
-        (one) => typeof one === 'string',
-      );
+      const exact = exactTargetsIn(context).map((one) => one.replace(DESTINATION_KIND, ''));
       const shown = namesAndWords(exact, Infinity);
-      const others = this.targetNames(context).flatMap(([name, masked]) =>
+      const others = this.targetNames(namesIn(context)).flatMap(([name, masked]) =>
         shown.includes(name) ? [] : masked,
       );
+      const selected = this.exactIn(context);
       return others.length === 0 ? selected : [...selected, `targets=${others.join(',')}`];
     });
     return [...new Set(all)];
@@ -63,12 +63,9 @@ export class RecordedHookCall {
   get hasOtherTargets(): boolean {
     const { request, hook } = this.input;
     if (hook === undefined || hook.requests.length < 2) return false;
-    const recorded = new Set(namesIn(request.context));
-    return hook.requests.some(
-      ({ context }) =>
-        TARGETS.some((name) => context?.[name] && context[name] !== request.context?.[name]) ||
-        namesIn(context).some((name) => !recorded.has(name)),
-    );
+    const allIn = (context: JsonObject = {}) => [...exactTargetsIn(context), ...namesIn(context)];
+    const recorded = new Set(allIn(request.context));
+    return hook.requests.some(({ context }) => allIn(context).some((name) => !recorded.has(name)));
   }
 
   get resourceId(): string {
@@ -128,26 +125,39 @@ export class RecordedHookCall {
       const name = /^(\w+)=\?$/.exec(text)?.[1];
       return premasked(text, name ? `${this.name(name)}=${UNKNOWN}` : this.word(text));
     };
+    const lists = ['targets', 'destinations']
+      .filter((fact) => fact in context)
+      .map((fact) => [
+        fact,
+        this.targetNames(namesIn(context, fact)).map((pair) => premasked(...pair)),
+      ]);
     return {
       ...Object.fromEntries(targets),
-      ...('targets' in context && {
-        targets: this.targetNames(context).map(([name, masked]) => premasked(name, masked)),
-      }),
+      ...Object.fromEntries(lists),
       ...(Array.isArray(variables) && { variables: (variables as string[]).map(masked) }),
     };
   }
 
+  private exactIn(context: JsonObject): string[] {
+    return this.targetNames(exactTargetsIn(context)).map(([, masked]) => masked);
+  }
+
   /**
-   * The fact `targets`, with each entry's masked form. A secret is no longer recognizable in lower
+   * Targets or destinations, each with its masked form. A secret is no longer recognizable in lower
    * case and in pieces, so an entry is left out if the command has it only in a masked part.
    */
-  private targetNames({ targets }: JsonObject): [name: string, masked: string][] {
-    if (!Array.isArray(targets)) return [];
+  private targetNames(entries: readonly string[]): [entry: string, masked: string][] {
+    if (entries.length === 0) return [];
     const original = this.shell.source.original.toLowerCase();
     const masked = this.shell.source.masked.toLowerCase();
-    return (targets as string[])
-      .filter((name) => original === masked || masked.includes(name) || !original.includes(name))
-      .map((name) => [name, name === UNKNOWN ? name : this.word(name)]);
+    return entries.flatMap((entry): [string, string][] => {
+      const [kind = ''] = DESTINATION_KIND.exec(entry) ?? [];
+      const name = entry.slice(kind.length);
+      if (name === UNKNOWN) return [[entry, entry]];
+      const lower = name.toLowerCase();
+      const isHidden = original !== masked && original.includes(lower) && !masked.includes(lower);
+      return isHidden ? [] : [[entry, kind + this.word(name)]];
+    });
   }
 
   /** Masks a text as an argument of one of the call's commands. */
@@ -176,8 +186,9 @@ export class RecordedHookCall {
   }
 }
 
-function namesIn({ targets }: JsonObject = {}): string[] {
-  return Array.isArray(targets) ? (targets as string[]) : [];
+function namesIn(context: JsonObject, fact = 'targets'): string[] {
+  const names = context[fact];
+  return Array.isArray(names) ? (names as string[]) : [];
 }
 
 function fieldOf({ original, masked }: MaskedText): string {

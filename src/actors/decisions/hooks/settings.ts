@@ -2,15 +2,20 @@
  * `audit-log.yaml`: what the audit log keeps of allowed commands. A file of its own, because
  * release 1.0 ignores an unknown file but rejects the policy for an unknown key in `halos.yaml`.
  */
-import { enums, object } from 'superstruct';
+import { boolean, enums, object, optional } from 'superstruct';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 
 export interface AuditLogSettings {
   /** With `programs`, a command's text goes into the activity log instead. */
   readonly allowedCommands: 'text' | 'programs';
+  /** With `programs`, it still keeps a command's context, profile, project, host or application. */
+  readonly keepTargets?: boolean | undefined;
 }
 
-const file = object({ allowedCommands: enums(['text', 'programs']) });
+const file = object({
+  allowedCommands: enums(['text', 'programs']),
+  keepTargets: optional(boolean()),
+});
 
 export const auditLogFile: SettingsFile<AuditLogSettings> = {
   name: 'audit-log.yaml',

@@ -100,6 +100,8 @@ const AUDIT_LOG = `# The audit log is permanent, and masking can miss a password
 #           into the activity log, which expires and can be erased.
 # text:     it keeps the masked text of every command.
 allowedCommands: programs
+# With programs, it also keeps the masked context, profile, project, host or application.
+keepTargets: true
 `;
 
 const REPOSITORIES = `# Spend reports name the repositories of these organizations.

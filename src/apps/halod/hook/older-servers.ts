@@ -1,6 +1,8 @@
 import {
+  DESTINATION_FACTS,
   LATEST_FACTS,
   TARGET_FACTS,
+  withoutDestinations,
   withoutFacts,
   withoutLatestFacts,
   withoutNewerFacts,
@@ -26,6 +28,10 @@ type Send = (body: HookBody) => Promise<Result>;
  * The outcome is not cached, because during an upgrade each call can reach a different release.
  */
 export async function withFallback(body: HookBody, send: Send): Promise<Result> {
+  if (body.actions.some((one) => DESTINATION_FACTS.some((name) => name in one))) {
+    const actions = body.actions.map(withoutDestinations);
+    return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions }, send);
+  }
   if (body.actions.some((one) => LATEST_FACTS.some((name) => name in one))) {
     const actions = body.actions.map(withoutLatestFacts);
     return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions }, send);

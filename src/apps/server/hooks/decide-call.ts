@@ -135,7 +135,7 @@ function activityOf(
 ): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill' | 'rules'> {
   const label = names.length === 0 ? tool : `${tool}: ${names.join(', ')}`;
   const outcome = observed === undefined ? OUTCOMES[decision] : OBSERVED_OUTCOMES[observed];
-  if (outcome === 'ok') return { tool: label, outcome };
+  if (outcome === 'ok') return { tool: label, outcome, ...(message && { reason: message }) };
   if (kill) return { tool: label, outcome: 'killed', kill: `${kill.kind}:${kill.id}` };
   const reason = `${action ?? tool}: ${reasons.join(', ')}. ${message ?? ''}`.trim();
   const rules = rulesOf(reasons);

@@ -53,6 +53,14 @@ export const actionFacts = {
       TARGET_NAMES_MAX,
     ),
   ),
+  destinations: optional(
+    listOf(
+      opaque(VARIABLE_LENGTH_MAX, 'Such as `host=NAME`, `app=NAME`, or a name of unknown kind.'),
+      0,
+      TARGET_NAMES_MAX,
+    ),
+  ),
+  inspects: optional(yesOrNo('Whether what it sends to its destination only reads.')),
   kubeContext: optional(opaque(VARIABLE_LENGTH_MAX, 'The Kubernetes context, or `?`.')),
   awsProfile: optional(opaque(VARIABLE_LENGTH_MAX, 'The AWS profile, or `?`.')),
   terraformWorkspace: optional(opaque(VARIABLE_LENGTH_MAX, 'The Terraform workspace, or `?`.')),

@@ -62,6 +62,65 @@ async function searchArchives(server: HaloServer, filter: string): Promise<objec
   return all;
 }
 
+t.test('with its key, the audit log keeps an allowed command’s targets only', async (t) => {
+  const policy = writeReviewedPolicy({
+    'audit-log.yaml': '{allowedCommands: programs, keepTargets: true}',
+  });
+  const { one } = await startPortal(t, 'files', ['--policy-dir', policy]);
+  const { credential } = await one.enroll('bob');
+  const token = `ghs_48213_eyJ${'Zebra9'.repeat(9)}.eyJ${'Zebra9'.repeat(9)}.Zebra`;
+  await sendCommand(one, credential, `ssh ${token} ls`);
+  await sendCommand(one, credential, `npm publish; ./release ${token}`);
+  for (const [command, target] of Object.entries({
+    'kubectl --context Shop-EU delete namespace zebra': 'kubeContext=Shop-EU',
+    'psql postgres://zebra:Zebra1@db.example/zebra': 'host=db.example',
+    'gcloud compute instances stop zebra --project shop': 'gcloudProject=shop',
+    'AWS_PROFILE=ops ./restart.sh zebra': 'awsProfile=ops',
+    'heroku restart zebra -a web': 'app=web',
+  })) {
+    await sendCommand(one, credential, command);
+    const name = target.split('=')[1];
+    for (const wanted of [name, target]) {
+      matches(t, (await listOn(one, `/audit?tail=9&target=${wanted}`, 1)).summaries, [
+        { targets: [target] },
+      ]);
+    }
+    await listOn(one, `/calls?text=${target}`, 1);
+  }
+  matches(t, await haloOn(one)('audit tail --target db.example'), {
+    out: /^.*\n.*psql · host=db.example\n$/,
+  });
+  t.notMatch((await one.admin('GET', '/api/v1/audit?tail=50')).text, /zebra/i);
+});
+
+t.test('an approver’s name and masked reason reach the requester', async (t) => {
+  const { one, two } = await startPortal(t, 'postgres', ['--policy-dir', writeReviewedPolicy()]);
+  const { credential } = await one.enroll('bob');
+  const boss = await signIn(two, 'boss');
+  const settled = async (word: string, reason: string) => {
+    const { ref } = await sendCommand(one, credential, PROD);
+    await boss('POST', `/decisions/${ref}/${word}`, { reason });
+    return sendCommand(one, credential, PROD);
+  };
+  await settled('approve', 'Watch the errors');
+  const denied = /Denied by boss: “Rotate \[hmac/;
+  matches(t, await settled('deny', `Rotate ghp_${'Zebra9'.repeat(6)}`), { message: denied });
+  await listOn(two, '/calls', 4);
+  const bob = await signIn(two, 'bob');
+  matches(t, (await bob('GET', '/me/calls')).json.items, [
+    { reason: denied },
+    { outcome: 'approval_pending' },
+    { reason: 'Approved by boss: “Watch the errors”.' },
+    { outcome: 'approval_pending' },
+  ]);
+  await sendCommand(one, credential, 'ssh zebra ls');
+  t.notMatch(
+    JSON.stringify(await listOn(two, '/audit?program=ssh', 1)),
+    /zebra/,
+    'no key, no target',
+  );
+});
+
 for (const backend of ['files', 'postgres']) {
   t.test(`one summary follows a call through its review (${backend})`, async (t) => {
     const policy = writeReviewedPolicy();

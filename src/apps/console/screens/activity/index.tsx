@@ -81,8 +81,9 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
     );
   };
   const outcome = (call: ActivityCall): VNode => {
-    // The summary already has the rules that a reason names.
-    const reason = call.rules && call.summary?.rules.length ? undefined : call.reason;
+    // The summary already has the rules that a reason names, but not an approver's words.
+    const hasRules = call.rules?.some((id) => !id.startsWith('approval_'));
+    const reason = hasRules && call.summary?.rules.length ? undefined : call.reason;
     return (
       <Named sub={reason && <span class="clamped">{visible(reason)}</span>}>
         <Outcome {...call} />

@@ -28,7 +28,9 @@ function settle(approvalRequest: ApprovalRequest, route: keyof typeof DONE): Act
     isDestructive: route !== 'approve',
     subject: <ApprovalDetails of={approvalRequest} />,
     effect: route === 'approve' && 'The agent can perform exactly this action, once.',
-    fields: [REASON],
+    fields: [
+      { ...REASON, hint: 'Saved in the audit log. The requester can see it, with your name.' },
+    ],
     request: (body) => ({ method: 'POST', url: path`/decisions/${ref}/${route}`, body }),
     done: `${DONE[route]} ${action} for ${principal.id}`,
     result: () =>

@@ -9,7 +9,7 @@ import { recordHref } from '../audit/feature.js';
 import { Summary } from '../call-summary.js';
 import { callerSummary } from './caller.js';
 
-const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace', 'targets'];
+const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace', 'targets', 'destinations'];
 
 export type Inputs = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
 

@@ -10,7 +10,6 @@ import { Badge, Card, Empty, Notice, Page } from '../../components/layout.js';
 import { useNames } from '../../components/names.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
-import { activityHref } from '../activity/feature.js';
 import { useNamedDevices } from '../devices/name-in-url.js';
 import { DeviceChoice, type NamedDevices } from '../devices/names.js';
 import { RECORD_COLUMNS, withSummaries } from './activity.js';
@@ -30,8 +29,6 @@ const DECISIONS = [
   ['needs_approval', 'Needs approval'],
   ['allow', 'Allowed'],
 ] as const;
-/** As a call's summary shows it, such as `kubeContext=prod`. */
-const COMMAND_TARGET = /^\w+=/;
 
 interface AuditPage extends SearchedPage {
   readonly verified: {
@@ -157,12 +154,6 @@ export function AuditLog(): VNode {
       <Card>
         <Filters />
         {target && <TargetDevices name={target} of={devices} />}
-        {target && COMMAND_TARGET.test(target) && (
-          <p class="completions" role="status">
-            This filter matches names and IDs, not a command’s target. Filter by the rule that
-            protects it, or search <a href={activityHref({ text: target }, false)}>Activity</a>.
-          </p>
-        )}
         {search && <SearchStatus of={search} />}
         <Table
           of={shown}
