@@ -17,13 +17,15 @@ export class CoverageTally {
     governed: 0,
     unconfirmed: 0,
     notSetUp: 0,
+    sandboxed: 0,
   }));
   private unreported = 0;
 
   /** Counts one device. */
   add(agents: readonly AgentCoverage[]): void {
     if (agents.length === 0) this.unreported += 1;
-    for (const { agent, state } of agents) {
+    for (const { agent, state, sandbox } of agents) {
+      if (sandbox === 'on') this.counts[agent].sandboxed += 1;
       this.counts[agent][state === 'not_set_up' ? 'notSetUp' : state] += 1;
     }
   }

@@ -1,5 +1,5 @@
 import { array, optional } from 'superstruct';
-import { COVERAGE_STATES } from '#coding-agents/coverage.js';
+import { COVERAGE_STATES, SANDBOX_STATES } from '#coding-agents/coverage.js';
 import {
   count,
   fields,
@@ -107,6 +107,7 @@ const agentCoverage = fields({
     '`governed`: its hook has run since its setup and its last major upgrade.',
   ),
   version: optional(name('The agent’s version.')),
+  sandbox: optional(word(SANDBOX_STATES, '`unavailable`: it is turned on, but cannot start.')),
 });
 
 const coverage = fields({
@@ -116,6 +117,7 @@ const coverage = fields({
       governed: count('Devices on which its hook is confirmed to run.'),
       unconfirmed: count('Devices on which it is set up, without that confirmation.'),
       notSetUp: count('Devices on which it is installed, but not set up.'),
+      sandboxed: optional(count('Devices that report that its sandbox is on, and starts.')),
     }),
   ),
   unreported: count('Devices that report no coding agent, as with `halod` before 1.3.'),

@@ -5,9 +5,9 @@ import { report } from './fleet.js';
 
 /** One in `every` devices has the entry. A later entry replaces an earlier one of its agent. */
 const INSTALLED = [
-  { every: 1, agent: 'claude-code', version: '2.1.358', state: 'governed' },
-  { every: 19, agent: 'claude-code', version: '2.1.357', state: 'unconfirmed' },
-  { every: 4, agent: 'codex', version: '0.177.3', state: 'governed' },
+  { every: 1, agent: 'claude-code', version: '2.1.358', state: 'governed', sandbox: 'on' },
+  { every: 19, agent: 'claude-code', version: '2.1.357', state: 'unconfirmed', sandbox: 'off' },
+  { every: 4, agent: 'codex', version: '0.177.3', state: 'governed', sandbox: 'on' },
   { every: 28, agent: 'codex', version: '0.177.3', state: 'not_set_up' },
   { every: 11, agent: 'copilot', version: '1.0.102', state: 'governed' },
   { every: 23, agent: 'opencode', version: '2.2.5', state: 'not_set_up' },

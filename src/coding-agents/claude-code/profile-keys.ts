@@ -99,6 +99,7 @@ export const CLAUDE_CODE_KEYS: KeyRules = {
   'sandbox.excludedCommands': withConsent(LINES, 'all', 'sandbox'),
   'sandbox.filesystem.allowWrite': withConsent(LINES, 'all', 'sandbox'),
   'sandbox.network.allowedDomains': withConsent(LINES, 'all', 'sandbox'),
+  'sandbox.network.allowLocalBinding': restricting(false, 'sandbox'),
   // It stops the client on a machine that lacks the sandbox's programs.
   'sandbox.failIfUnavailable': withConsent(FLAG, [true, false]),
   'hooks.*': {

@@ -1,34 +1,24 @@
-/** Checks that Claude Code's sandbox can start. If it cannot, commands run unconfined. */
-import { type Finding, problem } from '../finding.js';
-import type { Run } from '../parts/diagnosis.js';
-import type { Machine } from '../parts/files.js';
-import type { Settings } from '../profiles/entries.js';
+/** Claude Code's sandbox. If it cannot start, commands run unconfined. */
+import { bubblewrapFault } from '../bubblewrap.js';
+import type { Sandbox } from '../parts/diagnosis.js';
+import { tableOrEmpty } from '../settings/read-settings.js';
 import { valueAt } from '../settings/table.js';
+import { delivery } from './delivery.js';
+import { delegatesToHalod } from './managed-settings.js';
 
-const NOTHING = ['/bin/sh', '-c', ':'];
-/** An installed bubblewrap still fails where the kernel or a container denies it namespaces. */
-const LINUX_TRIALS = [
-  ['bwrap', '--ro-bind', '/', '/', '--unshare-net', '--unshare-pid', ...NOTHING],
-  ['socat', '-V'],
-];
+const ENABLED = ['sandbox', 'enabled'];
 
-export async function sandboxFindings(
-  profile: Settings,
-  { platform }: Machine,
-  run: Run,
-): Promise<Finding[]> {
-  // macOS has its sandbox built in.
-  if (valueAt(profile, ['sandbox', 'enabled']) !== true || platform === 'darwin') return [];
-  const failing = (cause: string, fix: string): Finding[] => [
-    problem(`Your profile requires the sandbox, which cannot start: ${cause}.`, fix),
-  ];
-  if (platform === 'win32') return failing('Windows has none', 'Run Claude Code in WSL 2.');
-  for (const command of LINUX_TRIALS) {
-    const { failure, isMissing } = await run(command);
-    if (isMissing) return failing(`${command[0]} is missing`, 'Install bubblewrap and socat.');
-    if (failure !== undefined) {
-      return failing(failure.replace(/\.$/, ''), 'Allow bubblewrap to create user namespaces.');
-    }
-  }
-  return [];
-}
+export const sandbox: Sandbox = {
+  isRequiredBy: (profile) => valueAt(profile, ENABLED) === true,
+  async isEnabled(userFile, machine, profile) {
+    const managed = await delivery.machineSettings(machine);
+    if (delegatesToHalod(managed) && sandbox.isRequiredBy(profile)) return true;
+    return (valueAt(managed, ENABLED) ?? valueAt(await tableOrEmpty(userFile), ENABLED)) === true;
+  },
+  async faultOf({ platform }, run) {
+    if (platform === 'win32')
+      return { cause: 'Windows has none', fix: 'Run Claude Code in WSL 2.' };
+    // macOS has its sandbox built in.
+    return platform === 'darwin' ? undefined : bubblewrapFault(run, ['socat', '-V']);
+  },
+};

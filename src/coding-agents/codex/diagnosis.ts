@@ -7,10 +7,10 @@ import { namesIn, tableOrEmpty } from '../settings/read-settings.js';
 import { isTable, type Table, valueAt } from '../settings/table.js';
 import { FILES } from './files.js';
 import { hookStateOf } from './hook-trust.js';
+import { sandbox } from './sandbox.js';
 import { FORK_ADVICE, hasChatGptLogin, hasSessions } from './sessions.js';
 
 const PROFILE = '.config.toml';
-const SANDBOX_FAILURE = /bwrap|bubblewrap|namespace|landlock/i;
 const HOOK_STATES = {
   disabled: 'The hook is disabled in Codex.',
   untrusted: 'Codex does not trust the hook, and skips it.',
@@ -42,14 +42,7 @@ export const diagnosis: DiagnosisPart = {
       state === 'ignored' ? 'Check /hooks in Codex.' : `${fix} Or use /hooks in Codex.`;
     return [problem(HOOK_STATES[state], advice)];
   },
-  async sandboxFindings({ sandbox_mode: mode }, { platform }, run) {
-    if (platform !== 'linux' || mode === undefined || mode === 'danger-full-access') return [];
-    const { failure = '' } = await run(['codex', 'sandbox', '--', '/bin/sh', '-c', ':']);
-    // A Codex that is missing, or too old for this command, fails in other words.
-    if (!SANDBOX_FAILURE.test(failure)) return [];
-    const text = `Your profile requires the sandbox, which cannot start: ${failure}`;
-    return [problem(text, 'Allow bubblewrap to create user namespaces.')];
-  },
+  sandbox,
   sessionFindings,
 };
 

@@ -59,7 +59,7 @@ const KEYS: KeyRules = {
   web_search: ordered(['disabled'], ['cached', 'live']),
 
   'sandbox_workspace_write.writable_roots': withConsent(
-    listOf(lineLike(/^\//, 'an absolute path')),
+    listOf(lineLike(/^~?\//, 'an absolute path, or one that begins with ~/')),
     'all',
   ),
   'mcp_servers.*': { ...withConsent(SERVER, 'one'), names: /^[A-Za-z\d][\w-]*$/ },

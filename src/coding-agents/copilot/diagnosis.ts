@@ -9,6 +9,7 @@ import { projectDirectories } from '../settings/ancestors.js';
 import { hasHalodHook } from '../settings/hook-settings.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
 import { directoryOf, managedFiles } from './files.js';
+import { sandbox } from './sandbox.js';
 import { BASE_URL, KEY_COMMAND, loadingAdvice, MODEL } from './setup.js';
 
 const DISABLE_ALL = 'disableAllHooks';
@@ -19,6 +20,13 @@ const MARK_BYTES: readonly unknown[] = [0xef, 0xfe, 0xff];
 const PROJECT_FILES = ['.github/copilot', '.claude'].flatMap((directory) =>
   ['settings.json', 'settings.local.json'].map((name) => join(directory, name)),
 );
+const HOOK_IN_SANDBOX =
+  'Copilot CLI runs your hook inside its sandbox, where it cannot start and denies every call.';
+const REMOVE_OWN_HOOK =
+  'Run `halod setup copilot --undo`. This machine’s managed hook runs outside the sandbox.';
+const INSTALL_MANAGED_HOOK =
+  'Have an administrator run the script from `halod setup copilot --print --managed`, and then ' +
+  'run `halod setup copilot --undo`. Or enter `/sandbox disable` in Copilot CLI.';
 
 export const diagnosis: DiagnosisPart = {
   offSwitches: [{ kind: 'setting', name: DISABLE_ALL }],
@@ -28,6 +36,7 @@ export const diagnosis: DiagnosisPart = {
   optionalKeys: [MODEL],
   keyCommandIn: (table) => ({ command: String(table[KEY_COMMAND]), baseUrl: table[BASE_URL] }),
   overridesOf,
+  sandbox,
   variableFindings({ file, gatewayUrl }, environment) {
     if (gatewayUrl === undefined) return [];
     const isLoaded = environment[BASE_URL]?.startsWith(gatewayUrl) && environment[KEY_COMMAND];
@@ -60,6 +69,13 @@ async function overridesOf(
     const text = await readFile(source).then(decodeText, () => '');
     if (!DISABLES_HOOKS.test(text)) continue;
     findings.push(problem(`${DISABLE_ALL} in ${source} turns off the hook.`, 'Remove it.'));
+  }
+  if (
+    hasHook &&
+    !managedFiles(machine).includes(file) &&
+    (await sandbox.isEnabled(file, machine, {}))
+  ) {
+    findings.push(problem(HOOK_IN_SANDBOX, isManaged ? REMOVE_OWN_HOOK : INSTALL_MANAGED_HOOK));
   }
   const providers = join(own, 'providers.json');
   const listed = (await tableOrEmpty(providers))['providers'];

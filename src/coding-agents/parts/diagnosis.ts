@@ -26,6 +26,19 @@ export type Run = (
   command: readonly string[],
 ) => Promise<{ readonly failure?: string; readonly isMissing?: boolean }>;
 
+export interface SandboxFault {
+  readonly cause: string;
+  readonly fix: string;
+}
+
+export interface Sandbox {
+  isRequiredBy(profile: Settings): boolean;
+  /** By the user's and the machine's settings. A project or an option can still turn it off. */
+  isEnabled(userFile: string, machine: Machine, profile: Settings): Promise<boolean>;
+  /** Tries it on this machine. Undefined if it starts. */
+  faultOf(machine: Machine, run: Run): Promise<SandboxFault | undefined>;
+}
+
 export interface DiagnosisPart {
   /** `overridesOf` looks for the settings among them. */
   readonly offSwitches: readonly OffSwitch[];
@@ -58,8 +71,8 @@ export interface DiagnosisPart {
     directory: () => string,
     environment: Environment,
   ): Promise<string | undefined>;
-  /** Why this machine cannot start the sandbox, if these settings of a profile require it. */
-  sandboxFindings?(profile: Settings, machine: Machine, run: Run): Promise<Finding[]>;
+  /** Absent if it has none. */
+  readonly sandbox?: Sandbox;
   /** The existing sessions that would bypass the gateway. */
   sessionFindings?(file: string): Promise<Finding[]>;
 }

@@ -187,12 +187,17 @@ onEachBackend(
     await report(one, bad, BAD);
     await one.ask(devices).revoke({ id: gone.id, reason: 'lost', by });
     const kind = 'halod.agents';
-    await report(two, bad, { codex: 'governed', copilot: 'not_set_up', opencode: 7 }, { kind });
-    await report(two, silent, { codex: 'governed' }, { kind });
+    await report(
+      two,
+      bad,
+      { codex: 'governed', copilot: 'not_set_up', opencode: 7, 'codex.sandbox': 'unavailable' },
+      { kind },
+    );
+    await report(two, silent, { codex: 'governed', 'codex.sandbox': 'on' }, { kind });
     matches(t, await two.ask(fleet).summary(), {
       coverage: {
         agents: [
-          { agent: 'codex', governed: 2, unconfirmed: 0, notSetUp: 0 },
+          { agent: 'codex', governed: 2, unconfirmed: 0, notSetUp: 0, sandboxed: 1 },
           { agent: 'copilot', governed: 0, unconfirmed: 0, notSetUp: 1 },
         ],
         unreported: 1,

@@ -98,6 +98,16 @@ t.test('the shipped sandbox profile is valid, and needs no consent', async (t) =
   t.strictSame(read(readFileSync(file, 'utf8')).issues, []);
 });
 
+t.test('the everyday sandbox profile needs exactly what its consent file lists', async (t) => {
+  const shipped = (ending: string) =>
+    readFileSync(`deploy/profiles/sandbox-everyday.${ending}`, 'utf8');
+  const consent = Object.entries<string[]>(JSON.parse(shipped('consent.json')));
+  const warnings = consent.flatMap(([client, keys]) =>
+    keys.map((key) => new RegExp(`^warning.*${client}.${key} .*consent`)),
+  );
+  matches(t, read(shipped('yaml')).issues, warnings);
+});
+
 t.test('a merge that leaves no model or no version is rejected', async (t) => {
   const only = (model: string) => claude({ availableModels: [model] });
   matches(t, version(only('opus'), { a: only('haiku') }).issues, [/^error.*leaves no model/]);

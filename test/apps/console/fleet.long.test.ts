@@ -74,14 +74,19 @@ t.test(
     await tab.sees('Codex 0.140.0 is older than the minimum version, 0.150.0.');
     t.strictSame(await tab.accessibilityFindings(), []);
 
-    const agents = { codex: 'governed', 'codex.version': '0.140.0', copilot: 'not_set_up' };
+    const agents = {
+      codex: 'governed',
+      'codex.version': '0.140.0',
+      'codex.sandbox': 'unavailable',
+      copilot: 'not_set_up',
+    };
     await server.call('POST', '/api/v1/fleet/reports', {
       token,
       body: { ...body, kind: 'halod.agents', data: agents },
     });
     await server.enroll('silas');
     await tab.navigate('Devices');
-    await tab.sees('Governed Codex 0.140.0', tab.row('emma'));
+    await tab.sees('Governed Codex 0.140.0 Sandbox cannot start', tab.row('emma'));
     await tab.sees('None reported', tab.row('silas'));
     await tab.row('Copilot CLI').getByRole('link', { name: '1 device' }).click();
     await tab.sees('Not set up: Copilot CLI');

@@ -72,6 +72,22 @@ t.test('a bypass at the repository’s root is found from a directory below it',
   }
 });
 
+t.test('Copilot CLI’s sandbox is a problem for a user’s hook', async (t) => {
+  const root = t.testdir();
+  const installed = { file: join(root, 'hooks/halos.json'), gatewayUrl: undefined, hasHook: true };
+  const findingsWith = (text: string) => {
+    writeFileSync(join(root, 'settings.json'), text);
+    return DIAGNOSIS_PARTS.copilot.overridesOf(
+      installed,
+      { platform: 'linux', systemRoot: root },
+      () => root,
+    );
+  };
+  const enabled = '\ufeff// Mine\r\n{"sandbox": {"a": {"b": "c://d"}, "enabled": true,}}';
+  matches(t, await findingsWith(enabled), [{ text: /inside its sandbox/, fix: /--managed/ }]);
+  t.strictSame(await findingsWith('{"sandbox": {/* "enabled": true */}}'), []);
+});
+
 t.test('status and the manual know the same off switches', async (t) => {
   const root = t.testdir();
   const guide = readFileSync(new URL('../../../../docs/guides/agents.md', import.meta.url), 'utf8');

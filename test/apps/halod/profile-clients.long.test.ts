@@ -1,12 +1,4 @@
-/**
- * Profiles in the real Claude Code and Codex. The file runs itself in a network namespace that has
- * only loopback, and in a mount namespace in which /etc, /opt and /usr/local are overlays on
- * temporary memory.
- * `scratch-deploy` is a script that creates a file. No real program has that name.
- */
-import { execFileSync, spawnSync } from 'node:child_process';
 import {
-  chmodSync,
   copyFileSync,
   existsSync,
   mkdirSync,
@@ -18,15 +10,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { assign } from '#client/releases/assignment.js';
 import { MACHINE_KEYS } from '#coding-agents/claude-code/machine-keys.js';
 import { settingsOf } from '#coding-agents/profiles/entries.js';
 import { ScriptedModel } from '../../fixtures/hooks/scripted-model.js';
-import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
 import {
   QUICK_RELEASES,
@@ -39,6 +28,7 @@ import {
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { CLIENTS, type Client, OFFLINE, skipOnboarding } from '../gateway/fixtures/workstation.js';
+import { inScratchSystem } from './fixtures/scratch-system.js';
 
 const [CLAUDE, CODEX] = CLIENTS as [Client, Client];
 const DENIAL = /has been denied|policy forbids/;
@@ -157,20 +147,6 @@ class Laptop {
   write(path: string, content: string): void {
     mkdirSync(dirname(join(this.home, path)), { recursive: true });
     writeFileSync(join(this.home, path), content, { mode: 0o700 });
-  }
-}
-
-/** From here on, nothing written to /etc, /opt or /usr/local reaches the machine. */
-function overlaySystem(outerNamespace: string): void {
-  if (readlinkSync('/proc/self/ns/mnt') === outerNamespace) throw new Error('Not isolated.');
-  execFileSync('ip', ['link', 'set', 'lo', 'up']);
-  const memory = process.argv[4] ?? '';
-  execFileSync('mount', ['-t', 'tmpfs', 'none', memory]);
-  for (const name of ['etc', 'opt', 'usr/local']) {
-    const [upper, work] = ['upper', 'work'].map((one) => mkdtempSync(join(memory, one)));
-    chmodSync(upper!, 0o755);
-    const options = `lowerdir=/${name},upperdir=${upper},workdir=${work}`;
-    execFileSync('mount', ['-t', 'overlay', 'overlay', '-o', options, `/${name}`]);
   }
 }
 
@@ -387,28 +363,6 @@ async function everyCase(t: Test): Promise<void> {
   );
 }
 
-if (process.argv[2] === 'isolated') {
-  overlaySystem(process.argv[3] ?? '');
-  t.test('with a server', everyCase);
-} else {
-  t.test('profiles in Claude Code and Codex', async (t) => {
-    const isInstalled = CLIENTS.every(({ program }) => program !== '');
-    if (!requirePrograms(t, 'unshare', 'ip', 'mount', 'curl')) return;
-    if (!requireInstalled(t, 'Claude Code and Codex', isInstalled)) return;
-    // The installation script requires that root owns /, which a user namespace cannot show.
-    if (!requireInstalled(t, 'root', process.getuid?.() === 0)) return;
-    const memory = mkdtempSync(join(tmpdir(), 'halos-overlay-'));
-    t.teardown(() => rmSync(memory, { recursive: true }));
-    const own = [
-      fileURLToPath(import.meta.url),
-      'isolated',
-      readlinkSync('/proc/self/ns/mnt'),
-      memory,
-    ];
-    const args = ['--net', '--mount', '--propagation', 'private', process.execPath, ...own];
-    const env = { ...process.env, TAP_TIMEOUT: '1100' };
-    const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8', env });
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
-  });
-}
+t.test('profiles in Claude Code and Codex', (t) =>
+  inScratchSystem(t, import.meta.url, ['curl'], everyCase),
+);

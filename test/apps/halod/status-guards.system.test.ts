@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { call, streamOf } from '../../fixtures/gateway/client.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
+import { gitHubToken } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { avoidMidnight } from '../halo/fixtures/midnight.js';
@@ -91,6 +92,9 @@ t.test('a sandbox that cannot start fails status', async (t) => {
   matches(t, await laptop.halod('status'), { code: 0 });
   laptop.host = { platform: 'linux' };
   matches(t, await laptop.halod('status'), failing(/cannot start: bwrap is missing/));
+  const reported = () => laptop.read('.halod/coverage/reported.json').text;
+  matches(t, reported(), /"claude-code.sandbox":"unavailable"/);
+  matches(t, await laptop.must('profile'), /only in part: the sandbox of claude-code/);
   const denied = '#!/bin/sh\necho bwrap: No permissions to create a new namespace >&2; exit 1';
   laptop.write('bin/bwrap', denied);
   matches(t, await laptop.halod('status'), failing(/cannot start: bwrap: No permissions/));
@@ -98,12 +102,31 @@ t.test('a sandbox that cannot start fails status', async (t) => {
   matches(t, await laptop.halod('status'), failing(/cannot start: socat is missing/));
   laptop.write('bin/socat', '#!/bin/sh');
   matches(t, await laptop.halod('status'), { code: 0 });
+  matches(t, reported(), /"claude-code.sandbox":"on"/);
+  t.notMatch(await laptop.must('profile'), /only in part/);
+  laptop.set(CLAUDE, ['sandbox', 'enabled'], false);
+  matches(t, await laptop.halod('status'), failing(/\nsandbox +off/));
 
   const other = await laptopWith('codex', { sandbox_mode: 'read-only' });
   other.host = { platform: 'linux' };
   matches(t, await other.halod('status'), { code: 0 });
   other.write('bin/codex', denied);
   matches(t, await other.halod('status'), failing(/cannot start: bwrap: No permissions/));
+});
+
+t.test('status lists open findings of secrets, and still passes', async (t) => {
+  const laptop = await laptopWith('claude-code', undefined, 'sam');
+  const token = (await laptop.must('token --agent claude-code')).trim();
+  await laptop.must('setup claude-code --hooks-only');
+  const messages = [{ role: 'user', content: gitHubToken('pasted') }];
+  await call(
+    site.ready.gatewayUrl,
+    token,
+    streamOf('messages', { model: 'claude-haiku-4-5', messages }),
+  );
+  const isFound = async () => (await site.admin('GET', '/secret-findings')).items.length > 0;
+  await eventually(isFound, WITHIN_MS, 'the finding');
+  matches(t, await laptop.halod('status'), { code: 0, out: /note +A secret in your message/ });
 });
 
 t.test('a guard that the user’s settings defeat fails status', async (t) => {

@@ -10,7 +10,7 @@ import { homeOf } from '../home.js';
 import { realPathOf } from '../hook/disk.js';
 import { repositoryOf } from '../hook/project.js';
 import type { Host } from '../host.js';
-import { runCommand } from '../run-command.js';
+import { type Ran, runCommand } from '../run-command.js';
 
 export const VERSION = /\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[\w.]{1,16})?/;
 /** Homebrew and these version managers are Git repositories, but not projects. */
@@ -59,6 +59,13 @@ export class Programs {
     const command = path.endsWith('.cmd') ? `"${path}" --version` : [path, '--version'];
     const { out } = await runCommand(command, { ...this.environment, PATH }, parse(path).root);
     return VERSION.exec(out)?.[0];
+  }
+
+  /** Looks for the command's program outside of projects, and then beside `agentProgram`. */
+  run(command: readonly string[], agentProgram: Program | undefined): Promise<Ran> {
+    const own = agentProgram === undefined ? [] : [dirname(agentProgram.path)];
+    const PATH = [...this.directories, ...own].join(delimiter);
+    return runCommand(command, { ...this.environment, PATH }, parse(this.home).root);
   }
 
   private isInProject(path: string): boolean {

@@ -1,8 +1,10 @@
 /** Which coding agents the device has, and the evidence that each runs its hook. */
 import { existsSync } from 'node:fs';
 import { parse } from 'node:path';
-import type { CoverageState } from '#coding-agents/coverage.js';
-import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
+import type { CoverageState, SandboxState } from '#coding-agents/coverage.js';
+import { CODING_AGENTS, type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
+import type { SandboxFault } from '#coding-agents/parts/diagnosis.js';
+import type { Settings } from '#coding-agents/profiles/entries.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -10,10 +12,12 @@ import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { homeOf } from '../home.js';
+import { readCache } from '../profile/cache.js';
 import { installationsOf, type Surroundings } from '../setup/installations.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { HookRuns } from './hook-runs.js';
 import { type Program, Programs } from './programs.js';
+import { sandboxStatus } from './sandboxes.js';
 import { readSaved, save } from './saved.js';
 
 /** A version manager's launcher stays the same when the program behind it is updated. */
@@ -21,6 +25,8 @@ const VERSION_MS = DAY_MS;
 
 /** Whose programs run to print their version. `changed` leaves out those that are not set up. */
 export type VersionChecks = 'all' | 'changed' | 'none';
+
+const SANDBOX_TRIALS = { all: 'now', changed: 'if-due', none: 'never' } as const;
 
 export interface AgentStatus {
   readonly agent: CodingAgent;
@@ -31,6 +37,9 @@ export interface AgentStatus {
   readonly lastHookAt: string | null;
   /** Why it is unconfirmed: no hook has run since the `setup` or `upgrade`, or it is `off`. */
   readonly cause: 'setup' | 'upgrade' | 'off' | null;
+  /** Absent if it is not set up, or its sandbox has not been tried yet. */
+  readonly sandbox?: SandboxState;
+  readonly sandboxFault?: SandboxFault;
 }
 
 interface KnownProgram extends Program {
@@ -44,6 +53,7 @@ interface Connection {
   /** Without a policy for tool calls, only the prompt hook is installed. */
   readonly hook: 'tool' | 'prompt';
   readonly isOff: boolean;
+  readonly userFile: string;
 }
 
 export async function surveyAgents(
@@ -55,9 +65,22 @@ export async function surveyAgents(
     const own = connection === undefined && checks === 'changed' ? 'none' : checks;
     const program = await programOf(agent, own, surroundings);
     if (connection === undefined && program === undefined) return [];
-    return [statusOf(agent, connection, program, new HookRuns(surroundings.state, agent))];
+    const status = statusOf(agent, connection, program, new HookRuns(surroundings.state, agent));
+    if (connection === undefined) return [status];
+    const settings = {
+      agent,
+      userFile: connection.userFile,
+      profile: profileOf(agent, surroundings),
+    };
+    const { state, fault } = await sandboxStatus(settings, SANDBOX_TRIALS[checks], surroundings);
+    return [{ ...status, ...(state && { sandbox: state }), ...(fault && { sandboxFault: fault }) }];
   });
   return (await Promise.all(all)).flat();
+}
+
+function profileOf(agent: CodingAgent, { state }: Surroundings): Settings {
+  if (!isProfileAgent(agent)) return {};
+  return readCache(state, state.identity()?.id ?? '')?.settings[agent] ?? {};
 }
 
 function statusOf(
@@ -91,7 +114,10 @@ async function connectionOf(
   const { host, environment } = surroundings;
   const managed = SETUP_PARTS[agent].managedFiles(host).map((file) => ({ file, applied: [] }));
   for (const { file, applied } of [...managed, ...(await installationsOf(agent, surroundings))]) {
-    const { script } = SETUP_PARTS[agent].files.userFiles(homeOf(environment), environment);
+    const { script, file: usual } = SETUP_PARTS[agent].files.userFiles(
+      homeOf(environment),
+      environment,
+    );
     const scripts = applied.some((one) => one.file === script) && script ? [script] : [];
     const tables = await Promise.all([file, ...scripts].map(tableOrEmpty));
     const commands = tables.flatMap((table) => commandsIn(agent, table));
@@ -105,7 +131,8 @@ async function connectionOf(
     );
     const isRemoved = (!hasHook && applied.some(isToolHook)) || !scripts.every(existsSync);
     const isOff = isRemoved || overrides.some(({ severity }) => severity === 'problem');
-    return { hook: hasHook || isRemoved ? 'tool' : 'prompt', isOff };
+    const userFile = managed.some((one) => one.file === file) ? usual : file;
+    return { hook: hasHook || isRemoved ? 'tool' : 'prompt', isOff, userFile };
   }
   return undefined;
 }

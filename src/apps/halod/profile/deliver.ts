@@ -10,6 +10,7 @@ import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { missingSandbox } from '../coverage/sandboxes.js';
 import { recordedInstallations, type Surroundings } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import { commandsIn } from '../status/installed-commands.js';
@@ -67,6 +68,23 @@ export class Delivery {
       }
     }
     return failures;
+  }
+
+  /** Call it after `write`. Unless these are reported, an unconfined device seems current. */
+  async sandboxProblems(settings: ClientSettings): Promise<string[]> {
+    const problems: string[] = [];
+    for (const agent of PROFILE_AGENTS) {
+      const profile = settings[agent] ?? {};
+      for (const userFile of this.files[agent]) {
+        const fault = await missingSandbox(
+          { agent, userFile, profile },
+          'if-due',
+          this.surroundings,
+        );
+        if (fault) problems.push(`the sandbox of ${agent} cannot start: ${fault.cause}`);
+      }
+    }
+    return problems;
   }
 
   /** Whether the user's `file` has the profile. Changes nothing. */

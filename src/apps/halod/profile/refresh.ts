@@ -44,6 +44,7 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const { profile, problems, rejectedRun } = choose(offer, delivery, before);
     const settings = profile?.settings ?? {};
     const failures = await delivery.write(settings);
+    const unconfined = await delivery.sandboxProblems(settings);
     const installed = await resolvePerAgent(CODING_AGENTS, async (client) => {
       // Profiles say nothing about the others, so one that does not use Halos is never started.
       if (!isProfileAgent(client) && (await recordedInstallations(client, state)).length === 0) {
@@ -55,7 +56,7 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const report: ProfileReport = {
       version: profile?.version,
       digest: failures.length === 0 ? profile?.digest : undefined,
-      problem: [...problems, ...failures][0]?.slice(0, PROBLEM_LENGTH_MAX),
+      problem: [...problems, ...failures, ...unconfined][0]?.slice(0, PROBLEM_LENGTH_MAX),
       rejectedRun,
       ...perAgent(CODING_AGENTS, (client) => installed[client].version),
     };

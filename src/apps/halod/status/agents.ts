@@ -11,6 +11,7 @@ export function evidenceRows(status: AgentStatus): Row[] {
   const before = cause === 'setup' ? ', before the setup' : ', before this version';
   const needsCall = cause === 'setup' || cause === 'upgrade';
   const rows: Row[] = [
+    ...sandboxRows(status),
     versionRow(status),
     ['last hook', lastHookAt === null ? 'none seen' : lastHookAt + (needsCall ? before : '')],
   ];
@@ -31,6 +32,11 @@ export function notSetUpRows(status: AgentStatus): Row[] {
     versionRow(status),
     ['hint', `Run \`halod setup ${agent}\`.`],
   ];
+}
+
+function sandboxRows({ sandbox, sandboxFault: fault }: AgentStatus): Row[] {
+  if (sandbox === undefined) return [];
+  return [['sandbox', fault ? `${sandbox}: ${fault.cause}. ${fault.fix}` : sandbox]];
 }
 
 function versionRow({ agent, version, isTested }: AgentStatus): Row {

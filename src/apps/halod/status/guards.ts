@@ -9,13 +9,13 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { OwnBudget } from '../budget.js';
+import { missingSandbox } from '../coverage/sandboxes.js';
 import type { Device } from '../device.js';
 import { type Cache, readCache, usesProfile } from '../profile/cache.js';
 import { installedVersion } from '../profile/client-versions.js';
 import { profileFindings } from '../profile/command.js';
 import { Delivery } from '../profile/deliver.js';
 import { refreshProfile } from '../profile/refresh.js';
-import { runCommand } from '../run-command.js';
 import type { Surroundings } from '../setup/installations.js';
 import { PROFILE_MS } from '../upkeep.js';
 
@@ -136,7 +136,12 @@ async function findingsOfProfile(
     const advice = 'Remove the setting that prevents it, or ask your Halos administrator.';
     findings.push(problem(`In your profile, ${text}.`, advice));
   }
-  const run = (command: readonly string[]) => runCommand(command, environment);
-  const sandbox = await DIAGNOSIS_PARTS[name].sandboxFindings?.(settings, host, run);
-  return [...findings, ...(sandbox ?? [])];
+  const fault = await missingSandbox(
+    { agent: name, userFile, profile: settings },
+    'now',
+    surroundings,
+  );
+  if (fault === undefined) return findings;
+  const text = `Your profile requires the sandbox, which cannot start: ${fault.cause}.`;
+  return [...findings, problem(text, fault.fix)];
 }

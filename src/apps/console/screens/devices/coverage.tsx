@@ -26,6 +26,12 @@ const STATES = {
   not_set_up: { label: 'Not set up', tone: 'warning', total: 'notSetUp' },
 } as const satisfies Record<CoverageState, { label: string; tone: Tone; total: keyof Totals }>;
 
+const SANDBOXES = {
+  on: { label: 'Sandboxed', tone: 'ok' },
+  off: { label: 'No sandbox', tone: 'info' },
+  unavailable: { label: 'Sandbox cannot start', tone: 'warning' },
+} as const;
+
 const titleOf = (agent: string): string => (isCodingAgent(agent) ? PRODUCTS[agent].title : agent);
 
 /** Returns a function that renders the agents of one of these devices. */
@@ -42,9 +48,10 @@ function Agents({ of: { agents = [] } }: { readonly of: FleetDevice }): VNode {
   return (
     <div class="stack tight">
       {agents.length === 0 && 'None reported'}
-      {agents.map(({ agent, state, version }) => (
+      {agents.map(({ agent, state, version, sandbox }) => (
         <span key={agent}>
-          <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge> {titleOf(agent)} {version}
+          <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge> {titleOf(agent)} {version}{' '}
+          {sandbox && <Badge tone={SANDBOXES[sandbox].tone}>{SANDBOXES[sandbox].label}</Badge>}
         </span>
       ))}
     </div>
@@ -66,6 +73,7 @@ const TOTAL_COLUMNS: Column<Totals>[] = [
       },
     ],
   ),
+  ['Sandboxed', ({ sandboxed }) => (sandboxed ? counted(sandboxed, 'device') : '0')],
 ];
 
 export function CoverageTotals(): VNode | null {

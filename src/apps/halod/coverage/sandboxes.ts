@@ -1,0 +1,69 @@
+/** Whether an agent's sandbox is turned on, and really starts on this machine. */
+import type { SandboxState } from '#coding-agents/coverage.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { SandboxFault } from '#coding-agents/parts/diagnosis.js';
+import type { Settings } from '#coding-agents/profiles/entries.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { HOUR_MS } from '#runtime/time/units.js';
+import type { Surroundings } from '../setup/installations.js';
+import { type Program, Programs } from './programs.js';
+import { readSaved, save } from './saved.js';
+
+/** A trial starts programs, so a success counts for this long. A failure is always tried again. */
+const SUCCESS_KEPT_MS = HOUR_MS;
+
+export type TrialTiming = 'now' | 'if-due' | 'never';
+
+export interface SandboxSettings {
+  readonly agent: CodingAgent;
+  readonly userFile: string;
+  readonly profile: Settings;
+}
+
+export interface SandboxStatus {
+  /** Absent if it is turned on, but has not been tried. */
+  readonly state?: SandboxState;
+  readonly fault?: SandboxFault;
+}
+
+interface Trial {
+  readonly atMs: number;
+  readonly fault: SandboxFault | undefined;
+}
+
+export async function sandboxStatus(
+  { agent, userFile, profile }: SandboxSettings,
+  timing: TrialTiming,
+  { state, environment, host }: Surroundings,
+): Promise<SandboxStatus> {
+  const { sandbox } = DIAGNOSIS_PARTS[agent];
+  if (sandbox === undefined || !(await sandbox.isEnabled(userFile, host, profile)))
+    return { state: 'off' };
+  const name = `${agent}-sandbox`;
+  const atMs = host.clock.wallMs();
+  let trial = readSaved<Trial>(state, name);
+  const isFresh = trial && !trial.fault && Math.abs(atMs - trial.atMs) < SUCCESS_KEPT_MS;
+  if (timing === 'now' || (timing === 'if-due' && !isFresh)) {
+    const programs = new Programs(environment, host);
+    const program = programs.find(agent, readSaved<Program>(state, agent)?.path);
+    const fault = await sandbox.faultOf(host, (command) => programs.run(command, program));
+    trial = save(state, name, { atMs, fault });
+  }
+  if (trial === undefined) return {};
+  return trial.fault ? { state: 'unavailable', fault: trial.fault } : { state: 'on' };
+}
+
+/** Why the agent lacks the sandbox that its profile requires. */
+export async function missingSandbox(
+  settings: SandboxSettings,
+  timing: TrialTiming,
+  surroundings: Surroundings,
+): Promise<SandboxFault | undefined> {
+  if (!DIAGNOSIS_PARTS[settings.agent].sandbox?.isRequiredBy(settings.profile)) return undefined;
+  const { state, fault } = await sandboxStatus(settings, timing, surroundings);
+  if (state !== 'off') return fault;
+  return {
+    cause: 'the settings leave it off',
+    fix: `Turn it on in ${settings.userFile}, or ask your Halos administrator.`,
+  };
+}
