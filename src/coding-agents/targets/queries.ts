@@ -13,9 +13,8 @@ const SQL_CHANGE =
 /** The built-in functions with which a `SELECT` changes something. */
 const SQL_EFFECT =
   /\b(?:setval|nextval|pg_(?:terminate|cancel|drop|create|reload|promote|stat\w*_reset))/i;
-const REDIS_READS =
-  wordSet(`ping info dbsize get mget keys scan exists type ttl hget hgetall hlen llen
-  lrange smembers scard zrange zcard xlen xinfo monitor`);
+const REDIS_READS = wordSet(`ping info dbsize get mget keys scan exists type ttl hget hgetall hlen
+  llen lrange smembers scard zrange zcard xlen xinfo monitor`);
 const MONGO_READS = wordSet(`find findOne count countDocuments estimatedDocumentCount distinct sort
   limit pretty toArray stats status serverStatus currentOp getIndexes getCollectionNames printjson`);
 

@@ -1,4 +1,4 @@
-/** Reads what tools and users have put into a request to Messages, Responses or Chat Completions. */
+/** Reads what tools and users put into a request to Messages, Responses or Chat Completions. */
 import { USER_MESSAGE } from '#client/secret-findings.js';
 import { isRecord } from '#runtime/json.js';
 import type { JsonObject } from '../http/json-object.js';

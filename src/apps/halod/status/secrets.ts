@@ -1,4 +1,4 @@
-/** The user's open findings of secrets. A prompt shows each only once, and some clients never do. */
+/** The user's open findings of secrets. A prompt shows each once, and some clients never do. */
 import { FINDING_PREFIX } from '#client/secret-findings.js';
 import { type Finding, note } from '#coding-agents/finding.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';

@@ -55,7 +55,8 @@ export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Pro
 function findingNotices(findings: readonly Finding[]): Notice[] {
   const newestFirst = findings.toSorted((one, other) => other.foundAtMs - one.foundAtMs);
   const isIncomplete = findings.some(({ hasMore }) => hasMore);
-  const count = `${findings.length} findings are open${isIncomplete ? ', and more did not fit' : ''}. `;
+  const rest = isIncomplete ? ', and more did not fit' : '';
+  const count = `${findings.length} findings are open${rest}. `;
   const total = isIncomplete || findings.length > FINDING_NOTICES_MAX ? count : '';
   return newestFirst.slice(0, FINDING_NOTICES_MAX).map((finding) => {
     const { id, kind, tool = 'a tool', foundAtMs } = finding;

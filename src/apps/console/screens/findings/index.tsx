@@ -1,6 +1,5 @@
 /** Secrets that have reached a model provider. */
 import type { VNode } from 'preact';
-import { providersText } from '#client/secret-findings.js';
 import { path } from '../../api/client.js';
 import type { Finding } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
@@ -12,6 +11,10 @@ import { UserLink } from '../links.js';
 
 const ADVICE = 'A model provider has received each of these. Rotate it, then close it.';
 const MORE = 'Later findings were not recorded, because the list was full';
+
+function providersText({ provider, otherProviders = [] }: Finding): string {
+  return [provider, ...otherProviders].join(', ');
+}
 
 function close(finding: Finding): Action {
   const { id, kind, tool } = finding;
