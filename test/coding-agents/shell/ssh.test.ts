@@ -3,6 +3,7 @@ import t from 'tap';
 import type { HookBody } from '#apps/halod/hook/event.js';
 import { withFallback } from '#apps/halod/hook/older-servers.js';
 import { CallError } from '#apps/halod/server-client.js';
+import { withoutDestinations } from '#coding-agents/hooks/facts.js';
 import { isDecidedBy, localRequest } from '#coding-agents/hooks/requests.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { STARTER } from '#test/fixtures/hooks/starter.js';
@@ -68,7 +69,7 @@ t.test('a server of release 1.2 gets only the local actions, with their facts', 
   await withFallback({ actions } as HookBody, async (sent) => {
     if (sent.actions.some(({ remote }) => remote))
       throw new CallError('', 422, 'validation_failed');
-    t.strictSame(sent.actions, actions.slice(0, 1));
+    t.strictSame(sent.actions, actions.slice(0, 1).map(withoutDestinations));
     return { decision: 'allow' };
   });
 });
