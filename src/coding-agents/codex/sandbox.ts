@@ -22,9 +22,10 @@ export const sandbox: Sandbox = {
   },
   async faultOf({ platform }, run) {
     if (platform !== 'linux') return undefined;
-    const { failure = '' } = await run(['codex', 'sandbox', '--', ...EMPTY_COMMAND]);
+    const { failure } = await run(['codex', 'sandbox', '--', ...EMPTY_COMMAND]);
+    if (failure === undefined) return undefined;
     // A Codex that is missing, or too old for this command, fails in other words.
-    if (!FAILURE.test(failure)) return undefined;
+    if (!FAILURE.test(failure)) return 'unknown';
     return { cause: failure.replace(/\.$/, ''), fix: ALLOW_NAMESPACES };
   },
 };

@@ -35,8 +35,8 @@ export interface Sandbox {
   isRequiredBy(profile: Settings): boolean;
   /** By the user's and the machine's settings. A project or an option can still turn it off. */
   isEnabled(userFile: string, machine: Machine, profile: Settings): Promise<boolean>;
-  /** Tries it on this machine. Undefined if it starts. */
-  faultOf(machine: Machine, run: Run): Promise<SandboxFault | undefined>;
+  /** Tries it on this machine. Undefined if it starts, and `unknown` if it cannot be tried. */
+  faultOf(machine: Machine, run: Run): Promise<SandboxFault | 'unknown' | undefined>;
 }
 
 export interface DiagnosisPart {

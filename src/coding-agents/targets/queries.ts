@@ -16,7 +16,8 @@ const SQL_EFFECT =
 const REDIS_READS = wordSet(`ping info dbsize get mget keys scan exists type ttl hget hgetall hlen
   llen lrange smembers scard zrange zcard xlen xinfo monitor`);
 const MONGO_READS = wordSet(`find findOne count countDocuments estimatedDocumentCount distinct sort
-  limit pretty toArray stats status serverStatus currentOp getIndexes getCollectionNames printjson`);
+  limit pretty toArray stats status serverStatus currentOp getIndexes getCollectionNames
+  printjson`);
 
 export function onlyQueries(program: string, args: readonly Text[], input: string): boolean {
   const words = args.map(({ value }) => value);

@@ -147,7 +147,9 @@ t.test('a profile only tightens the machine’s own settings', async (t) => {
     sandbox: { enabled: true },
   };
   t.strictSame(await laptop.receive({ stable: offered('v1', settings) }), {
-    problem: 'the sandbox of claude-code cannot start: bwrap is missing',
+    ...(process.platform === 'linux' && {
+      problem: 'the sandbox of claude-code cannot start: bwrap is missing',
+    }),
     version: 'v1',
     digest: 'v1',
     'claude-code': '2.1.5',

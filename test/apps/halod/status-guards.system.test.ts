@@ -110,6 +110,11 @@ t.test('a sandbox that cannot start fails status', async (t) => {
   const other = await laptopWith('codex', { sandbox_mode: 'read-only' });
   other.host = { platform: 'linux' };
   matches(t, await other.halod('status'), { code: 0 });
+  t.notMatch(
+    await other.must('status'),
+    /\nsandbox +on/,
+    'without a program, there is no evidence',
+  );
   other.write('bin/codex', denied);
   matches(t, await other.halod('status'), failing(/cannot start: bwrap: No permissions/));
 });

@@ -28,7 +28,7 @@ export interface SandboxStatus {
 
 interface Trial {
   readonly atMs: number;
-  readonly fault: SandboxFault | undefined;
+  readonly fault: SandboxFault | 'unknown' | undefined;
 }
 
 export async function sandboxStatus(
@@ -49,7 +49,7 @@ export async function sandboxStatus(
     const fault = await sandbox.faultOf(host, (command) => programs.run(command, program));
     trial = save(state, name, { atMs, fault });
   }
-  if (trial === undefined) return {};
+  if (trial === undefined || trial.fault === 'unknown') return {};
   return trial.fault ? { state: 'unavailable', fault: trial.fault } : { state: 'on' };
 }
 

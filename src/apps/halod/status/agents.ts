@@ -11,8 +11,8 @@ export function evidenceRows(status: AgentStatus): Row[] {
   const before = cause === 'setup' ? ', before the setup' : ', before this version';
   const needsCall = cause === 'setup' || cause === 'upgrade';
   const rows: Row[] = [
-    ...sandboxRows(status),
     versionRow(status),
+    ...sandboxRows(status),
     ['last hook', lastHookAt === null ? 'none seen' : lastHookAt + (needsCall ? before : '')],
   ];
   if (!needsCall) return rows;
