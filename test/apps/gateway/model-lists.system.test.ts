@@ -27,7 +27,7 @@ const config = {
     MODELS[0],
     {
       name: 'claude',
-      providers: [{ provider: 'anthropic' }, { provider: 'spare', model: 'opus' }],
+      providers: [{ name: 'anthropic' }, { name: 'spare', model: 'opus' }],
       ...sizes,
     },
     { name: 'opus', provider: 'anthropic', ...sizes },
