@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { SETTINGS_FILES } from '#apps/server/modules.js';
 import { readTrials } from '#apps/server/policy/policy-directory.js';
+import { testPolicy } from '#apps/server/policy/policy-tests.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { TRIAL_SUFFIX } from '#policy/files/file-names.js';
@@ -12,7 +13,6 @@ import type { PolicyFile } from '#policy/validation/issue.js';
 import type { PolicyCheck } from './policy-check.js';
 import { issueLine } from './policy-issues.js';
 import { withNameIssues } from './policy-names.js';
-import { testPolicy } from './policy-tests.js';
 
 /** Undefined without a trial, or if the policy itself is invalid. */
 export async function checkProposed(
