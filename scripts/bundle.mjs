@@ -29,6 +29,7 @@ const OTHER_ENTRIES = [
   'apps/shadow/front-thread',
   'apps/halo/up/gateway-thread',
   'actors/audit-chain/cpu-tasks', // tasks of CPU pools
+  'apps/server/edits/plan-task',
   'apps/server/policy/policy-tasks',
   'actors/devices/cpu-tasks',
   'actors/audit-retention/reading/cpu-tasks',

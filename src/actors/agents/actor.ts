@@ -122,8 +122,9 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
         state.groups.has(group) || (!!teams.signInGroups && state.groups.signIns.has(group));
       return teams.all
         .filter(({ name }) => user === undefined || own.has(name))
-        .map((team) => ({
+        .map(({ models, ...team }) => ({
           ...team,
+          ...(models && { models }),
           unknownGroups: team.groups.filter((group) => !isKnown(group)),
           killed: isKilled(team.name),
         }));

@@ -59,5 +59,6 @@ export const teamSummary = fields({
   users: array(string()),
   agents: array(string()),
   leads: optional(array(string())),
+  models: optional(array(name('A pattern of the only models that its members may call.'))),
   killed: yesOrNo('Whether the team is on the kill list.'),
 });

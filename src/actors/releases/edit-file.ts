@@ -1,6 +1,6 @@
 /** The edit of `releases.yaml` that a promotion or a rollback proposes. */
 import { isMap, isScalar, isSeq, type Pair, parseDocument, stringify, type YAMLMap } from 'yaml';
-import { type FileEdit, ObsoleteChange } from '#delivery/forge/propose.js';
+import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
 import { printed, requireValid } from '#delivery/pull-requests/yaml-edit.js';
 import type { CurrentChange } from './jobs.js';
 import { releasesFile } from './settings.js';

@@ -1,7 +1,6 @@
 /** The edits of `roles.yaml` and `halos.yaml` that make access permanent. */
 import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
-import type { FileEdit } from '#delivery/forge/propose.js';
-import { ObsoleteChange } from '#delivery/forge/propose.js';
+import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
 import { printed, requireNoErrors, requireValid } from '#delivery/pull-requests/yaml-edit.js';
 import { HALOS_FILE, readHalosFile } from '#policy/files/halos-file.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';

@@ -40,7 +40,7 @@ export function prepareServer(
   };
   const options = readServeOptions({
     text: (name) => values[name],
-    on: (name) => name === 'dev',
+    on: (name) => name === 'dev' || name === 'policy-edits',
     origin: (name) => `--${name}`,
   });
   // Read in development mode to allow sign-in links; `dev: false` hides that mode's banner.

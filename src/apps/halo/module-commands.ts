@@ -75,6 +75,8 @@ export const MODULE_COMMANDS: Readonly<
   'audit-export': [],
   retention: [],
   findings: [FINDING_COMMANDS],
+  // With a shell, administrators edit the files themselves.
+  edits: [],
   catalog: [],
   limiter: [],
   reports: [],

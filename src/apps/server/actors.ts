@@ -16,6 +16,7 @@ import { decisionsActor } from '#actors/decisions/actor.js';
 import { packedPolicy, replacedPolicy } from '#actors/decisions/policy-history.js';
 import { devicesActor } from '#actors/devices/actor.js';
 import { directoryActor } from '#actors/directory/actor.js';
+import { editsActor } from '#actors/edits/actor.js';
 import { findingsActor } from '#actors/findings/actor.js';
 import { fleetActor } from '#actors/fleet/actor.js';
 import { profileVerdict } from '#actors/fleet/profiles/staging.js';
@@ -57,6 +58,7 @@ const DEFINITIONS = {
   findings: findingsActor,
   'api-keys': apiKeysActor,
   connections: connectionsActor,
+  edits: editsActor,
 } satisfies Readonly<Record<ActorName, (given: never) => ActorDefinition>>;
 
 /** The intersection of the environments of all actors. */

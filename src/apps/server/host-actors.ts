@@ -20,6 +20,7 @@ import type { ActorEnvironment } from './actors.js';
 import { type ThreadEvidenceData, threadEvidence } from './audit/thread-recorder.js';
 import { isActorWrite } from './contracts.js';
 import { followNotifications } from './database-notifications.js';
+import { PolicyFiles } from './edits/policy-files.js';
 import type { ActorSettings } from './module-options.js';
 import { PolicyWatch, policyPool } from './policy/policy-watch.js';
 import { TrialRunner } from './policy/trial-runner.js';
@@ -80,6 +81,8 @@ export async function hostActors(define: DefineActor): Promise<void> {
   );
   const trialWatch =
     data.policyDir === null ? undefined : new TrialWatch(data.policyDir, clock, policyPool(), log);
+  const editablePolicy =
+    data.policyDir === null ? undefined : new PolicyFiles(data.policyDir, clock);
   const environment = {
     ...data.modules,
     ask,
@@ -92,6 +95,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
     evidence: recorder,
     chaining,
     policySource,
+    editablePolicy,
     trials: trialWatch && new TrialRunner(trialWatch, { ask, clock, log, evidence: recorder }),
     settings,
     outbound,
@@ -130,6 +134,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
           await evidence.close();
           await policySource?.close();
           await trialWatch?.close();
+          await editablePolicy?.close();
         },
       },
       peers,

@@ -5,6 +5,7 @@ import { auditSinkOptions } from '#actors/audit-export/options.js';
 import { retentionOptions } from '#actors/audit-retention/options.js';
 import { callOptions } from '#actors/calls/options.js';
 import { connectionOptions } from '#actors/connections/options.js';
+import { editOptions } from '#actors/edits/options.js';
 import { findingOptions } from '#actors/findings/options.js';
 import { controllerOptions, forgeOptions } from '#actors/releases/options.js';
 import { signInOptions } from '#actors/sessions/options.js';
@@ -17,6 +18,7 @@ export const MODULE_OPTIONS = new ModuleOptionsList([
   agentOptions,
   connectionOptions,
   forgeOptions,
+  editOptions,
   controllerOptions,
   callOptions,
   retentionOptions,

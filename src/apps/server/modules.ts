@@ -15,6 +15,7 @@ import { connectionsModule } from '#actors/connections/module.js';
 import { decisionsModule } from '#actors/decisions/module.js';
 import { devicesModule } from '#actors/devices/module.js';
 import { directoryModule } from '#actors/directory/module.js';
+import { editsModule } from '#actors/edits/module.js';
 import { findingsModule } from '#actors/findings/module.js';
 import { fleetModule } from '#actors/fleet/module.js';
 import { gatewaysModule } from '#actors/gateways/module.js';
@@ -52,6 +53,7 @@ export const MODULES = [
   findingsModule,
   apiKeysModule,
   connectionsModule,
+  editsModule,
 ] as const;
 
 /** A module has the name of its actor. */

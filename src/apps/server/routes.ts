@@ -70,6 +70,7 @@ import type { AuthenticationRoute, Route } from '#http/routes/route.js';
 import { connectionRoute } from './admissions/connection-route.js';
 import { admissionRoute } from './admissions/routes.js';
 import { withUsage } from './api-keys/key-usage.js';
+import { editRoutes } from './edits/routes.js';
 import { hookRoutes } from './hooks/routes.js';
 import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
@@ -130,6 +131,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   calls: { routes: [...callRoutes, ...usageRoutes] },
   catalog: { routes: catalogRoutes },
   findings: { routes: findingRoutes },
+  edits: { routes: editRoutes },
   'api-keys': {
     routes: apiKeyRoutes(withUsage),
     credential: apiKeyCredential,

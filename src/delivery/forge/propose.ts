@@ -3,21 +3,8 @@
  * anywhere is completed by the next one, on any replica.
  */
 import { CodedError } from '#runtime/failure.js';
-import { decodeText, TextError } from '#runtime/text/decode-text.js';
+import { editedBytes, type FileEdit } from '../file-edit.js';
 import type { Forge, PullRequest } from './forge.js';
-
-/** The change cannot be made to the base branch as it is now. Retrying would not help. */
-export class ObsoleteChange extends Error {}
-
-/** A change to one file of the policy directory. */
-export interface FileEdit {
-  readonly file: string;
-  /**
-   * Returns the validated result, or `text` itself if it already has the change. `text` is '' for a
-   * missing file, and `read` returns another file of the same branch. Throws `ObsoleteChange`.
-   */
-  apply(text: string, read: (name: string) => Promise<string>): Promise<string>;
-}
 
 /** `body` is Markdown in which user text is already escaped. */
 export interface PullRequestText {
@@ -83,30 +70,8 @@ async function edited(
   branch: string,
 ): Promise<{ bytes: Buffer; sha: string | undefined } | undefined> {
   const { bytes = Buffer.alloc(0), sha } = (await forge.readFile(edit.file, branch)) ?? {};
-  const text = decoded(edit.file, bytes);
-  const read = async (name: string): Promise<string> =>
-    decoded(name, (await forge.readFile(name, branch))?.bytes ?? Buffer.alloc(0));
-  const result = await edit.apply(text, read);
-  return result === text ? undefined : { bytes: encodedLike(bytes, result), sha };
-}
-
-function decoded(name: string, bytes: Buffer): string {
-  try {
-    return decodeText(bytes);
-  } catch (error) {
-    throw error instanceof TextError ? new ObsoleteChange(`${name}: ${error.message}`) : error;
-  }
-}
-
-/** Keeps the encoding, byte-order mark and line endings, so that the diff shows only the change. */
-function encodedLike(original: Buffer, text: string): Buffer {
-  const start = original.toString('hex', 0, 3);
-  const isUtf16 = start.startsWith('fffe') || start.startsWith('feff');
-  const mark = isUtf16 || start === 'efbbbf' ? '\uFEFF' : '';
-  const hasCrLf = /\r\0?\n/.test(original.toString('latin1'));
-  const bytes = Buffer.from(
-    mark + (hasCrLf ? text.replaceAll('\n', '\r\n') : text),
-    isUtf16 ? 'utf16le' : 'utf8',
-  );
-  return start.startsWith('feff') ? bytes.swap16() : bytes;
+  const read = async (name: string): Promise<Buffer> =>
+    (await forge.readFile(name, branch))?.bytes ?? Buffer.alloc(0);
+  const result = await editedBytes(edit, bytes, read);
+  return result && { bytes: result, sha };
 }

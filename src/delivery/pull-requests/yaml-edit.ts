@@ -1,7 +1,7 @@
 import type { Document } from 'yaml';
 import { readSettings, type SettingsFile } from '#policy/files/settings-file.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
-import { ObsoleteChange } from '../forge/propose.js';
+import { ObsoleteChange } from '../file-edit.js';
 
 export function requireNoErrors(issues: readonly PolicyIssue[]): void {
   const error = issues.find(({ severity }) => severity === 'error');

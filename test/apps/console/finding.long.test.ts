@@ -99,8 +99,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     matches(t, await status(), { exitCode: 0, out: /^Hooks only observe/m });
     await page.getByRole('link', { name: 'Review the policy' }).click();
     await tab.sees(policy);
-    await page.getByText('How to turn on enforcement').click();
-    await tab.sees('mode: enforce');
+    await tab.sees('Switch hooks to enforce');
     await page.locator('summary', { hasText: 'own.cedar' }).click();
     await tab.sees('Program::"deploy"');
     await page.getByLabel('Effect').selectOption('forbid');

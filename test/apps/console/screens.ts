@@ -69,6 +69,7 @@ export async function seedMarkup(server: HaloServer): Promise<string[]> {
     '/people',
     '/devices',
     '/api-keys',
+    '/roles',
     '/gateways',
     '/audit',
     `/kill-list/agent/${name}`,

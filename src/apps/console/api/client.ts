@@ -9,6 +9,7 @@ export const revision = new Store(0);
 
 /** Longer than the server's own deadlines, so that its error arrives first. */
 const TIMEOUT_MS = 12_000;
+const SLOW_TIMEOUT_MS = 130_000;
 const RETRY_DELAYS_MS = [500, 1_500];
 
 interface Problem {
@@ -66,6 +67,7 @@ interface Options {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
+  readonly timeoutMs?: number;
   /** Disables the timeout, for downloads of any size. */
   readonly isUnbounded?: boolean;
   /** Cancels an unbounded request. */
@@ -83,7 +85,9 @@ export async function request(url: string, options: Options = {}): Promise<Respo
     ...options,
     headers: { ...options.headers, ...(token && { authorization: `Bearer ${token}` }) },
     cache: 'no-store',
-    signal: options.isUnbounded ? (options.signal ?? null) : deadline(TIMEOUT_MS),
+    signal: options.isUnbounded
+      ? (options.signal ?? null)
+      : deadline(options.timeoutMs ?? TIMEOUT_MS),
   }).catch(() => {
     throw new ApiError(0, { title: 'Halos is not reachable' });
   });
@@ -101,6 +105,8 @@ export interface Mutation {
   readonly method: 'POST' | 'PUT' | 'DELETE';
   readonly url: string;
   readonly body?: object;
+  /** The server can take up to two minutes. */
+  readonly isSlow?: boolean;
 }
 
 /** The response to a change, and the ref of its audit record if it changed anything. */
@@ -110,13 +116,17 @@ export interface Outcome<T> {
 }
 
 /** Retries an unknown outcome twice; the key makes the server apply the change once. */
-export async function mutate<T>({ method, url, body }: Mutation, key: string): Promise<Outcome<T>> {
+export async function mutate<T>(mutation: Mutation, key: string): Promise<Outcome<T>> {
+  const { method, url, body, isSlow } = mutation;
   const headers = { 'idempotency-key': key, ...(body && { 'content-type': 'application/json' }) };
   const options = { method, headers, ...(body && { body: JSON.stringify(body) }) };
   try {
     for (let attempt = 0; ; attempt += 1) {
       try {
-        const response = await request(url, options);
+        const response = await request(url, {
+          ...options,
+          ...(isSlow && { timeoutMs: SLOW_TIMEOUT_MS }),
+        });
         const auditRef = response.headers.get('x-halo-evidence')?.split(',')[0];
         return { data: await response.json(), auditRef };
       } catch (error) {

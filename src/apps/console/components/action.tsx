@@ -62,6 +62,12 @@ export interface Action<T = unknown> {
   /** Shows the success message instead of a green notice, if the change may have no effect. */
   readonly headline?: (data: T, message: string) => ComponentChildren;
   readonly result?: (data: T, values: Values) => ComponentChildren;
+  /** Starts a further step, instead of showing a result. */
+  readonly next?: (data: T, values: Values) => void;
+  /** Returns to the previous step. */
+  readonly back?: () => void;
+  /** There is nothing to submit. */
+  readonly isReadOnly?: boolean;
 }
 
 export const REASON: Field = { name: 'reason', label: 'Reason', hint: 'Saved in the audit log.' };
@@ -177,17 +183,19 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
         </div>
       )}
       <div class="dialog-foot">
-        <button type="button" disabled={isBusy} onClick={closeDialog}>
-          Cancel
+        <button type="button" disabled={isBusy} onClick={action.back ?? closeDialog}>
+          {action.back ? 'Back' : 'Cancel'}
         </button>
-        <button
-          type="submit"
-          class={isDestructive ? 'destructive' : 'primary'}
-          disabled={!isConfirmed}
-          aria-disabled={isBusy}
-        >
-          {isBusy ? 'Working…' : verb}
-        </button>
+        {!action.isReadOnly && (
+          <button
+            type="submit"
+            class={isDestructive ? 'destructive' : 'primary'}
+            disabled={!isConfirmed}
+            aria-disabled={isBusy}
+          >
+            {isBusy ? 'Working…' : verb}
+          </button>
+        )}
       </div>
     </form>
   );
@@ -243,7 +251,9 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
     setError(undefined);
     try {
       const values = { ...typed, ...(await action.resolve?.(typed)) };
-      setSent({ ...(await mutate<T>(action.request(values, startMs), key)), values });
+      const outcome = await mutate<T>(action.request(values, startMs), key);
+      if (action.next) action.next(outcome.data, values);
+      else setSent({ values, ...outcome });
     } catch (cause) {
       setError(asApiError(cause));
     }

@@ -14,7 +14,7 @@ export function listField(
     name,
     label,
     hint,
-    initial: initial.join(', '),
+    initial: initial.map((one) => one.replace(/[\\,]/g, '\\$&')).join(', '),
     isOptional: true,
     maxLength: LENGTH_MAX,
   };
@@ -25,6 +25,10 @@ export function modelsField(initial?: readonly string[]): Field {
   return listField('models', 'Models', hint, initial);
 }
 
+/** A backslash keeps a comma in its name, as a group from LDAP needs. */
 export function listIn(text = ''): string[] {
-  return [...new Set(text.split(',').map((one) => one.trim()))].filter((one) => one !== '');
+  const names = text.match(/(?:\\[\\,]|[^,])+/g) ?? [];
+  return [...new Set(names.map((one) => one.replace(/\\([\\,])/g, '$1').trim()))].filter(
+    (one) => one !== '',
+  );
 }

@@ -38,6 +38,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   'database-url-file': elsewhere,
   dev: elsewhere,
   'sign-in-links': elsewhere,
+  'policy-edits': elsewhere,
   listen: elsewhere,
   'metrics-listen': elsewhere,
   'gateway-listen': elsewhere,

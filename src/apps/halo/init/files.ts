@@ -88,6 +88,9 @@ HALO_ADMIN_TOKEN_FILE=secrets/admin-token
 HALO_SIGNING_KEY_FILE=secrets/signing-key.pem
 HALO_TOKEN_KEY_FILE=secrets/token-key.pem
 
+# Administrators can change teams, roles, budgets and the hooks' mode in the console.
+HALO_POLICY_EDITS=true
+
 # For MCP servers that act as each user: the key that encrypts their tokens, and client secrets.
 HALO_CONNECTION_KEY_FILE=secrets/connection-keys
 HALO_CONNECTION_FILES_DIR=secrets/connections

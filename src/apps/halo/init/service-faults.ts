@@ -37,6 +37,9 @@ function* unitFaults(file: string, text: string, { user, owner }: Installation) 
     const reason = 'Without a - before it, a missing data/ fails with 226/NAMESPACE.';
     yield { file, key: 'ReadWritePaths', reason };
   }
+  if (file.endsWith('/halos.service') && !writable.some((path) => /\/policy"?$/.test(path))) {
+    yield { file, key: 'ReadWritePaths', reason: 'Without policy/, the console cannot edit it.' };
+  }
   if (valuesOf('ExecStartPre').some((value) => /^\+\S*install -d -o /.test(value))) {
     const reason = 'It changes the owner of data/, which can lock out a running Halos.';
     yield { file, key: 'ExecStartPre', reason };

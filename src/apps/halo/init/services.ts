@@ -87,7 +87,7 @@ KillMode=mixed
 TimeoutStopSec=${STOP_TIMEOUT_SECONDS}s
 LimitNOFILE=65536
 
-${hardening(installation, 'data', 'secrets')}
+${hardening(installation, 'data', 'secrets', 'policy')}
 
 [Install]
 WantedBy=multi-user.target

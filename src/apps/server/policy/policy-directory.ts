@@ -27,7 +27,7 @@ export const POLICY_BYTES_MAX = 4 * FILE_BYTES_MAX;
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
 /** A Kubernetes volume keeps its files behind this link, and swaps it once all are written. */
-const VOLUME_DATA = '..data';
+export const VOLUME_DATA = '..data';
 /** Substrings that match policy files, and the temporary copies that editors and rsync write. */
 const WATCHED_NAME_PARTS = ['.cedar', HALOS_FILE, ...SETTINGS_NAMES];
 const FOLDERS_MAX = 100;

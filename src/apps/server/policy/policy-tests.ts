@@ -105,6 +105,14 @@ interface Outcome {
   readonly request?: PolicyRequest;
 }
 
+interface FailedTest extends Omit<Outcome, 'request'> {
+  /** Its position in the file, from 1. */
+  readonly test: number;
+  readonly request: string;
+  readonly expected: string;
+  readonly decided: string | undefined;
+}
+
 /** Leaves out the examples whose `policy` is one of `onTrial`. */
 export async function testPolicy(
   policy: Policy,
@@ -113,16 +121,7 @@ export async function testPolicy(
 ): Promise<CommandOutput> {
   const examples = await readExamples(path);
   const isRun = (one: Example): boolean => !onTrial.has(one.policy ?? '');
-  const failures = examples.flatMap((one, index) => {
-    if (!isRun(one)) return [];
-    const { result, reasons, request } = outcomeOf(policy, one);
-    if (result === one.expect && (!one.policy || reasons.includes(one.policy))) return [];
-    const decided =
-      request && `${request.action} on ${request.resource.type}::${request.resource.id}`;
-    const what = KINDS.flatMap((kind) => one[kind] ?? []).join();
-    const expected = one.policy ? `${one.expect} (${one.policy})` : one.expect;
-    return { test: index + 1, request: what, expected, result, reasons, decided };
-  });
+  const failures = failuresAmong(policy, examples, isRun);
   const lines = failures.flatMap(({ test, request, expected, result, reasons, decided }) => [
     `test ${test}: ${request}`,
     `  expected ${expected}, got ${result} (${reasons.join(', ')})`.concat(
@@ -136,6 +135,27 @@ export async function testPolicy(
     text: lines.map((line) => `${printable(line)}\n`).join(''),
     hasFailed: failures.length > 0,
   };
+}
+
+export async function failingTests(policy: Policy, path: string): Promise<FailedTest[]> {
+  return failuresAmong(policy, await readExamples(path), () => true);
+}
+
+function failuresAmong(
+  policy: Policy,
+  examples: readonly Example[],
+  isRun: (one: Example) => boolean,
+): FailedTest[] {
+  return examples.flatMap((one, index) => {
+    if (!isRun(one)) return [];
+    const { result, reasons, request } = outcomeOf(policy, one);
+    if (result === one.expect && (!one.policy || reasons.includes(one.policy))) return [];
+    const decided =
+      request && `${request.action} on ${request.resource.type}::${request.resource.id}`;
+    const what = KINDS.flatMap((kind) => one[kind] ?? []).join();
+    const expected = one.policy ? `${one.expect} (${one.policy})` : one.expect;
+    return { test: index + 1, request: what, expected, result, reasons, decided };
+  });
 }
 
 function readExamples(path: string): Promise<Example[]> {

@@ -7,7 +7,7 @@ import { useResource } from '../../api/resource.js';
 import type { Budget, Overview, Subject } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { Badge, Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
+import { Badge, Card, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import { List, useList } from '../../components/list.js';
 import { type Sorting, useOrder } from '../../components/sorting.js';
 import type { Column, Listed } from '../../components/table.js';
@@ -21,7 +21,9 @@ import { ByDeviceName, useSearchedNames } from '../devices/name-in-url.js';
 import { useDevice } from '../devices/names.js';
 import { useKillEntry } from '../kill-list/preview.js';
 import { TeamLink } from '../links.js';
+import { PendingEdits } from '../policy/pending-edits.js';
 import { adjust, override, removeOverride } from './actions.js';
+import { changeBudget, createBudget, removeBudget } from './edits.js';
 import { budgetHref } from './feature.js';
 import { csvUnit, DailyUsage } from './history.js';
 import { Holds, holdsHref } from './holds.js';
@@ -31,12 +33,6 @@ import { subjectKind } from './subject-kind.js';
 import { SubjectLink } from './subject-link.js';
 import { BudgetSummaries, termsOf } from './summary.js';
 
-const EXAMPLE = `budgets:
-  - name: llm-spend
-    unit: microusd
-    period: month
-    limit: 50000000 # $50
-    per: user`;
 /** Storage has both orders, so they apply to a budget of any size. */
 const SORTING: Sorting = {
   name: 'sort',
@@ -50,7 +46,13 @@ export function BudgetList(): VNode {
     <Page
       title="Budgets"
       lead="Limits on spend, tokens and requests, which gateways check before each call."
+      actions={
+        <ActionButton needs="admin" look="primary" action={createBudget()}>
+          Create a budget
+        </ActionButton>
+      }
     >
+      <PendingEdits files={['budgets.yaml']} />
       <View of={useResource<Overview>('/overview')}>
         {({ spend }) =>
           spend.length > 0 ? (
@@ -58,11 +60,8 @@ export function BudgetList(): VNode {
           ) : (
             <Card>
               <Empty icon="chart" title="No budgets yet">
-                Add this file to the policy directory. Halos loads it without a restart.
+                Without one, nothing limits spend.
               </Empty>
-              <div class="pad">
-                <Code label="budgets.yaml" text={EXAMPLE} />
-              </div>
             </Card>
           )
         }
@@ -157,9 +156,17 @@ function OneBudget({ name }: { readonly name: string }): VNode {
   const budget = page.data?.budget ?? all.data?.items.find((one) => one.name === name);
   const deviceName = useSearchedNames(budget?.per === 'device');
   const actions = budget && (
-    <ActionButton needs="admin" action={override(budget)}>
-      Override a limit
-    </ActionButton>
+    <>
+      <ActionButton needs="admin" action={override(budget)}>
+        Override a limit
+      </ActionButton>
+      <ActionButton needs="admin" action={changeBudget(budget)}>
+        Edit
+      </ActionButton>
+      <ActionButton needs="admin" action={removeBudget(budget)}>
+        Remove
+      </ActionButton>
+    </>
   );
   return (
     <Page
@@ -170,6 +177,7 @@ function OneBudget({ name }: { readonly name: string }): VNode {
     >
       {budget ? (
         <>
+          <PendingEdits files={['budgets.yaml']} />
           <TeamLimits budget={budget} />
           <DailyUsage budget={budget} />
           <Card

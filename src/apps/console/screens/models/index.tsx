@@ -152,7 +152,15 @@ function NoGateway(): VNode {
 
 export function Models(): VNode {
   return (
-    <Page title="Models" lead="What the gateways serve, what it costs, and how to connect.">
+    <Page
+      title="Models"
+      lead={
+        <>
+          What the gateways serve, what it costs, and how to connect. To change models, providers or
+          their keys, edit <code>gateway.yaml</code>.
+        </>
+      }
+    >
       <View of={useResource<Listed<Catalog>>('/catalog', POLL_MS)}>
         {({ items }) =>
           items.length === 0 ? (

@@ -11,7 +11,11 @@ export const people: Feature = {
   icon: 'people',
   section: 'Identity',
   needs: 'viewer',
-  screens: { '/console/people': screen('PeopleList'), '/console/people/:user': screen('Person') },
+  screens: {
+    '/console/people': screen('PeopleList'),
+    '/console/people/:user': screen('Person'),
+    '/console/roles': screen('Roles'),
+  },
   results: { user: hrefOf, session: (_id, user) => hrefOf(user) },
 };
 

@@ -76,6 +76,11 @@ export function PeopleList(): VNode {
     <Page
       title="People"
       lead="Everyone known from your directory, a device, an API key or a sign-in."
+      actions={
+        <a class="button" href="/console/roles">
+          Roles
+        </a>
+      }
     >
       <Card>
         <div class="filters">
@@ -140,6 +145,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
 }
 
 export { AllApiKeys } from './api-keys.js';
+export { Roles } from './roles.js';
 
 export function Person({ params }: { readonly params: Params }): VNode {
   const status = useResource<UserStatus>(path`/users/${params.user ?? ''}`);

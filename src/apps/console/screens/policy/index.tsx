@@ -5,6 +5,7 @@ import { path } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AccessRequest, Overview, PolicySummary } from '../../api/types.js';
+import { ActionButton } from '../../components/action.js';
 import { Badge, Card, Code, Empty, Facts, Notice, Page } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
@@ -15,8 +16,10 @@ import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
 import { excerptsOf, type PolicyFile } from '../audit/policy-excerpts.js';
 import { EXCEPTION_KIND } from '../stopped-calls/feature.js';
 import { enforced, observed, useRules } from './counts.js';
+import { edit } from './edit-flow.js';
 import { POLICY_HOME } from './feature.js';
 import { ObserveNotice } from './observe-notice.js';
+import { PendingEdits } from './pending-edits.js';
 import { Counts, Effect, noteOf, Rules } from './rules.js';
 import { Trial } from './trial.js';
 
@@ -27,8 +30,7 @@ function useFiles(digest: string | undefined): Resource<{ files: PolicyFile[] }>
   return useResource(digest && path`/policies/${digest}`, 0);
 }
 
-function Mode({ of: { hooks, commit } }: { readonly of: PolicySummary }): VNode {
-  const where = commit ? `, and push it to ${commit.branch}` : ' in the policy directory';
+function Mode({ of: { hooks } }: { readonly of: PolicySummary }): VNode {
   if (hooks === undefined) {
     return (
       <Notice tone="info" title="This policy has no rules for hooks">
@@ -41,19 +43,21 @@ function Mode({ of: { hooks, commit } }: { readonly of: PolicySummary }): VNode 
     return <Notice tone="ok" title="Hooks enforce this policy, as gateways do" />;
   return (
     <ObserveNotice>
-      Gateways always enforce the policy.
-      <details>
-        <summary>How to turn on enforcement</summary>
-        <div class="stack">
-          <p>
-            Review what each rule would have stopped. Then change the mode in{' '}
-            <code>halos.yaml</code>
-            {where}. It applies without a restart.
-          </p>
-          <Code label="halos.yaml" text={'hooks:\n  mode: enforce'} />
-        </div>
-      </details>
+      Gateways always enforce the policy. Review the rules below before you enforce them in hooks.
     </ObserveNotice>
+  );
+}
+
+function ModeSwitch({ to: mode }: { readonly to: 'observe' | 'enforce' }): VNode {
+  const title = `Switch hooks to ${mode}`;
+  const effect = 'This applies to every device, without a change there.';
+  return (
+    <ActionButton
+      needs="admin"
+      action={edit({ title, effect, change: () => ({ hooks: { mode } }) })}
+    >
+      {title}
+    </ActionButton>
   );
 }
 
@@ -164,7 +168,8 @@ export function PolicyScreen(): VNode {
   return (
     <Page
       title="Policy"
-      lead="The rules that decide what agents may do. To change them, edit the policy’s files."
+      lead="The rules that decide what agents may do. To change them, edit the .cedar files."
+      actions={mode && <ModeSwitch to={mode === 'enforce' ? 'observe' : 'enforce'} />}
       badge={
         mode && (
           <Badge tone={mode === 'enforce' ? 'ok' : 'info'}>
@@ -174,6 +179,7 @@ export function PolicyScreen(): VNode {
       }
     >
       <Problems />
+      <PendingEdits />
       <View of={summary}>{(data) => <Accepted of={data} />}</View>
     </Page>
   );

@@ -70,7 +70,11 @@ function Waiting(): VNode {
             ) : (
               <p>
                 No other user has the approver role.{' '}
-                {isAdmin ? 'Give it to someone in roles.yaml.' : 'Ask an administrator.'}
+                {isAdmin ? (
+                  <a href="/console/roles">Give it to someone.</a>
+                ) : (
+                  'Ask an administrator.'
+                )}
               </p>
             )}
           </div>

@@ -1,9 +1,10 @@
-/** The teams of `teams.yaml`. They can be killed here, but are edited only in that file. */
+/** The teams of `teams.yaml`. */
 
 import type { VNode } from 'preact';
 import { mapped, useResource } from '../../api/resource.js';
 import type { Team } from '../../api/types.js';
-import { Badge, Card, Code, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
+import { ActionButton } from '../../components/action.js';
+import { Badge, Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
 import { List } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
@@ -12,13 +13,10 @@ import { Activity } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { TeamLink } from '../links.js';
+import { PendingEdits } from '../policy/pending-edits.js';
 import { Usage } from '../spend/usage.js';
-
-const EXAMPLE = `teams:
-  - name: payments
-    groups: [okta-payments]
-    users: [ann@example.com]
-    agents: [release-bot]`;
+import { changeTeam, createTeam, removeTeam } from './edits.js';
+import { Limits } from './limits.js';
 
 const statusBadge = ({ killed }: Team): VNode => (
   <Badge tone={killed ? 'danger' : 'ok'}>{killed ? 'Killed' : 'Active'}</Badge>
@@ -42,20 +40,21 @@ const COLUMNS: readonly Column<Team>[] = [
 
 export function TeamList(): VNode {
   const empty = (
-    <>
-      <Empty icon="team" title="No teams yet">
-        Add this file to the policy directory. Halos loads it without a restart.
-      </Empty>
-      <div class="pad">
-        <Code label="teams.yaml" text={EXAMPLE} />
-      </div>
-    </>
+    <Empty icon="team" title="No teams yet">
+      A team shares budgets, models and kills.
+    </Empty>
   );
   return (
     <Page
       title="Teams"
       lead="A caller can be in several teams. The first of them in teams.yaml pays."
+      actions={
+        <ActionButton needs="admin" look="primary" action={createTeam()}>
+          Create a team
+        </ActionButton>
+      }
     >
+      <PendingEdits files={['teams.yaml']} />
       <Card>
         <List
           of={useResource<Listed<Team>>('/teams')}
@@ -74,7 +73,8 @@ export function TeamList(): VNode {
   );
 }
 
-function Members({ team: { groups, users, agents, leads = [] } }: { readonly team: Team }): VNode {
+function Members({ team }: { readonly team: Team }): VNode {
+  const { groups, users, agents, leads = [], models } = team;
   return (
     <div class="pad">
       <Facts
@@ -83,6 +83,7 @@ function Members({ team: { groups, users, agents, leads = [] } }: { readonly tea
           'Further users': <Tags names={users} />,
           Agents: <Tags names={agents} />,
           Leads: <Tags names={leads} />,
+          Models: models ? <Tags names={models} /> : 'All',
         }}
       />
     </div>
@@ -99,11 +100,25 @@ export function OneTeam({ params: { name = '' } }: { readonly params: Params }):
       title={name}
       back={['Teams', '/console/teams']}
       badge={team && statusBadge(team)}
-      actions={team && <KillToggle kind="team" id={name} />}
+      actions={
+        team && (
+          <>
+            <ActionButton needs="admin" action={changeTeam(team)}>
+              Edit
+            </ActionButton>
+            <ActionButton needs="admin" action={removeTeam(team)}>
+              Remove
+            </ActionButton>
+            <KillToggle kind="team" id={name} />
+          </>
+        )
+      }
     >
+      <PendingEdits files={['teams.yaml', 'budgets.yaml']} />
       <Card>
         <View of={found}>{() => (team ? <Members team={team} /> : missing)}</View>
       </Card>
+      {team && <Limits team={name} />}
       {team && <SubjectSpend subject={name} kind="team" />}
       <Usage scope={{ filter: { team: name } }} by="user" />
       <Activity filter={{ target: name }} />

@@ -1,0 +1,106 @@
+/**
+ * The edits actor.
+ *
+ * Owns administrators' changes to the policy's files, from the request to the outcome. The request
+ * is committed before any file changes, and after a crash the file shows what became of it. The
+ * leader opens pull requests. The routes are in `src/apps/server/edits`, as a preview draws on many
+ * modules.
+ */
+import { Outbox } from '#delivery/outbox/outbox.js';
+import { type ForgeEnvironment, forgeDestination } from '#delivery/pull-requests/pull-requests.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { describe } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import { MINUTE_MS } from '#runtime/time/units.js';
+import { streamActor } from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { type EditMethod, edits } from './contract.js';
+import { previewedEdit } from './file-edits.js';
+import { editProblems } from './problems.js';
+import { type EditablePolicy, EditProgress, type ProgressEnvironment } from './progress.js';
+import {
+  allOf,
+  documentsOf,
+  ENDED,
+  endEdit,
+  findEdit,
+  PENDING,
+  PROPOSALS,
+  requestEdit,
+} from './state.js';
+
+export interface EditsEnvironment extends ProgressEnvironment, ForgeEnvironment {
+  readonly edits?: { readonly isEnabled: boolean; readonly isAlone: boolean };
+}
+
+/** A server that makes no edits can still have some from before its settings changed. */
+const REVIEW_EVERY_MS = { editing: 2_000, other: MINUTE_MS };
+
+export function editsActor(environment: EditsEnvironment): ActorDefinition {
+  const { store, clock, log, editablePolicy } = environment;
+  const outbox = new Outbox(environment, forgeDestination(environment, PROPOSALS, previewedEdit));
+  const progress = new EditProgress(environment);
+  const pauseMs =
+    REVIEW_EVERY_MS[environment.forge || environment.edits?.isEnabled ? 'editing' : 'other'];
+  let reviewAtMs = editablePolicy === undefined ? Infinity : clock.monotonicMs() + pauseMs;
+  const review = async (): Promise<void> => {
+    reviewAtMs = Infinity;
+    await progress.review().catch((error: unknown) => {
+      log.warn({ error: describe(error) }, 'Pending edits of the policy could not be checked.');
+    });
+    reviewAtMs = clock.monotonicMs() + pauseMs;
+  };
+  return streamActor(edits, environment, () => {
+    outbox.begin();
+    return {
+      follows: [],
+      emptyState: () => null,
+      apply: () => undefined,
+      reads: {
+        plan: async (_state, change) => {
+          if (editablePolicy === undefined) {
+            throw problemError(
+              editProblems.policy_edit_rejected,
+              'The server has no --policy-dir.',
+            );
+          }
+          const plan = await editablePolicy.plan(change);
+          return { ...plan, ...(await methodFor(plan.checked.file, editablePolicy, environment)) };
+        },
+        list: async () => {
+          const all = [...(await allOf(store, PENDING)), ...(await allOf(store, ENDED))];
+          // An edit can end between the two reads.
+          const distinct = [...new Map(all.map((edit) => [edit.id, edit])).values()];
+          return progress.withPullRequests(distinct.sort((one, other) => other.atMs - one.atMs));
+        },
+        exists: async (_state, id) => (await findEdit(store, id)) !== undefined,
+        complete: (_state, id) => progress.complete(id),
+      },
+      draft: (_state: null, unit: OpenUnitOfWork) => unit,
+      writes: {
+        request: { rows: documentsOf, decide: requestEdit },
+        end: { rows: documentsOf, decide: endEdit },
+      },
+      background: async () => {
+        // Not awaited, because it calls this actor.
+        if (clock.monotonicMs() >= reviewAtMs) void review();
+        await outbox.refreshStatus();
+      },
+      close: () => outbox.end(),
+      inspect: () => ({ deliveries: outbox.status() }),
+    };
+  });
+}
+
+/** A forge means that Git has the policy, so a local change would be lost. */
+async function methodFor(
+  file: string,
+  policy: EditablePolicy,
+  { forge, edits: options }: EditsEnvironment,
+): Promise<EditMethod> {
+  if (forge !== undefined) return { method: 'pull-request' };
+  let whyManual = await policy.whyUnwritable(file);
+  if (!options?.isAlone) whyManual = 'replicas on PostgreSQL need --forge-file';
+  else if (!options.isEnabled) whyManual ??= 'HALO_POLICY_EDITS is not set';
+  return whyManual === undefined ? { method: 'write' } : { method: 'manual', whyManual };
+}

@@ -1,0 +1,194 @@
+/** Turns a change into an edit of its YAML file. */
+import { hash } from 'node:crypto';
+import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
+import { HALOS_FILE } from '#policy/files/halos-file.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { isRecord } from '#runtime/json.js';
+import { parseDollars } from '#runtime/text/amount.js';
+import { dollarsText } from '#runtime/text/dollars.js';
+import { YamlEditError, YamlEditor, type YamlPath } from '#runtime/yaml/yaml-editor.js';
+import { budgetsFile } from '../budgets/settings.js';
+import { rolesFile } from '../sessions/settings.js';
+import type {
+  BudgetChange,
+  CheckedChange,
+  PolicyChange,
+  RoleChange,
+  TeamChange,
+} from './contract.js';
+
+const VERBS = { create: 'Create', update: 'Change', remove: 'Remove' };
+/** Each single change parses the file again, so a list with more is written anew. */
+const SINGLE_CHANGES_MAX = 50;
+
+export interface DescribedEdit extends FileEdit {
+  readonly summary: string;
+}
+
+export function textDigest(text: string): string {
+  return hash('sha256', text);
+}
+
+export function editOf({ team, role, budget, hooks }: PolicyChange): DescribedEdit {
+  if (team) {
+    return yamlEdit(teamsFile.name, `${VERBS[team.action]} the team ${team.name}`, (yaml) =>
+      changeTeam(yaml, team),
+    );
+  }
+  if (budget) {
+    const summary = `${VERBS[budget.action]} the budget ${budget.name}`;
+    return yamlEdit(budgetsFile.name, summary, (yaml) => changeBudget(yaml, budget));
+  }
+  if (role) {
+    const [verb, to] = role.action === 'grant' ? ['Grant', 'to'] : ['Remove', 'from'];
+    const summary = `${verb} the role ${role.role} ${to} the ${role.kind} ${role.name}`;
+    return yamlEdit(rolesFile.name, summary, (yaml) => changeRole(yaml, role));
+  }
+  return yamlEdit(HALOS_FILE, `Set hooks to ${hooks?.mode} mode`, (yaml) => {
+    if (yaml.get([]) === undefined) yaml.set(['version'], 1);
+    yaml.set(['hooks', 'mode'], hooks?.mode);
+  });
+}
+
+/** Applies only to the text that was previewed. */
+export function previewedEdit({ change, file, before, after }: CheckedChange): FileEdit {
+  return {
+    file,
+    apply: async (text, read) => {
+      if (textDigest(text) === after) return text;
+      if (textDigest(text) === before) return editOf(change).apply(text, read);
+      throw new ObsoleteChange(`${file} differs from the version that was previewed`);
+    },
+  };
+}
+
+/** Whether the text has the change, whatever else has changed in it. */
+export async function hasChange(text: string, change: PolicyChange): Promise<boolean> {
+  try {
+    return (await editOf(change).apply(text, async () => '')) === text;
+  } catch (error) {
+    if (error instanceof ObsoleteChange) return false;
+    throw error;
+  }
+}
+
+function yamlEdit(
+  file: string,
+  summary: string,
+  change: (yaml: YamlEditor) => void,
+): DescribedEdit {
+  const apply = async (text: string): Promise<string> => {
+    try {
+      const yaml = new YamlEditor(text);
+      change(yaml);
+      return yaml.text;
+    } catch (error) {
+      if (!(error instanceof YamlEditError)) throw error;
+      throw new ObsoleteChange(`${file} must be edited by hand, because ${error.message}`);
+    }
+  };
+  return { file, summary, apply };
+}
+
+function changeTeam(yaml: YamlEditor, change: TeamChange): void {
+  changeEntry(yaml, 'team', change, (entry) => {
+    for (const key of ['groups', 'users', 'agents', 'leads', 'models'] as const) {
+      const isUsers = key === 'users' || key === 'leads';
+      setList(yaml, [...entry, key], change[key], isUsers ? canonicalUser : String);
+    }
+  });
+}
+
+function changeBudget(yaml: YamlEditor, change: BudgetChange): void {
+  changeEntry(yaml, 'budget', change, (entry) => {
+    const unit = yaml.get([...entry, 'unit']) ?? change.unit ?? 'microusd';
+    if (unit !== (change.unit ?? unit)) throw new ObsoleteChange('a budget’s unit cannot change');
+    const { per, period, zone } = change;
+    for (const [key, value] of Object.entries({ per, unit, period, zone })) {
+      if (value !== undefined) yaml.set([...entry, key], value);
+    }
+    if (per === 'prompt' && period === undefined) yaml.delete([...entry, 'period']);
+    const setAmount = (amount: number | null | undefined, ...keys: string[]): void => {
+      const path = [...entry, ...keys];
+      const written = yaml.get(path);
+      if (amount === undefined || amount === (parseDollars(String(written)) ?? written)) return;
+      if (amount === null) yaml.delete(path);
+      else yaml.set(path, unit === 'microusd' ? plainDollars(amount) : amount);
+    };
+    setAmount(change.limit, 'limit');
+    setAmount(change.leadsMayAdd, 'leadsMayAdd');
+    setList(yaml, [...entry, 'models'], change.models, String);
+    for (const { team, limit } of change.teamLimits ?? []) setAmount(limit, 'teamLimits', team);
+    const teamLimits = [...entry, 'teamLimits'];
+    if (change.teamLimits && Object.keys(yaml.get(teamLimits) ?? {}).length === 0)
+      yaml.delete(teamLimits);
+  });
+}
+
+function changeRole(yaml: YamlEditor, { action, role, kind, name }: RoleChange): void {
+  const path = [role, `${kind}s`];
+  const normalize = kind === 'user' ? canonicalUser : String;
+  const holders = listAt(yaml, path).map(String);
+  const others = holders.filter((one) => normalize(one) !== normalize(name));
+  setList(yaml, path, action === 'grant' ? [...holders, name] : others, normalize);
+}
+
+/** Creates, finds or removes a named entry. `fill` sets its fields. */
+function changeEntry(
+  yaml: YamlEditor,
+  noun: 'team' | 'budget',
+  { action, name, first }: Pick<TeamChange, 'action' | 'name' | 'first'>,
+  fill: (entry: YamlPath) => void,
+): void {
+  const list = `${noun}s`;
+  const find = () => listAt(yaml, [list]).findIndex((one) => isRecord(one) && one['name'] === name);
+  const existed = find() >= 0;
+  const before = yaml.text;
+  if (action === 'remove') {
+    if (existed) yaml.delete([list, find()]);
+    return;
+  }
+  if (!existed && action === 'update') throw new ObsoleteChange(`there is no ${noun} ${name}`);
+  if (!existed) yaml.add([list], { name }, first ? 'first' : 'last');
+  fill([list, find()]);
+  if (existed && action === 'create' && yaml.text !== before) {
+    throw new ObsoleteChange(`the ${noun} ${name} already exists`);
+  }
+}
+
+/** Items that stay keep their spelling and their comments. An emptied list loses its key. */
+function setList(
+  yaml: YamlEditor,
+  path: YamlPath,
+  names: readonly string[] | undefined,
+  normalize: (name: string) => string,
+): void {
+  if (names === undefined) return;
+  const wanted = new Set(names.map((name) => normalize(name)));
+  const written = listAt(yaml, path).map((one) => normalize(String(one)));
+  const removed = written.flatMap((one, at) => (wanted.has(one) ? [] : at));
+  const added = [...wanted].filter((one) => !written.includes(one));
+  if (wanted.size === 0) {
+    if (written.length > 0) yaml.delete(path);
+  } else if (removed.length + added.length > SINGLE_CHANGES_MAX) {
+    yaml.delete(path);
+    yaml.set(path, [...wanted]);
+  } else {
+    for (const name of added) yaml.add(path, name);
+    for (const at of removed.reverse()) yaml.delete([...path, at]);
+  }
+}
+
+function listAt(yaml: YamlEditor, path: YamlPath): unknown[] {
+  const list = yaml.get(path) ?? [];
+  if (Array.isArray(list)) return list;
+  throw new YamlEditError(`${path.join('.')} is not a list`);
+}
+
+/** Such as `$5000` or `$0.25`. A comma would end the value, and three decimals are ambiguous. */
+function plainDollars(microusd: number): string {
+  return dollarsText(microusd)
+    .replace(/,|\.00$/g, '')
+    .replace(/\.\d{3}$/, '$&0');
+}

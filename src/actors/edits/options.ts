@@ -1,0 +1,17 @@
+import { defineOptions, SECRETS_GROUP } from '#cli/options/module-options.js';
+
+export const editOptions = defineOptions({
+  name: 'edits',
+  flags: [
+    {
+      name: 'policy-edits',
+      group: SECRETS_GROUP,
+      help: 'With --data-dir, write administrators’ changes to the files in --policy-dir',
+    },
+  ],
+  parse: (given, { dataDir }) => ({
+    isEnabled: given.on('policy-edits'),
+    isAlone: dataDir !== undefined,
+  }),
+  forActors: (options) => options,
+});

@@ -1,0 +1,153 @@
+/** Takes a requested edit to its outcome: writes its file, or follows its pull request. */
+import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { fromJson } from '#runtime/json.js';
+import { type Clock, delay } from '#runtime/time/clock.js';
+import { MINUTE_MS } from '#runtime/time/units.js';
+import type { SettingsEnvironment } from '#storage/writes/stream.js';
+import { decisions } from '../decisions/contract.js';
+import {
+  type CheckedChange,
+  EDIT_DEADLINE_MS,
+  type EditPlan,
+  edits,
+  type PolicyChange,
+  type PolicyEdit,
+} from './contract.js';
+import { hasChange, textDigest } from './file-edits.js';
+import { allOf, findEdit, PENDING, PROPOSALS, type StoredEdit } from './state.js';
+
+/** The server's policy directory. */
+export interface EditablePolicy {
+  plan(change: PolicyChange): Promise<EditPlan>;
+  /** Undefined if the server can replace the file. */
+  whyUnwritable(file: string): Promise<string | undefined>;
+  /** Rejects, with a message for users, if any file has changed or the write fails. */
+  write(change: CheckedChange): Promise<void>;
+  /** Removes what an interrupted write has left, and returns the file's text. */
+  recover(file: string): Promise<string>;
+}
+
+export interface ProgressEnvironment extends SettingsEnvironment {
+  readonly ask: Ask;
+  readonly clock: Clock;
+  readonly editablePolicy: EditablePolicy | undefined;
+}
+
+const POLL_MS = 100;
+/** A request's next step follows at once, so one without it for this long has been cut off. */
+const INTERRUPTED_AFTER_MS = 10_000;
+/** After a merge, a deployment that still lacks the change has had it reworked or reverted. */
+const DEPLOYED_WITHIN_MS = 15 * MINUTE_MS;
+
+export class EditProgress {
+  /** One write or recovery at a time. */
+  private last: Promise<unknown> = Promise.resolve();
+  /** When this actor first saw each edit waiting, on the monotonic clock. */
+  private readonly waitingSinceMs = new Map<string, number>();
+  /** The policy that was last found to lack each edit. */
+  private readonly missingFrom = new Map<string, string | undefined>();
+
+  constructor(private readonly environment: ProgressEnvironment) {}
+
+  async complete(id: string): Promise<PolicyEdit & { inEffect: boolean }> {
+    const { store, clock } = this.environment;
+    const endMs = clock.monotonicMs() + EDIT_DEADLINE_MS / 2;
+    await this.settleWrite(id, (policy, edit) => policy.write(edit));
+    const edit = (await findEdit(store, id)) as StoredEdit;
+    let inEffect = false;
+    while (edit.state === 'applied' && !inEffect && clock.monotonicMs() < endMs) {
+      inEffect = await this.isActive(edit);
+      // Also after a match, because the threads adopt a policy a moment apart.
+      await delay(clock, POLL_MS);
+    }
+    const [view = edit] = await this.withPullRequests([edit]);
+    return { inEffect, ...view };
+  }
+
+  /** Ends the edits whose outcome has become clear. Any replica may do so. */
+  async review(): Promise<void> {
+    const pending = await this.withPullRequests(await allOf(this.environment.store, PENDING));
+    const ids = new Set(pending.map(({ id }) => id));
+    for (const known of [this.waitingSinceMs, this.missingFrom]) {
+      for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
+    }
+    for (const edit of pending) {
+      if (edit.method === 'pull-request') await this.follow(edit, edit.pullRequest);
+      else if (this.hasWaited(edit, INTERRUPTED_AFTER_MS)) {
+        const interrupted = new Error('the server was interrupted before it wrote the file');
+        await this.settleWrite(edit.id, () => Promise.reject(interrupted));
+      }
+    }
+  }
+
+  async withPullRequests(all: readonly StoredEdit[]): Promise<(StoredEdit & PolicyEdit)[]> {
+    const keys = all
+      .filter(({ method }) => method === 'pull-request')
+      .map(({ id }) => PROPOSALS.keyOf(id));
+    const found = keys.length === 0 ? [] : await this.environment.store.documents(keys);
+    const byId = new Map(found.map(({ id, body }) => [id, fromJson(body) as PullRequestView]));
+    return all.map((edit) => {
+      const pullRequest = byId.get(edit.id);
+      return pullRequest === undefined ? edit : { pullRequest, ...edit };
+    });
+  }
+
+  /** After an error, the file decides the outcome, because it may already have been replaced. */
+  private settleWrite(
+    id: string,
+    write: (policy: EditablePolicy, edit: StoredEdit) => Promise<void>,
+  ): Promise<void> {
+    const { store, ask, editablePolicy: policy } = this.environment;
+    const settled = this.last.then(async () => {
+      const edit = await findEdit(store, id);
+      if (policy === undefined || edit?.state !== 'pending' || edit.method !== 'write') return;
+      const failure = await write(policy, edit).then(
+        () => undefined,
+        async ({ message }: Error) =>
+          (await hasChange(await policy.recover(edit.file), edit.change)) ? undefined : message,
+      );
+      await ask(edits).end({ id, failure });
+    });
+    this.last = settled.catch(() => undefined);
+    return settled;
+  }
+
+  private async follow(edit: StoredEdit, status: PullRequestView | undefined): Promise<void> {
+    const end = (failure?: string) => this.environment.ask(edits).end({ id: edit.id, failure });
+    if (status?.state === 'pending') return;
+    if (await this.isActive(edit)) return end();
+    if (status === undefined) return end('its pull request was not deployed in 90 days');
+    if (status.state === 'closed') return end('its pull request was closed');
+    if (status.state === 'failed') return end(status.error ?? 'no pull request could be opened');
+    if (status.state === 'open' || !this.hasWaited(edit, DEPLOYED_WITHIN_MS)) return;
+    const text = await this.activeText(edit);
+    if (text !== undefined && textDigest(text) !== edit.before) {
+      await end('its pull request was merged, but the deployed file differs from it');
+    }
+  }
+
+  private async isActive(edit: StoredEdit): Promise<boolean> {
+    const { digest } = this.environment.settings;
+    if (this.missingFrom.get(edit.id) === digest) return false;
+    const text = await this.activeText(edit);
+    if (text === undefined) return false;
+    if (await hasChange(text, edit.change)) return true;
+    this.missingFrom.set(edit.id, digest);
+    return false;
+  }
+
+  private async activeText({ file }: StoredEdit): Promise<string | undefined> {
+    const { ask, settings } = this.environment;
+    const files =
+      settings.digest === undefined ? null : await ask(decisions).policy(settings.digest);
+    return files === null ? undefined : (files.find(({ name }) => name === file)?.text ?? '');
+  }
+
+  private hasWaited({ id }: StoredEdit, forMs: number): boolean {
+    const nowMs = this.environment.clock.monotonicMs();
+    const sinceMs = this.waitingSinceMs.get(id) ?? nowMs;
+    this.waitingSinceMs.set(id, sinceMs);
+    return nowMs - sinceMs >= forMs;
+  }
+}

@@ -1,0 +1,122 @@
+/** The changes that Halos can make to the policy's files, and their previews and outcomes. */
+import { array, nullable, optional, string } from 'superstruct';
+import { BUDGET_SCOPES } from '#client/admissions/admission-types.js';
+import { pullRequest } from '#delivery/pull-requests/proposal.js';
+import {
+  fields,
+  integerBetween,
+  listOf,
+  name,
+  nameWithText,
+  textLike,
+  time,
+  userName,
+  word,
+  yesOrNo,
+} from '#http/schema/schema.js';
+import { ROLES } from '#identity/roles.js';
+import { LISTED_MODELS_MAX } from '#policy/files/teams-file.js';
+import { AMOUNT_MAX, UNITS } from '../budgets/schemas.js';
+
+/** A larger team is better kept as a group. */
+const NAMES_MAX = 1_000;
+
+const action = word(['create', 'update', 'remove'], 'An update keeps the fields that it omits.');
+const names = (description: string) => optional(listOf(nameWithText(description), 0, NAMES_MAX));
+const users = optional(listOf(userName(), 0, NAMES_MAX));
+const models = optional(
+  listOf(nameWithText('A pattern. Empty: all models.'), 0, LISTED_MODELS_MAX),
+);
+const amount = integerBetween(0, AMOUNT_MAX, 'In the budget’s unit.');
+
+export const teamChange = fields({
+  action,
+  name: nameWithText('The team’s name.'),
+  groups: names('A group whose users are members.'),
+  users,
+  agents: names('An agent that is a member while it acts for no user.'),
+  leads: users,
+  models,
+  first: optional(yesOrNo('Lists a new team first, so that it pays for all its members.')),
+});
+
+export const roleChange = fields({
+  action: word(['grant', 'remove'], 'What to do.'),
+  role: word(ROLES, 'The role.'),
+  kind: word(['user', 'group'], 'What `name` is.'),
+  name: nameWithText('The user or group.'),
+});
+
+export const budgetChange = fields({
+  action,
+  name: nameWithText('The budget’s name.'),
+  per: optional(word(BUDGET_SCOPES, 'What has a counter of its own.')),
+  unit: optional(word(UNITS, 'Only for a new budget. Default: `microusd`.')),
+  period: optional(name('As in `budgets.yaml`.')),
+  zone: optional(name('The time zone of a calendar period.')),
+  limit: optional(amount),
+  leadsMayAdd: optional(nullable(amount)),
+  models,
+  teamLimits: optional(
+    listOf(
+      fields({
+        team: nameWithText('Teams that are not listed keep their limits.'),
+        limit: nullable(amount),
+      }),
+      0,
+      NAMES_MAX,
+    ),
+  ),
+});
+
+/** Exactly one of these. Null removes an amount. */
+export const policyChange = fields({
+  team: optional(teamChange),
+  role: optional(roleChange),
+  budget: optional(budgetChange),
+  hooks: optional(fields({ mode: word(['observe', 'enforce'], 'The new mode.') })),
+});
+
+export const fileDigest = textLike(
+  /^[\da-f]{64}$/,
+  'the digest from a preview',
+  'The SHA-256 of the file’s text before the change.',
+);
+
+const method = word(['write', 'pull-request', 'manual'], 'How the change is applied.');
+const file = name('The file in the policy directory.');
+
+export const editPreview = fields({
+  summary: string(),
+  file,
+  digest: fileDigest,
+  diff: string(),
+  text: string(),
+  consequences: array(string()),
+  errors: array(string()),
+  method,
+  whyManual: optional(string()),
+});
+
+export const policyEdit = fields({
+  id: name('The edit’s ID.'),
+  summary: string(),
+  file,
+  method,
+  state: word(['pending', 'applied', 'abandoned'], '`applied`: written, or deployed from Git.'),
+  detail: optional(string()),
+  by: name('The user or admin token that asked for it.'),
+  at: time('When it was requested.'),
+  pullRequest: optional(pullRequest),
+});
+
+export const requestedEdit = fields({
+  ...policyEdit.schema,
+  inEffect: yesOrNo('Whether the active policy has the change.'),
+});
+
+export const roleHolder = fields({
+  role: roleChange.schema.role,
+  kind: roleChange.schema.kind,
+  name: string(),
+});

@@ -1,0 +1,63 @@
+/** Edits as documents. They record what was asked for; the files remain the only settings. */
+import { code, ProposalQueue } from '#delivery/pull-requests/proposal.js';
+import { DAY_MS } from '#runtime/time/units.js';
+import type { DocumentKey, Store } from '#storage/store.js';
+import { SERVER } from '#storage/writes/audit-event-kinds.js';
+import { DocumentKind } from '#storage/writes/document-kind.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { CheckedChange, EndEdit, PolicyEdit, RequestEdit } from './contract.js';
+
+export type StoredEdit = CheckedChange & Omit<PolicyEdit, 'pullRequest'>;
+
+export const PENDING = new DocumentKind<StoredEdit>('policy-edit', null);
+export const ENDED = new DocumentKind<StoredEdit>('policy-edit-ended', 7 * DAY_MS);
+export const PROPOSALS = new ProposalQueue<CheckedChange>('policy-edit');
+
+const PAGE_SIZE = 500;
+
+export function documentsOf({ id }: { readonly id: string }): DocumentKey[] {
+  return [PENDING.key(id), ENDED.key(id)];
+}
+
+export async function findEdit(store: Store, id: string): Promise<StoredEdit | undefined> {
+  return (await PENDING.read(store, [id])).get(id) ?? (await ENDED.read(store, [id])).get(id);
+}
+
+export async function allOf(store: Store, kind: DocumentKind<StoredEdit>): Promise<StoredEdit[]> {
+  const all: StoredEdit[] = [];
+  for (;;) {
+    const page = await kind.list(store, all.at(-1)?.id ?? '', PAGE_SIZE);
+    all.push(...page.values());
+    if (page.size < PAGE_SIZE) return all;
+  }
+}
+
+export function requestEdit(unit: OpenUnitOfWork, request: RequestEdit): void {
+  const { id, checked, method, reason, by, idempotency } = request;
+  // It throws if the key was used for another request.
+  unit.values.answered(idempotency);
+  if (PENDING.get(unit, id) ?? ENDED.get(unit, id)) return;
+  const { file, summary, before, after } = checked;
+  const data = { edit: id, file, summary, method, reason, before, after };
+  unit.evidence.record({ kind: 'policy.edit-requested', by, data });
+  unit.values.storeResponse(idempotency, { id });
+  const atMs = unit.nowMs;
+  PENDING.put(unit, id, { id, method, state: 'pending', by: by.id, atMs, ...checked });
+  if (method !== 'pull-request') return;
+  const why = unit.evidence.mask('reason', reason);
+  const body = `${code(summary)}\n\nRequested by ${code(by.id)}, with the reason ${code(why)}.`;
+  const proposal = { key: id, atMs, title: `Change ${file}`, body, summary, change: checked };
+  for (const queued of PROPOSALS.open(proposal, true))
+    unit.putDocument(queued, queued.body, queued.expiresAtMs);
+}
+
+export function endEdit(unit: OpenUnitOfWork, { id, failure }: EndEdit): void {
+  const edit = PENDING.get(unit, id);
+  if (edit === undefined) return;
+  const { file, summary } = edit;
+  const outcome = failure === undefined ? 'applied' : 'abandoned';
+  const data = { edit: id, file, summary, outcome, detail: failure ?? null };
+  unit.evidence.record({ kind: 'policy.edit-ended', by: SERVER, data });
+  unit.deleteDocument(PENDING.key(id));
+  ENDED.put(unit, id, { ...edit, state: outcome, ...(failure && { detail: failure }) });
+}

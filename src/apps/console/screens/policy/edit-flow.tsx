@@ -1,0 +1,155 @@
+/** The one flow of every change to the policy's files: a form, a preview, and a reason. */
+import type { VNode } from 'preact';
+import type { EditPreview, RequestedEdit } from '../../api/types.js';
+import { type Action, type Field, REASON, start, type Values } from '../../components/action.js';
+import { Code, Notice } from '../../components/layout.js';
+import { visible } from '../../text/format.js';
+
+export type Edit = Action<EditPreview>;
+
+interface EditForm extends Pick<Action, 'title' | 'target' | 'effect'> {
+  readonly fields?: readonly Field[];
+  /** The API's `change`. `changed` has only the values that differ from the initial ones. */
+  readonly change: (values: Values, changed: Values) => object;
+}
+
+const LINE_TONES: Readonly<Record<string, string>> = { '+': 'ok', '-': 'danger', '@': 'muted' };
+
+/** `typed` fills the form again when the user goes back. */
+export function edit(form: EditForm, typed: Values = {}): Edit {
+  const { fields = [] } = form;
+  const changeOf = (values: Values): object => {
+    const changed = fields.filter(({ name, initial = '' }) => values[name] !== initial);
+    return form.change(
+      values,
+      Object.fromEntries(changed.map(({ name }) => [name, values[name] ?? ''])),
+    );
+  };
+  return {
+    ...form,
+    verb: 'Preview',
+    fields: fields.map((field) => {
+      const initial = typed[field.name];
+      return initial === undefined ? field : { ...field, initial };
+    }),
+    request: (values) => ({
+      method: 'POST',
+      url: '/policy/edits/preview',
+      body: { change: changeOf(values) },
+      isSlow: true,
+    }),
+    done: '',
+    next: (preview, values) =>
+      start({
+        ...confirmation(preview, changeOf(values)),
+        title: form.title,
+        back: () => start(edit(form, values)),
+      }),
+  };
+}
+
+function confirmation(preview: EditPreview, change: object): Omit<Action<RequestedEdit>, 'title'> {
+  const { method, errors, digest, summary } = preview;
+  const isReadOnly = method === 'manual' || errors.length > 0;
+  return {
+    verb: method === 'write' ? 'Apply' : 'Open pull request',
+    subject: <Preview {...preview} />,
+    isReadOnly,
+    fields: isReadOnly ? [] : [REASON],
+    request: ({ reason }) => ({
+      method: 'POST',
+      url: '/policy/edits',
+      body: { change, digest, reason },
+      isSlow: true,
+    }),
+    done: summary,
+    headline: (requested) => <Outcome {...requested} />,
+  };
+}
+
+function Sentences({ of }: { readonly of: readonly string[] }): VNode {
+  return (
+    <ul class="sentences">
+      {of.map((text) => (
+        <li key={text}>{visible(text)}</li>
+      ))}
+    </ul>
+  );
+}
+
+function Diff({ file, diff }: EditPreview): VNode {
+  // The caption replaces the first three lines: two names and a position.
+  const lines = visible(diff).trimEnd().split('\n').slice(3);
+  return (
+    <figure class="code file-diff" aria-label={`Changes to ${file}`}>
+      <figcaption>{file}</figcaption>
+      <pre>
+        {lines.map((line, at) => (
+          <span key={at} class={LINE_TONES[line.charAt(0)]}>
+            {line}
+          </span>
+        ))}
+      </pre>
+    </figure>
+  );
+}
+
+function Method({ method, file, whyManual, text, diff }: EditPreview): VNode {
+  if (method === 'write') return <p class="muted">Halos writes {file} and loads it.</p>;
+  if (method === 'pull-request') {
+    return (
+      <p class="muted">Halos opens a pull request. It applies once it is merged and deployed.</p>
+    );
+  }
+  return (
+    <>
+      <Notice tone="info" title={`Make this change in ${file} yourself`}>
+        Halos cannot apply it, because {whyManual}.
+      </Notice>
+      <details>
+        <summary>The diff and the new file, to copy</summary>
+        <div class="stack">
+          <Code label={`${file}.diff`} text={diff} />
+          <Code label={file} text={text} />
+        </div>
+      </details>
+    </>
+  );
+}
+
+function Preview(preview: EditPreview): VNode {
+  const { errors, consequences } = preview;
+  return (
+    <>
+      {errors.length > 0 && (
+        <Notice tone="danger" title="This change cannot be made">
+          <Sentences of={errors} />
+        </Notice>
+      )}
+      <Diff {...preview} />
+      {consequences.length > 0 && <Sentences of={consequences} />}
+      {errors.length === 0 && <Method {...preview} />}
+    </>
+  );
+}
+
+function Outcome({ inEffect, state, file, summary }: RequestedEdit): VNode {
+  if (inEffect)
+    return (
+      <Notice tone="ok" title="The change is in effect">
+        {visible(summary)}
+      </Notice>
+    );
+  if (state === 'pending') {
+    return (
+      <Notice tone="info" title="Halos is opening a pull request">
+        This screen links to it until it is deployed or closed.
+      </Notice>
+    );
+  }
+  return (
+    <Notice tone="warning" title={`${file} is saved, but not in effect yet`}>
+      The Policy screen shows any error that keeps it from loading.
+    </Notice>
+  );
+}

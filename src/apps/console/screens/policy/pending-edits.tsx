@@ -1,0 +1,52 @@
+import type { VNode } from 'preact';
+import { useResource } from '../../api/resource.js';
+import type { PolicyEdit } from '../../api/types.js';
+import { Badge, Card, Named } from '../../components/layout.js';
+import type { Listed } from '../../components/table.js';
+import { visible } from '../../text/format.js';
+
+function statusOf({ detail, pullRequest }: PolicyEdit): string {
+  const problem = detail ?? pullRequest?.error;
+  if (problem !== undefined) return problem;
+  if (pullRequest === undefined) return 'it is being written';
+  if (pullRequest.state === 'pending') return 'its pull request is being opened';
+  return pullRequest.state === 'open' ? 'it awaits review' : 'it awaits deployment';
+}
+
+/** Changes that were requested but are not in effect. Without `files`, those of all files. */
+export function PendingEdits({ files }: { readonly files?: readonly string[] }): VNode | null {
+  const all = useResource<Listed<PolicyEdit>>('/policy/edits').data?.items ?? [];
+  // Only the newest attempt at a change can still need attention, and a closed one needs none.
+  const hasFailed = (one: PolicyEdit): boolean =>
+    one.state === 'abandoned' &&
+    one.pullRequest?.state !== 'closed' &&
+    one === all.find(({ summary }) => summary === one.summary);
+  const shown = all.filter(
+    (one) => (files?.includes(one.file) ?? true) && (one.state === 'pending' || hasFailed(one)),
+  );
+  if (shown.length === 0) return null;
+  return (
+    <Card title="Requested changes">
+      <ul class="list">
+        {shown.map((one) => (
+          <li key={one.id}>
+            <Named sub={`By ${one.by}; ${statusOf(one)}`}>
+              {one.pullRequest?.url ? (
+                <a href={one.pullRequest.url} target="_blank" rel="noreferrer">
+                  {visible(one.summary)}
+                </a>
+              ) : (
+                visible(one.summary)
+              )}
+            </Named>
+            {one.state === 'pending' ? (
+              <Badge tone="info">Pending</Badge>
+            ) : (
+              <Badge tone="warning">Not applied</Badge>
+            )}
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,75 @@
+import { agents } from '#actors/agents/contract.js';
+import { apiKeys } from '#actors/api-keys/contract.js';
+import { budgets } from '#actors/budgets/contract.js';
+import type { KnownBudgets } from '#actors/budgets/draft.js';
+import { budgetOfKey } from '#actors/budgets/key-subjects.js';
+import { definitionOf, isSameCount } from '#actors/budgets/periods.js';
+import { type Budget, defaultLimit } from '#actors/budgets/settings.js';
+import type { BudgetChange } from '#actors/edits/contract.js';
+import type { RouteContext } from '#http/routes/route.js';
+import { keyLabel } from '#identity/api-keys.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { roundedText } from '#runtime/text/dollars.js';
+import { naming } from './known-users.js';
+
+/** The subjects with the highest usage. */
+const COMPARED_MAX = 1_000;
+const PERSONAL: readonly Budget['per'][] = ['user', 'team', 'agent', 'device'];
+
+export async function budgetConsequences(
+  { ask, clock }: Pick<RouteContext, 'ask' | 'clock'>,
+  { name }: BudgetChange,
+  before: KnownBudgets,
+  after: KnownBudgets,
+): Promise<string[]> {
+  const old = before.get(name);
+  const next = after.get(name);
+  const found: string[] = [];
+  if (next === undefined) {
+    found.push('It no longer limits any call. A gateway that lists it in gateway.yaml will fail.');
+  } else if (old === undefined) {
+    found.push(
+      `It counts from now on, with a default limit of ${roundedText(next.limit, next.unit)}.`,
+    );
+    if (next.per === undefined) found.push('Without per, only a gateway that lists it applies it.');
+  } else if (old.per !== next.per || !isSameCount(definitionOf(old), next, clock.wallMs())) {
+    found.push('Its counters start again from zero.');
+  } else {
+    const over = await exhaustedBy(ask, next, clock.wallMs());
+    found.push(...naming('Already at or over the new limit, and so denied', over));
+  }
+  if (budgetOfKey(before.values()) !== undefined && budgetOfKey(after.values()) === undefined) {
+    const keys = (await ask(apiKeys).limited()).map(keyLabel);
+    found.push(...naming('No budget will enforce the limits of these API keys', keys));
+  }
+  const needed = requiredSubjects(after);
+  if (needed !== '' && needed !== requiredSubjects(before)) {
+    found.push(`No budget per user covers all models, so a caller with no ${needed} is denied.`);
+  }
+  return found;
+}
+
+async function exhaustedBy(ask: Ask, budget: Budget, nowMs: number): Promise<string[]> {
+  const { name, unit, teamLimits } = budget;
+  // The file can be ahead of the active policy.
+  if (!(await ask(budgets).list()).some((one) => one.name === name)) return [];
+  const found: string[] = [];
+  for (const one of await ask(budgets).ranked({ budget: name, limit: COMPARED_MAX })) {
+    const { subject, label = subject, used, own } = one;
+    if (used === 0 || (own !== null && !own.onlyLowers)) continue;
+    const [team] = teamLimits ? await ask(agents).teams({ user: subject }) : [];
+    const payingTeamOf = () => team && { name: team.name, isUnconfirmed: false };
+    const limit = defaultLimit({ payingTeamOf, ...budget }, subject, nowMs);
+    if (used >= limit) found.push(`${label} (${roundedText(used, unit)})`);
+  }
+  return found;
+}
+
+/** A caller must have a subject in one of the personal money budgets. Empty if each user has. */
+function requiredSubjects(all: KnownBudgets): string {
+  const money = [...all.values()].filter(
+    ({ unit, per, callers }) => unit === 'microusd' && PERSONAL.includes(per) && !callers,
+  );
+  if (money.some(({ per, models }) => per === 'user' && models === undefined)) return '';
+  return [...new Set(money.map(({ per }) => per))].filter((per) => per !== 'user').join(' or ');
+}

@@ -1,0 +1,81 @@
+/** What a change would do to today's users, kills and counters, and what forbids it. */
+import { budgetsFile } from '#actors/budgets/settings.js';
+import { calls } from '#actors/calls/contract.js';
+import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
+import { directory } from '#actors/directory/contract.js';
+import type { EditPlan, RoleChange } from '#actors/edits/contract.js';
+import { type RoleSettings, rolesFile, rolesOf } from '#actors/sessions/settings.js';
+import type { RouteContext } from '#http/routes/route.js';
+import { mayActAs } from '#identity/roles.js';
+import type { SettingsFile } from '#policy/files/settings-file.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { budgetConsequences } from './budget-consequences.js';
+import { knownUsers, naming } from './known-users.js';
+import { teamConsequences } from './team-consequences.js';
+
+function versionsOf<Settings>(
+  { settings }: EditPlan,
+  { name, absent }: SettingsFile<Settings>,
+): [before: Settings, after: Settings] {
+  return [
+    (settings.before[name] as Settings) ?? absent,
+    (settings.after?.[name] as Settings) ?? absent,
+  ];
+}
+
+/** Any of these blocks the change. */
+export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly string[]> {
+  const { role } = plan.checked.change;
+  if (plan.errors.length > 0 || role?.role !== 'admin' || role.action !== 'remove')
+    return plan.errors;
+  const [, after] = versionsOf(plan, rolesFile);
+  const known = await knownUsers(ask, after.ofUsers.keys());
+  const users = known
+    .filter((one) => rolesOf(after, one).includes('admin'))
+    .map(({ user }) => user);
+  const { departed, killed } = await ask(directory).blocked({ users });
+  if (users.some((user) => !departed.includes(user) && !killed.includes(user))) return [];
+  return [
+    'No active user that Halos knows would be an administrator. Grant the role to one first.',
+  ];
+}
+
+export async function consequencesOf(plan: EditPlan, context: RouteContext): Promise<string[]> {
+  if (plan.settings.after === undefined) return [];
+  const { ask } = context;
+  const { team, budget, role, hooks } = plan.checked.change;
+  const isAhead = plan.checked.policy !== context.settings.digest;
+  return [
+    ...(team ? await teamConsequences(ask, team, ...versionsOf(plan, teamsFile)) : []),
+    ...(budget ? await budgetConsequences(context, budget, ...versionsOf(plan, budgetsFile)) : []),
+    ...(role ? await roleConsequences(ask, role, ...versionsOf(plan, rolesFile)) : []),
+    ...(hooks ? [await hookConsequence(ask, hooks.mode)] : []),
+    ...plan.notes,
+    ...(isAhead ? ['The directory has other changes that are not active yet.'] : []),
+  ];
+}
+
+async function roleConsequences(
+  ask: Ask,
+  { action, role }: RoleChange,
+  before: RoleSettings,
+  after: RoleSettings,
+): Promise<string[]> {
+  const users = await knownUsers(ask, [...before.ofUsers.keys(), ...after.ofUsers.keys()]);
+  const affected = users
+    .filter((one) => mayActAs(rolesOf(before, one), role) !== mayActAs(rolesOf(after, one), role))
+    .map(({ user }) => user);
+  if (affected.length === 0) return ['This changes the access of no user that Halos knows.'];
+  return naming(`${action === 'grant' ? 'Gaining' : 'Losing'} the role ${role}`, affected);
+}
+
+async function hookConsequence(ask: Ask, mode: 'observe' | 'enforce'): Promise<string> {
+  if (mode === 'observe') return 'Hooks will stop calls only for kills and revocations.';
+  const { counts } = await ask(calls).ruleCounts();
+  const observed = counts.filter(
+    ({ rule, outcome }) => rule === ANY_RULE && outcome.startsWith('would_'),
+  );
+  const total = observed.reduce((sum, count) => sum + count.calls, 0).toLocaleString('en-US');
+  return `Hooks will apply the rules. Calls that this would have stopped in seven days: ${total}.`;
+}

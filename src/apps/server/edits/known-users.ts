@@ -1,0 +1,28 @@
+/** The users whom a change of teams or roles can affect. */
+import { directory } from '#actors/directory/contract.js';
+import { sessions } from '#actors/sessions/contract.js';
+import type { Ask } from '#runtime/actors/contract.js';
+
+/** From each source. A hundred times the size of the company that Halos is made for. */
+const USERS_MAX = 10_000;
+const NAMED_MAX = 10;
+
+export interface KnownUser {
+  readonly user: string;
+  readonly groups: readonly string[];
+}
+
+/** Those from SCIM and from stored sessions, and `listed`, each with their groups. */
+export async function knownUsers(ask: Ask, listed: Iterable<string>): Promise<KnownUser[]> {
+  const page = { prefix: '', after: '', limit: USERS_MAX };
+  const found = await Promise.all([ask(sessions).userNames(page), ask(directory).userNames(page)]);
+  const users = [...new Set([...listed, ...found.flat()])];
+  const access = await ask(sessions).accessOf(users);
+  return users.map((user, at) => ({ user, groups: access[at]?.groups ?? [] }));
+}
+
+/** A sentence that ends in the first few names. None without names. */
+export function naming(lead: string, names: readonly string[]): string[] {
+  const others = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  return names.length === 0 ? [] : [`${lead}: ${names.slice(0, NAMED_MAX).join(', ')}${others}.`];
+}

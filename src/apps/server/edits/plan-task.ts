@@ -1,0 +1,125 @@
+/** Tries a change on a copy of the whole policy, with its tests. It runs on a CPU pool. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { createTwoFilesPatch } from 'diff';
+import type { EditPlan, PolicyChange } from '#actors/edits/contract.js';
+import { editOf, textDigest } from '#actors/edits/file-edits.js';
+import { editedBytes, ObsoleteChange } from '#delivery/file-edit.js';
+import { readSettings } from '#policy/files/settings-file.js';
+import { openPolicy } from '#policy/policy.js';
+import { type CheckedPolicy, checkPolicy, policyDigest } from '#policy/validation/check-policy.js';
+import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
+import { SETTINGS_FILES } from '../modules.js';
+import { failingTests } from '../policy/policy-tests.js';
+
+export interface PlanInput {
+  readonly path: string;
+  readonly files: readonly PolicyFile[];
+  readonly change: PolicyChange;
+}
+
+type Findings = Pick<EditPlan, 'errors' | 'notes'>;
+
+/** Of errors, and of notes. */
+const LISTED_MAX = 20;
+
+/** A string says why the file cannot take the change. */
+export async function planEdit({ path, files, change }: PlanInput): Promise<EditPlan | string> {
+  const edit = editOf(change);
+  const { file, summary } = edit;
+  const { text: original = '', fault } = files.find(({ name }) => name === file) ?? {};
+  if (fault !== undefined) return `${file}: ${fault.message}`;
+  let text: string | undefined;
+  try {
+    text = (
+      await editedBytes(edit, Buffer.from(original), async () => Buffer.alloc(0))
+    )?.toString();
+  } catch (error) {
+    if (error instanceof ObsoleteChange) return error.message;
+    throw error;
+  }
+  if (text === undefined) return `this would not change ${file}`;
+  const after = checkPolicy(
+    [...files.filter(({ name }) => name !== file), { name: file, text }],
+    SETTINGS_FILES,
+  );
+  // Usually there is nothing to compare, which saves half of the time.
+  let known: CheckedPolicy | undefined;
+  const before = (): CheckedPolicy => {
+    known ??= checkPolicy(files, SETTINGS_FILES);
+    return known;
+  };
+  const found = [issuesOf(after, before), await testsOf(join(path, 'tests.yaml'), after, before)];
+  const patch = createTwoFilesPatch(
+    `a/${file}`,
+    `b/${file}`,
+    original,
+    text,
+    undefined,
+    undefined,
+    { context: 2 },
+  );
+  return {
+    checked: {
+      change,
+      file,
+      summary,
+      before: textDigest(original),
+      after: textDigest(text),
+      policy: policyDigest(files),
+    },
+    text,
+    diff: patch.slice(patch.indexOf('--- ')),
+    errors: found.flatMap(({ errors }) => errors).slice(0, LISTED_MAX),
+    notes: [...notesOn(change, after), ...found.flatMap(({ notes }) => notes)].slice(0, LISTED_MAX),
+    settings: { before: readSettings(files, SETTINGS_FILES, []), after: after.ready?.settings },
+  };
+}
+
+/** All errors, and the warnings that are new. */
+function issuesOf({ issues }: CheckedPolicy, before: () => CheckedPolicy): Findings {
+  const textOf = ({ file, line, message }: PolicyIssue) => `${file}, line ${line}: ${message}`;
+  const isNew = ({ file, message }: PolicyIssue): boolean =>
+    !before().issues.some((one) => one.file === file && one.message === message);
+  return {
+    errors: issues.filter(({ severity }) => severity === 'error').map(textOf),
+    notes: issues.filter((issue) => issue.severity !== 'error' && isNew(issue)).map(textOf),
+  };
+}
+
+/** A test that already fails blocks nothing. */
+async function testsOf(
+  path: string,
+  after: CheckedPolicy,
+  before: () => CheckedPolicy,
+): Promise<Findings> {
+  const failuresOf = async (checked: CheckedPolicy) => {
+    const { policy } = openPolicy(checked);
+    return policy !== undefined && existsSync(path) ? failingTests(policy, path) : [];
+  };
+  try {
+    const failures = await failuresOf(after);
+    const earlier = failures.length === 0 ? [] : await failuresOf(before());
+    const errors = failures
+      .filter(({ test }) => !earlier.some((one) => one.test === test))
+      .map(
+        ({ test, request, expected, result }) =>
+          `tests.yaml, test ${test} (${request}): expected ${expected}, got ${result}`,
+      );
+    return { errors, notes: [] };
+  } catch (error) {
+    return { errors: [`The policy’s tests cannot run: ${(error as Error).message}`], notes: [] };
+  }
+}
+
+function notesOn({ team, hooks }: PolicyChange, { ready }: CheckedPolicy): string[] {
+  if (ready === undefined) return [];
+  if (hooks) return [`While Halos is unreachable, hooks will ${ready.hooks.onOutage} tool calls.`];
+  if (team === undefined || team.action === 'update') return [];
+  const rules = ready.policies.filter(({ text }) =>
+    text.includes(`Team::${JSON.stringify(team.name)}`),
+  );
+  const effect = team.action === 'remove' ? 'no longer match' : 'now match';
+  const ids = rules.map(({ id }) => id).join(', ');
+  return ids === '' ? [] : [`These rules name the team, and will ${effect} its members: ${ids}.`];
+}

@@ -1,0 +1,136 @@
+/** Reads and replaces the files of `--policy-dir` for the edits actor. */
+import { constants } from 'node:fs';
+import { access, lstat, open, readFile, rename, rm, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import {
+  type CheckedChange,
+  EDIT_DEADLINE_MS,
+  type EditPlan,
+  type PolicyChange,
+} from '#actors/edits/contract.js';
+import { previewedEdit } from '#actors/edits/file-edits.js';
+import { editProblems } from '#actors/edits/problems.js';
+import type { EditablePolicy } from '#actors/edits/progress.js';
+import { editedBytes } from '#delivery/file-edit.js';
+import { policyDigest } from '#policy/validation/check-policy.js';
+import { syncFolder } from '#runtime/files/atomic-file.js';
+import { fsyncHandle } from '#runtime/files/fsync.js';
+import { problemError } from '#runtime/problem.js';
+import { programFile } from '#runtime/program-file.js';
+import { openCpuPool } from '#runtime/threads/cpu-pool.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { readPolicyDirectory, VOLUME_DATA } from '../policy/policy-directory.js';
+import { ORIGIN_FILE } from '../policy/policy-origin.js';
+import type { PlanInput } from './plan-task.js';
+
+export class PolicyFiles implements EditablePolicy {
+  private readonly pool = openCpuPool(programFile('apps/server/edits/plan-task.js'), 1);
+  /** A request usually repeats the last preview. */
+  private last: { readonly input: string; readonly plan: EditPlan } | undefined;
+
+  constructor(
+    private readonly path: string,
+    private readonly clock: Clock,
+  ) {}
+
+  async plan(change: PolicyChange): Promise<EditPlan> {
+    const { path } = this;
+    const [files, tests] = await Promise.all([
+      readPolicyDirectory(path),
+      this.bytesOf('tests.yaml'),
+    ]).catch(({ message }: Error) => {
+      throw rejected(message);
+    });
+    const input = JSON.stringify([change, policyDigest(files), tests.toString('latin1')]);
+    if (this.last?.input === input) return this.last.plan;
+    const deadline = new AbortController();
+    const timer = this.clock.schedule(() => deadline.abort(), EDIT_DEADLINE_MS);
+    const plan = await this.pool
+      .run<EditPlan | string>(
+        'planEdit',
+        { path, files, change } satisfies PlanInput,
+        deadline.signal,
+      )
+      .finally(() => timer.cancel());
+    if (typeof plan === 'string') throw rejected(plan);
+    this.last = { input, plan };
+    return plan;
+  }
+
+  async whyUnwritable(file: string): Promise<string | undefined> {
+    const [directory, origin, volume, own] = await Promise.all(
+      ['', ORIGIN_FILE, VOLUME_DATA, file].map((name) =>
+        lstat(resolve(this.path, name)).catch(() => undefined),
+      ),
+    );
+    if (directory?.isSymbolicLink() || origin || volume) {
+      return 'the policy directory is deployed from elsewhere, and there is no --forge-file';
+    }
+    try {
+      await access(this.path, constants.W_OK);
+      if (own !== undefined) await access(join(this.path, file), constants.W_OK);
+    } catch (error) {
+      return `the server may not replace ${file} (${(error as NodeJS.ErrnoException).code})`;
+    }
+    // Root passes the check above.
+    return own !== undefined && (own.mode & 0o222) === 0 ? `${file} is read-only` : undefined;
+  }
+
+  async write(change: CheckedChange): Promise<void> {
+    const { file } = change;
+    const read = (name: string) => this.bytesOf(name);
+    const bytes = await editedBytes(previewedEdit(change), await read(file), read);
+    if (bytes === undefined) return;
+    await this.writeDraft(file, bytes);
+    // As late as possible, because an editor takes no lock.
+    if (policyDigest(await readPolicyDirectory(this.path)) !== change.policy) {
+      throw new Error('the policy’s files changed meanwhile');
+    }
+    await rename(this.draftOf(file), join(this.path, file));
+    await syncFolder(this.path);
+  }
+
+  async recover(file: string): Promise<string> {
+    await rm(this.draftOf(file), { force: true }).catch(() => undefined);
+    return (await readPolicyDirectory(this.path)).find(({ name }) => name === file)?.text ?? '';
+  }
+
+  close(): Promise<void> {
+    return this.pool.close();
+  }
+
+  /** A new file gets the permissions of its directory. */
+  private async writeDraft(file: string, bytes: Buffer): Promise<void> {
+    const original = await stat(join(this.path, file)).catch(() => stat(this.path));
+    await rm(this.draftOf(file), { force: true });
+    const draft = await open(this.draftOf(file), 'wx', 0o600);
+    try {
+      await draft.writeFile(bytes);
+      // Only root can keep another user as the owner, and only a member can keep the group.
+      await draft
+        .chown(original.uid, original.gid)
+        .catch(() => draft.chown(-1, original.gid))
+        .catch(() => undefined);
+      await draft.chmod(original.mode & (original.isFile() ? 0o777 : 0o666));
+      await fsyncHandle(draft);
+    } finally {
+      await draft.close();
+    }
+  }
+
+  /** The policy has no hidden files. */
+  private draftOf(file: string): string {
+    return join(this.path, `.${file}.part`);
+  }
+
+  private bytesOf(name: string): Promise<Buffer> {
+    return readFile(join(this.path, name)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return Buffer.alloc(0);
+      throw error;
+    });
+  }
+}
+
+function rejected(why: string): Error {
+  return problemError(editProblems.policy_edit_rejected, `Nothing was changed: ${why}.`);
+}

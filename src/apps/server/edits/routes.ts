@@ -1,0 +1,161 @@
+/** Previewing and applying changes to teams, roles, budgets and the hooks' mode. */
+import { hash } from 'node:crypto';
+import { array } from 'superstruct';
+import {
+  type EditMethod,
+  type EditPlan,
+  edits,
+  type PolicyChange,
+  type RequestEdit,
+} from '#actors/edits/contract.js';
+import { editProblems } from '#actors/edits/problems.js';
+import {
+  editPreview,
+  fileDigest,
+  policyChange,
+  policyEdit,
+  requestedEdit,
+  roleHolder,
+} from '#actors/edits/schemas.js';
+import { requireUpgradedReplicas } from '#actors/leader/older-replicas.js';
+import { leaderProblems } from '#actors/leader/problems.js';
+import { rolesFile } from '#actors/sessions/settings.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { asAdmin, defineRoute, type Route, requirePermanentAdmin } from '#http/routes/route.js';
+import { fields, nameWithText } from '#http/schema/schema.js';
+import { fieldProblem } from '#http/schema/validation.js';
+import { ROLES } from '#identity/roles.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+import { consequencesOf, errorsOf } from './consequences.js';
+
+const PATH = '/api/v1/policy/edits';
+const EXAMPLE: PolicyChange = {
+  team: { action: 'create', name: 'contractors', groups: ['okta-contractors'] },
+};
+const PLAN_PROBLEMS = [
+  editProblems.policy_edit_rejected,
+  httpProblems.permanent_role_needed,
+  leaderProblems.replica_outdated,
+];
+
+async function planOf(change: PolicyChange, ask: Ask): Promise<EditPlan & EditMethod> {
+  if (Object.values(change).filter(Boolean).length !== 1) {
+    throw fieldProblem('body', '/change', 'must have one of team, role, budget and hooks');
+  }
+  if (change.team?.models?.length) await requireUpgradedReplicas(ask, 'a list of models');
+  const plan = await ask(edits).plan(change);
+  return { ...plan, errors: await errorsOf(plan, ask) };
+}
+
+const previewEdit = defineRoute({
+  operationId: 'previewPolicyEdit',
+  summary: 'Show what a change of a team, a role, a budget or the hooks’ mode would do',
+  method: 'POST',
+  path: `${PATH}/preview`,
+  callers: ['admin'],
+  asks: 'read',
+  body: { struct: fields({ change: policyChange }), example: { change: EXAMPLE } },
+  answers: [
+    {
+      status: 200,
+      description: '`text` is the new file. Any of `errors` blocks the change.',
+      body: editPreview,
+    },
+  ],
+  problems: PLAN_PROBLEMS,
+  handle: async ({ caller, body }, context) => {
+    requirePermanentAdmin(caller);
+    const plan = await planOf(body.change, context.ask);
+    const { file, summary, before: digest } = plan.checked;
+    const consequences = await consequencesOf(plan, context);
+    const answer = { status: 200, view: { file, summary, digest, consequences, ...plan } };
+    // The checks can take longer than an authentication stays fresh.
+    return { whenLate: { recheck: async () => answer, undo: () => undefined }, ...answer };
+  },
+});
+
+const applyEdit = defineRoute({
+  operationId: 'applyPolicyEdit',
+  summary: 'Make a previewed change, by writing its file or by opening a pull request',
+  method: 'POST',
+  path: PATH,
+  callers: ['admin'],
+  // The change may have removed the caller's own role.
+  isReceipt: true,
+  body: {
+    struct: fields({ change: policyChange, digest: fileDigest, reason: nameWithText('Why.') }),
+    example: { change: EXAMPLE, digest: '0'.repeat(64), reason: 'A new contract.' },
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'After a write, sent once the change is in effect, or else after 30 seconds.',
+      body: requestedEdit,
+    },
+  ],
+  problems: [...PLAN_PROBLEMS, editProblems.policy_edit_conflict, editProblems.policy_edit_manual],
+  handle: async (call, { ask, random }) => {
+    requirePermanentAdmin(call.caller);
+    const { change, digest, reason } = call.body;
+    const admin = asAdmin(call);
+    // A repeated request finds its edit, which it could not plan again on the changed file.
+    const seed = admin.idempotency ? JSON.stringify(admin.idempotency) : random.bytes(16);
+    const id = `edit_${hash('sha256', seed).slice(0, 24)}`;
+    if (!(await ask(edits).exists(id))) {
+      await ask(edits).request({
+        id,
+        reason,
+        ...applicable(await planOf(change, ask), digest),
+        ...admin,
+      });
+    }
+    const edit = await ask(edits).complete(id);
+    if (edit.state !== 'abandoned') return { status: 200, view: edit };
+    throw problemError(editProblems.policy_edit_rejected, `Nothing was changed: ${edit.detail}.`);
+  },
+});
+
+function applicable(
+  { checked, errors, method, whyManual }: EditPlan & EditMethod,
+  previewed: string,
+): Pick<RequestEdit, 'checked' | 'method'> {
+  if (checked.before !== previewed) {
+    throw problemError(editProblems.policy_edit_conflict, 'Preview the change again.');
+  }
+  if (errors.length > 0) throw problemError(editProblems.policy_edit_rejected, errors[0]);
+  if (method !== 'manual') return { checked, method };
+  throw problemError(editProblems.policy_edit_manual, `Edit the file by hand: ${whyManual}.`);
+}
+
+const listEdits = defineRoute({
+  operationId: 'listPolicyEdits',
+  summary: 'List pending changes of the policy’s files, and those that ended within a week',
+  method: 'GET',
+  path: PATH,
+  callers: ['viewer'],
+  answers: [
+    { status: 200, description: 'Newest first.', body: fields({ items: array(policyEdit) }) },
+  ],
+  handle: async (_call, { ask }) => ({ status: 200, view: { items: await ask(edits).list() } }),
+});
+
+const listRoles = defineRoute({
+  operationId: 'listRoles',
+  summary: 'List the users and groups to which roles.yaml gives a role',
+  method: 'GET',
+  path: '/api/v1/roles',
+  callers: ['viewer'],
+  asks: 'nothing',
+  answers: [{ status: 200, description: 'By role.', body: fields({ items: array(roleHolder) }) }],
+  handle: (_call, { settings }) => {
+    const { ofGroups: group, ofUsers: user } = settings.of(rolesFile);
+    const all = Object.entries({ group, user }).flatMap(([kind, holders]) =>
+      [...holders].flatMap(([name, roles]) => roles.map((role) => ({ role, kind, name }))),
+    );
+    const items = all.sort((one, other) => ROLES.indexOf(other.role) - ROLES.indexOf(one.role));
+    return { status: 200, view: { items } };
+  },
+});
+
+export const editRoutes: readonly Route[] = [previewEdit, applyEdit, listEdits, listRoles];

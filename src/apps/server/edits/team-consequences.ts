@@ -1,0 +1,74 @@
+import { agents } from '#actors/agents/contract.js';
+import { catalogs } from '#actors/catalog/contract.js';
+import type { TeamChange } from '#actors/edits/contract.js';
+import { killList } from '#actors/kill-list/contract.js';
+import { coversModel } from '#client/admissions/hold-plan.js';
+import { type Team, type Teams, teamsWith } from '#policy/files/teams-file.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { type KnownUser, knownUsers, naming } from './known-users.js';
+
+export async function teamConsequences(
+  ask: Ask,
+  { name }: TeamChange,
+  before: Teams,
+  after: Teams,
+): Promise<string[]> {
+  const [old, next] = [before, after].map(({ all }) => all.find((team) => team.name === name));
+  const users = await knownUsers(ask, [...(old?.users ?? []), ...(next?.users ?? [])]);
+  const teamsIn = (teams: Teams, { user, groups }: KnownUser) =>
+    teamsWith(teams, { users: [user], groups, agents: [] });
+  const members = (teams: Teams, team: Team | undefined): string[] => [
+    ...users.filter((one) => teamsIn(teams, one).includes(name)).map(({ user }) => user),
+    ...(team?.groups ?? []).map((group) => `the group ${group}`),
+    ...(team?.agents ?? []).map((agent) => `the agent ${agent}`),
+  ];
+  const joining = added(members(before, old), members(after, next));
+  const leaving = added(members(after, next), members(before, old));
+  const paidElsewhere = users.flatMap((one) => {
+    const [payer] = joining.includes(one.user) ? teamsIn(after, one) : [name];
+    return payer === name ? [] : `${one.user} (${payer})`;
+  });
+  const isKilled = (await ask(killList).firstOf([{ kind: 'team', id: name }])) !== null;
+  const afterKill = next
+    ? 'Leaving the killed team, and no longer stopped by it'
+    : 'Still stopped until you lift the team’s kill';
+  const { groups: known } = await ask(agents).memberNames();
+  return [
+    ...naming(isKilled ? 'The team is killed, so this stops' : 'Joining the team', joining),
+    ...naming(isKilled ? afterKill : 'Leaving the team, with its rules and budgets', leaving),
+    ...naming('An earlier team pays for these members, and sets their limits', paidElsewhere),
+    ...naming(
+      'Halos knows no members of these groups',
+      added([...known, ...(old?.groups ?? [])], next?.groups),
+    ),
+    ...naming(
+      'New leads, who see the team’s spend and decide its requests',
+      added(old?.leads, next?.leads),
+    ),
+    ...(await modelConsequences(ask, old?.models, next?.models)),
+  ];
+}
+
+async function modelConsequences(
+  ask: Ask,
+  old: Team['models'],
+  next: Team['models'],
+): Promise<string[]> {
+  if (next === undefined) return old ? ['The team no longer limits its members’ models.'] : [];
+  if (old?.join() === next.join()) return [];
+  const served = (await ask(catalogs).list()).flatMap(({ models }) =>
+    models.map(({ name }) => name),
+  );
+  const unmatched = next.filter(
+    (one) => served.length > 0 && !served.some((name) => coversModel(one, name)),
+  );
+  return [
+    ...naming('Its members can call only these models', next),
+    ...naming('No gateway lists a model that matches', unmatched),
+  ];
+}
+
+function added(before: readonly string[] = [], after: readonly string[] = []): string[] {
+  const known = new Set(before);
+  return after.filter((one) => !known.has(one));
+}

@@ -1,0 +1,265 @@
+/**
+ * Changes values in YAML text by replacing only their own characters. Printing a parsed document
+ * again would reformat lines that the change does not concern.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import {
+  isCollection,
+  isMap,
+  isNode,
+  isPair,
+  isScalar,
+  isSeq,
+  type Node,
+  type Pair,
+  parseDocument,
+  type YAMLMap,
+  type YAMLSeq,
+} from 'yaml';
+import { isRecord } from '../json.js';
+
+export type YamlPath = readonly (string | number)[];
+type Collection = YAMLMap | YAMLSeq;
+
+/** The text is not valid YAML, or has a layout that the editor cannot change. */
+export class YamlEditError extends Error {}
+
+const PLAIN = /^[A-Za-z$][\w@.*/+-]*$/;
+/** Including those of YAML 1.1, which other tools read. */
+const KEYWORD = /^(?:true|false|null|yes|no|on|off|y|n)$/i;
+
+/** Each change is read back, and throws `YamlEditError` unless it had exactly its effect. */
+export class YamlEditor {
+  private document;
+
+  /** `text` has LF line endings. */
+  constructor(public text: string) {
+    this.document = parsed(text);
+  }
+
+  /** Undefined if the value is missing or empty. */
+  get(path: YamlPath): unknown {
+    const node = this.nodeAt(path);
+    return (isNode(node) ? node.toJS(this.document) : undefined) ?? undefined;
+  }
+
+  /** Creates missing maps on the way. */
+  set(path: YamlPath, value: unknown): void {
+    if (isDeepStrictEqual(this.get(path), value)) return;
+    const above = path.slice(0, -1);
+    const key = path.at(-1) ?? '';
+    const parent = this.nodeAt(above);
+    if (!isCollection(parent) && above.length > 0) {
+      this.set(above, { [key]: value });
+      return;
+    }
+    this.verified(path, value, () => {
+      const pair = isMap(parent) ? parent.items[indexIn(parent, key)] : undefined;
+      const isFlow = isCollection(parent) && parent.flow === true;
+      if (pair !== undefined) return this.replace(pair, value, isFlow);
+      const lines =
+        isTable(value) && !isFlow
+          ? [`${flowText(key)}:`, ...value.map((row) => `  - ${flowText(row)}`)]
+          : [`${flowText(key)}: ${flowText(value)}`];
+      if (isCollection(parent)) this.addLast(parent, lines);
+      else this.addLines(this.text.length, 0, lines);
+    });
+  }
+
+  /** Adds an item to a list, in the style of its neighbor. */
+  add(path: YamlPath, value: unknown, where: 'first' | 'last' = 'last'): void {
+    const list = this.nodeAt(path);
+    if (!isSeq(list) || (list.items.length === 0 && isRecord(value))) {
+      this.set(path, [value]);
+      return;
+    }
+    const items = this.get(path) as unknown[];
+    const isFirst = where === 'first' && items.length > 0;
+    this.verified(path, isFirst ? [value, ...items] : [...items, value], () => {
+      const neighbor = list.items.at(isFirst ? 0 : -1);
+      const own =
+        isMap(neighbor) && !neighbor.flow && isRecord(value) ? pairTexts(value) : [flowText(value)];
+      const lines = list.flow ? own : own.map((line, at) => (at === 0 ? '- ' : '  ') + line);
+      if (!isFirst) this.addLast(list, lines);
+      else if (list.flow) this.splice(startOf(neighbor), startOf(neighbor), `${lines[0]}, `);
+      // Above the comments of the item that was first.
+      else this.addLines(this.colonOf(this.pairAt(path)), this.columnOf(list), lines);
+    });
+  }
+
+  /** Removes a key or an item. Comments above it stay. */
+  delete(path: YamlPath): void {
+    const above = path.slice(0, -1);
+    const key = path.at(-1) ?? '';
+    const parent = this.nodeAt(above);
+    const item = isCollection(parent) ? parent.items[indexIn(parent, key)] : undefined;
+    if (!isCollection(parent) || item === undefined) return;
+    const kept = Object.entries(this.get(above) as object).filter(([name]) => name !== `${key}`);
+    const rest = isSeq(parent) ? kept.map(([, value]) => value) : Object.fromEntries(kept);
+    this.verified(above, rest, () => {
+      if (parent.flow) return this.cutFromFlow(parent, item);
+      const start = startOf(item);
+      this.cutLines(isSeq(parent) ? this.dashBefore(start, parent) : start, this.endOf(item));
+      if (kept.length > 0) return;
+      const at = this.colonOf(this.pairAt(above)) + 1;
+      this.splice(at, at, ` ${flowText(rest)}`);
+    });
+  }
+
+  private replace(pair: Pair, value: unknown, isFlow: boolean): void {
+    const afterColon = this.colonOf(pair) + 1;
+    const end = this.endOf(pair);
+    if (isTable(value) && !isFlow) {
+      this.splice(afterColon, end, '');
+      this.addLines(
+        afterColon,
+        this.columnOf(pair) + 2,
+        value.map((row) => `- ${flowText(row)}`),
+      );
+    } else if (end === afterColon) this.splice(end, end, ` ${flowText(value)}`);
+    else this.splice(startOf(pair.value), end, flowText(value));
+  }
+
+  private addLast(collection: Collection, lines: readonly string[]): void {
+    const last = collection.items.at(-1);
+    const at = last === undefined ? startOf(collection) + 1 : this.endOf(last);
+    if (!collection.flow) {
+      this.addLines(at, this.columnOf(collection), lines);
+      return;
+    }
+    const rest = /^ *(,?) *(?:#.*)?$/.exec(this.text.slice(at, this.lineEnd(at)));
+    if (last !== undefined && rest !== null && this.beginsLine(startOf(last))) {
+      const [, comma] = rest;
+      this.addLines(at, this.columnOf(last), [`${lines[0]}${comma}`]);
+      if (comma === '') this.splice(at, at, ',');
+    } else this.splice(at, at, `${last === undefined ? '' : ', '}${lines[0]}`);
+  }
+
+  private cutFromFlow({ items }: Collection, item: unknown): void {
+    const previous = items[(items as unknown[]).indexOf(item) - 1];
+    const start = startOf(item);
+    const end = this.endOf(item);
+    const [comma = ''] = /^\s*,(?: +(?![ #]))?/.exec(this.text.slice(end)) ?? [];
+    const isAlone =
+      this.beginsLine(start) && /^ *,? *(?:#.*)?$/.test(this.text.slice(end, this.lineEnd(end)));
+    if (isAlone) this.cutLines(start, end);
+    else this.splice(start, end + comma.length, '');
+    if (comma !== '' || previous === undefined) return;
+    const at = this.endOf(previous);
+    this.splice(at, at + (/^ *,(?: +(?![ #]))?/.exec(this.text.slice(at))?.[0].length ?? 0), '');
+  }
+
+  /** A key that shares its line with a dash leaves that behind. */
+  private cutLines(start: number, end: number): void {
+    if (this.beginsLine(start)) this.splice(this.lineStart(start), this.lineEnd(end) + 1, '');
+    else this.splice(start - 1, this.lineEnd(end), '');
+  }
+
+  /** Adds lines after the one that has `offset`. */
+  private addLines(offset: number, column: number, lines: readonly string[]): void {
+    const at = this.lineEnd(offset);
+    const added = lines.map((line) => ' '.repeat(column) + line).join('\n');
+    this.splice(at, at, at === this.lineStart(at) ? `${added}\n` : `\n${added}`);
+  }
+
+  private verified(path: YamlPath, value: unknown, change: () => void): void {
+    const expected = withValue(this.get([]), path, value);
+    change();
+    this.document = parsed(this.text);
+    if (!isDeepStrictEqual(this.get([]), expected))
+      throw new YamlEditError('its layout is unusual');
+  }
+
+  private splice(start: number, end: number, text: string): void {
+    this.text = this.text.slice(0, start) + text + this.text.slice(end);
+  }
+
+  private nodeAt(path: YamlPath): unknown {
+    return this.document.getIn(path, true);
+  }
+
+  private pairAt(path: YamlPath): Pair {
+    const parent = this.nodeAt(path.slice(0, -1));
+    const pair = isMap(parent) ? parent.items[indexIn(parent, path.at(-1) ?? '')] : undefined;
+    if (pair === undefined) throw new YamlEditError('its layout is unusual');
+    return pair;
+  }
+
+  /** The end of its last value. The parser's range can include later comments. */
+  private endOf(item: unknown): number {
+    if (isPair(item)) {
+      const isEmpty =
+        item.value === null ||
+        (isScalar(item.value) && item.value.source === '' && item.value.value === null);
+      return isEmpty ? this.colonOf(item) + 1 : this.endOf(item.value);
+    }
+    if (isCollection(item) && !item.flow) return this.endOf(item.items.at(-1));
+    return this.text.slice(0, (item as Node).range?.[1]).trimEnd().length;
+  }
+
+  private dashBefore(offset: number, list: YAMLSeq): number {
+    const column = this.columnOf(list);
+    return this.text.lastIndexOf(`\n${' '.repeat(column)}-`, offset) + 1 + column;
+  }
+
+  private colonOf({ key }: Pair): number {
+    return this.text.indexOf(':', this.endOf(key));
+  }
+
+  private columnOf(item: unknown): number {
+    return startOf(item) - this.lineStart(startOf(item));
+  }
+
+  private beginsLine(offset: number): boolean {
+    return this.text.slice(this.lineStart(offset), offset).trim() === '';
+  }
+
+  private lineStart(offset: number): number {
+    return offset === 0 ? 0 : this.text.lastIndexOf('\n', offset - 1) + 1;
+  }
+
+  private lineEnd(offset: number): number {
+    const at = this.text.indexOf('\n', offset);
+    return at < 0 ? this.text.length : at;
+  }
+}
+
+function parsed(text: string) {
+  const document = parseDocument(text, { stringKeys: true });
+  if (document.errors.length > 0) throw new YamlEditError('it is, or would be, invalid YAML');
+  return document;
+}
+
+function startOf(item: unknown): number {
+  return ((isPair(item) ? item.key : item) as Node).range?.[0] ?? 0;
+}
+
+function indexIn(parent: Collection, key: string | number): number {
+  if (isSeq(parent)) return Number(key);
+  return parent.items.findIndex((pair) => isScalar(pair.key) && pair.key.value === key);
+}
+
+/** A list of maps, which gets a line for each. */
+function isTable(value: unknown): value is object[] {
+  return Array.isArray(value) && isRecord(value[0]);
+}
+
+/** On one line. A JSON string is also a YAML string, whatever it contains. */
+function flowText(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(flowText).join(', ')}]`;
+  if (isRecord(value)) return `{${pairTexts(value).join(', ')}}`;
+  const isPlain = typeof value === 'string' && PLAIN.test(value) && !KEYWORD.test(value);
+  return isPlain ? value : JSON.stringify(value);
+}
+
+function pairTexts(map: object): string[] {
+  return Object.entries(map).map(([key, value]) => `${flowText(key)}: ${flowText(value)}`);
+}
+
+function withValue(whole: unknown, [key, ...rest]: YamlPath, value: unknown): unknown {
+  if (key === undefined) return value;
+  if (Array.isArray(whole))
+    return whole.with(Number(key), withValue(whole[Number(key)], rest, value));
+  const map = isRecord(whole) ? whole : {};
+  return { ...map, [key]: withValue(map[key], rest, value) };
+}

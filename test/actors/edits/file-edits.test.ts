@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import t from 'tap';
+import { parse } from 'yaml';
+import type { PolicyChange } from '#actors/edits/contract.js';
+import { editOf, hasChange } from '#actors/edits/file-edits.js';
+import { editedBytes } from '#delivery/file-edit.js';
+import { seededRandom } from '#runtime/random.js';
+
+const SEED = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
+const apply = (text: string, change: PolicyChange) => editOf(change).apply(text, async () => '');
+
+const BLOCK = `# Ours.
+teams:
+    # The first one pays.
+    -   name:   'red'   # since March
+        users:
+        - Ann   # the founder
+        # - former
+        - bob
+
+    - {name: blue,   users: [ cy ]}
+# The end.
+`;
+
+t.test('only the changed characters differ', async (t) => {
+  const update = (name: string, users: string[]) =>
+    apply(BLOCK, { team: { action: 'update', name, users } });
+  t.equal(await update('red', ['ann', 'dee']), BLOCK.replace('- bob', '- dee'));
+  t.equal(await update('blue', ['cy', 'dee']), BLOCK.replace('cy ]', 'cy, dee ]'));
+  t.equal(
+    await apply(BLOCK, { team: { action: 'remove', name: 'blue' } }),
+    BLOCK.replace(/.*blue.*\n/, ''),
+  );
+  const hooks = 'version: 1\nhooks:\n  mode:   observe # for now\n';
+  t.equal(await apply(hooks, { hooks: { mode: 'enforce' } }), hooks.replace('observe', 'enforce'));
+});
+
+t.test('a missing or commented file gets its first entry', async (t) => {
+  const teamLimits = [{ team: '__proto__', limit: 1_125_000 }];
+  t.equal(
+    await apply('', { budget: { action: 'create', name: 'a', limit: 5e9, teamLimits } }),
+    'budgets:\n  - {name: a, unit: microusd, limit: $5000, teamLimits: {"__proto__": $1.1250}}\n',
+  );
+  const role = { action: 'grant', role: 'viewer', kind: 'user', name: 'Ann' } as const;
+  t.equal(await apply('# None.\n', { role }), '# None.\nviewer: {users: [ann]}\n');
+  t.equal(await apply('viewer: # None.\n', { role }), 'viewer: {users: [ann]} # None.\n');
+});
+
+t.test('creating an existing team, or changing a missing one, is rejected', async (t) => {
+  await t.rejects(
+    apply(BLOCK, { team: { action: 'create', name: 'red', users: ['x'] } }),
+    /exists/,
+  );
+  await t.rejects(apply(BLOCK, { team: { action: 'update', name: 'green' } }), /no team green/);
+});
+
+t.test('the encoding, the byte-order mark and each line’s ending stay', async (t) => {
+  const edit = editOf({ team: { action: 'create', name: 'é' } });
+  const before = '\uFEFFteams:\r\n  - {name: a}\n# Last.\r\n';
+  const after = before.replace('# Last', '  - {name: "é"}\r\n# Last');
+  const read = async () => Buffer.alloc(0);
+  for (const encode of [
+    (text: string) => Buffer.from(text),
+    (text: string) => Buffer.from(text, 'utf16le'),
+    (text: string) => Buffer.from(text, 'utf16le').swap16(),
+  ]) {
+    t.strictSame(await editedBytes(edit, encode(before), read), encode(after));
+  }
+  const hidden = editOf({ team: { action: 'create', name: 'a\u202Eb' } });
+  await t.rejects(editedBytes(hidden, Buffer.alloc(0), read), /U\+202E/);
+});
+
+const NAMES = [
+  'red',
+  'blue',
+  'a, b]',
+  '*x',
+  '&y',
+  '# z',
+  'k: v',
+  '"\\',
+  'true',
+  '1.10',
+  '- $&',
+  '~',
+];
+const LAYOUTS = [
+  BLOCK,
+  '# Ours.\nteams: [] # The end.',
+  '# Ours.\nteams:\n# The end.\nsignInGroups: true\n',
+  '---\n# Ours.\nteams:\n- groups: [g]\n  name: red\n-\n  name: blue\n  agents:\n# The end.',
+  '# Ours.\nteams:\n  - name: red\n    groups: [\n      red, # one\n      blue,\n    ]\n# The end.\n',
+  `# Ours.\n${JSON.stringify({ teams: [{ name: 'red', groups: ['red'] }] }, null, 2)}\n# The end.`,
+];
+
+t.test('in any layout, random changes keep user text as text, and keep comments', async (t) => {
+  t.comment(`seed ${SEED}`);
+  const random = seededRandom(SEED);
+  const some = () => NAMES.filter(() => random.fraction() < 0.15);
+  for (const layout of [...LAYOUTS, ...LAYOUTS]) {
+    let text = layout;
+    for (let step = 0; step < 12; step += 1) {
+      const [name = 'red'] = some();
+      const teams = (): any[] => parse(text).teams ?? [];
+      const others = teams().filter((team) => team.name !== name);
+      const other = random.fraction() < 0.3 ? 'remove' : 'update';
+      const action = others.length === teams().length ? 'create' : other;
+      const team = { action, name, groups: some(), agents: some(), first: step % 3 === 0 } as const;
+      text = await apply(text, { team }).catch(({ message }) =>
+        assert.fail(`${message}: ${JSON.stringify(team)}\n${text}`),
+      );
+      const { groups, agents } = teams().find((one) => one.name === name) ?? {};
+      const expected = action === 'remove' ? [[], []] : [team.groups, team.agents];
+      assert.deepEqual(
+        [new Set(groups), new Set(agents)],
+        expected.map((list) => new Set(list)),
+      );
+      assert.deepEqual(
+        teams().filter((one) => one.name !== name),
+        others,
+      );
+      assert.ok(await hasChange(text, { team }));
+    }
+    t.ok(text.includes('# Ours.') && text.includes('# The end.'));
+  }
+});
