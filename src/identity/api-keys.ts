@@ -24,6 +24,7 @@ export interface KeyLimit {
 /** A copy of the key's overrides in `budget`, which applies if that budget goes away. */
 export interface KeyLimits {
   readonly budget: string;
+  readonly period: string;
   readonly atMs: number;
   readonly overrides: readonly KeyLimit[];
   /** The limit with which the key was created. It applies when no other override does. */

@@ -13,6 +13,7 @@ import { type EntityUid, entityKey } from './entity-uid.js';
 import { DeclaredTexts } from './files/declared-entities.js';
 import type { HookSettings } from './files/halos-file.js';
 import type { SettingsFile } from './files/settings-file.js';
+import { spellingsOf } from './names/aliases.js';
 import type { PolicyNames } from './names/references.js';
 import type { Policy, PolicyCaller } from './policy-types.js';
 import { ENGINE_MISSING, QueryEvaluator } from './query-evaluator.js';
@@ -24,12 +25,7 @@ import { normalizeRequest, type PolicyQuery, toQuery } from './request/policy-qu
 import { POSTURE_FILE } from './request/posture.js';
 import type { Misfit, PolicyRequest } from './request/request.js';
 import { type Membership, RequestEntities } from './request/request-entities.js';
-import {
-  isModelType,
-  modelSpellings,
-  ResourceAliases,
-  unnamedIds,
-} from './request/resource-aliases.js';
+import { isModelType, ResourceAliases, unnamedIds } from './request/resource-aliases.js';
 import { ServerContext } from './request/server-context.js';
 import { type Rule, rulesIn } from './rules.js';
 import type { ReadyPolicy } from './validation/check-policy.js';
@@ -108,7 +104,8 @@ export class CedarPolicy implements Policy {
     const mentioned = this.aliases.of(request);
     const { type, id } = request.resource;
     if (!this.readsModelName || !isModelType(type)) return mentioned;
-    return [...new Set([...mentioned, ...modelSpellings(request)])].filter((one) => one !== id);
+    const spellings = [id, ...(request.aliases ?? [])].flatMap(spellingsOf);
+    return [...new Set([...mentioned, ...spellings])].filter((one) => one !== id);
   }
 
   /** Decides for the resource's exact name, without the `ignored` policies. */

@@ -167,3 +167,10 @@ t.test('other names neither widen nor break an allow list by pattern', async (t)
     );
   }
 });
+
+t.test('an exception to a ban by pattern holds for a version with a dot', async (t) => {
+  const { each } = decider(
+    ALL + forbid('is Model', `when ${named('gpt-*')} unless ${named('gpt-5.4*')}`),
+  );
+  t.strictSame(each('gpt-5.4', 'gpt-5.4-2026-03-05', 'gpt-5.5'), ['allow', 'allow', 'no']);
+});

@@ -57,7 +57,7 @@ export interface KnownKey extends ApiKey {
   /** Whether `createdBy` is a user or an admin token. */
   readonly creatorType: string;
   /** The budget in which its limit was last set, if it has one. */
-  readonly limitedIn?: string;
+  readonly limitedIn?: { readonly budget: string; readonly period: string };
 }
 
 /** On the thread of the devices actor, whose view of the user directory it shares. */
@@ -105,7 +105,7 @@ export const apiKeys = actor(
     noteUse: write<SecretUse, void>(),
     setLimit: write<SetLimit, SubjectView>({ operator: true }),
     removeLimit: write<AdminBudgetChange, SubjectView>({ operator: true }),
-    /** Copies a key's overrides from its budget's row to its record. */
+    /** Makes a key's record and its budget's row agree on its overrides. */
     copyLimits: write<BudgetSubject, void>(),
     revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true, usesReserve: true }),
   },

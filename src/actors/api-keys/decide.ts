@@ -1,7 +1,10 @@
 /** Creating, rotating and revoking keys. */
+
+import { matches } from '#client/admissions/hold-plan.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { StoredKey } from '#identity/api-keys.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
+import { withoutPrefix } from '#policy/names/aliases.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
 import { DAY_MS, SECOND_MS } from '#runtime/time/units.js';
@@ -98,7 +101,10 @@ function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredK
   const { by, ttlSeconds, overlapSeconds } = input;
   const user = by.type === 'user' ? by.id : undefined;
   const isManaged = key.rotation?.isManaged || creatorOf(key) !== key.user || user !== key.user;
-  const isBound = isManaged && input.ofUser !== undefined;
+  const hasGivenLimit = key.limits?.overrides.some(
+    (one) => one.untilMs === null && !one.onlyLowers,
+  );
+  const isBound = (isManaged || hasGivenLimit) && input.ofUser !== undefined;
   if (isBound) requireNoMore(key, input, nowMs);
   const ttlMs = ttlSeconds === undefined ? lifetimeMsOf(key) : ttlSeconds * SECOND_MS;
   const expiresAtMs = Math.min(nowMs + ttlMs, isBound ? key.expiresAtMs : Infinity);
@@ -126,10 +132,15 @@ function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKe
     const detail = `Only an administrator can extend this key past ${eventTime(key.expiresAtMs)}.`;
     throw problemError(httpProblems.role_missing, detail);
   }
-  const wider = models.find((one) => key.models?.includes(one) === false);
+  const wider = models.find((one) => key.models?.every((allowed) => !isWithin(one, allowed)));
   if (wider !== undefined) {
     throw problemError(httpProblems.role_missing, `Only an administrator can add ${wider}.`);
   }
+}
+
+/** Matching ignores a prefix, so a pattern with one can be wider than it looks. */
+function isWithin(pattern: string, allowed: string): boolean {
+  return pattern === allowed || (withoutPrefix(pattern) === pattern && matches(allowed, pattern));
 }
 
 export function revoke(draft: KeysDraft, input: RevokeKey): ApiKey {

@@ -53,14 +53,13 @@ function change<Result>(
     isWorking: (one, nowMs) => draft.state.isWorking(one, nowMs),
   });
   const budgets = new BudgetsDraft(unit, known, new GatewaysState());
-  const budget = budgetOfKey(known.values(), key?.limits?.budget);
+  const budget = budgetOfKey(known.values(), key?.limits);
   const copy = (findsOwn: boolean): void => {
     if (key === undefined || budget?.name !== request.budget) return;
     const row = budgets.row(budget.name, key.id);
     const limits = changedLimits(key, budget, row, { nowMs: unit.nowMs, findsOwn });
-    if (limits === undefined) return;
-    key = { ...key, limits };
-    row.touch();
+    if (limits !== undefined) key = { ...key, limits };
+    if (row.lacksKeyLimits) row.touch();
   };
   // The change could replace a limit that release 1.4 has stored only in the row.
   copy(true);
@@ -73,7 +72,7 @@ function change<Result>(
 
 /** Undefined if the key's copy is current. */
 function changedLimits(
-  { limits }: StoredKey,
+  { id, limits }: StoredKey,
   budget: Budget,
   row: UsageRow,
   { nowMs, findsOwn }: { readonly nowMs: number; readonly findsOwn: boolean },
@@ -85,17 +84,18 @@ function changedLimits(
     ({ untilMs, reason, limit }) =>
       untilMs === null && (reason === INITIAL_LIMIT_REASON || (limit > 0 && limit < budget.limit)),
   );
-  const own = limits === undefined && findsOwn ? first : limits?.own;
-  return { budget: budget.name, atMs: nowMs, overrides, own };
+  const own = limits === undefined && findsOwn ? first : budget.keys?.ownLimitOf(id);
+  return { budget: budget.name, period: budget.period, atMs: nowMs, overrides, own };
 }
 
-/** Finds the limits that release 1.4 has set, before an upgrade or beside this replica. */
+/** Finds the limits that release 1.4 has set, and the rows in which it would miss a key's. */
 export class LimitScan {
   private waiting: string[] = [];
   private found: BudgetSubject[] = [];
   /** On the storage clock, as of the last `take`. */
   private nowMs = 0;
-  private nextAtMs = 1;
+  private nextAtMs = 0;
+  private scanned: KnownBudgets | undefined;
 
   constructor(private readonly store: Pick<Store, 'documents'>) {}
 
@@ -103,14 +103,15 @@ export class LimitScan {
     const { nowMs } = this;
     if (defined === undefined || budgetOfKey(defined.values()) === undefined) return;
     if (this.waiting.length === 0) {
-      if (nowMs < this.nextAtMs) return;
+      if (nowMs === 0 || (nowMs < this.nextAtMs && defined === this.scanned)) return;
+      this.scanned = defined;
       this.waiting = state.listed(nowMs).map(({ id }) => id);
     }
     this.nextAtMs = nowMs + SCAN_PAUSE_MS;
     const known = withKeys(defined, state);
     const page = this.waiting.splice(0, SCANNED_MAX).flatMap((id) => {
       const key = state.find(id);
-      const budget = budgetOfKey(known.values(), key?.limits?.budget);
+      const budget = budgetOfKey(known.values(), key?.limits);
       return key && budget ? { key, budget } : [];
     });
     if (page.length === 0) return;
@@ -121,11 +122,11 @@ export class LimitScan {
     this.found = page.flatMap(({ key, budget }) => {
       const row = new UsageRow(key.id, bodies.get(key.id), nowMs);
       const isOutdated = changedLimits(key, budget, row, { nowMs, findsOwn: false }) !== undefined;
-      return isOutdated ? { budget: budget.name, subject: key.id } : [];
+      return isOutdated || row.lacksKeyLimits ? { budget: budget.name, subject: key.id } : [];
     });
   }
 
-  /** The keys whose copies are outdated. */
+  /** The keys whose copy or row is outdated. */
   take(nowMs: number): BudgetSubject[] {
     this.nowMs = nowMs;
     return this.found.splice(0);

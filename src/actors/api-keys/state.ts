@@ -57,7 +57,7 @@ export function keyView(key: StoredKey, nowMs: number): KnownKey {
   return {
     ...rest,
     ...(models && { models }),
-    ...(hasLimit && { limitedIn: limits.budget }),
+    ...(hasLimit && { limitedIn: { budget: limits.budget, period: limits.period } }),
     ...(rotation && { rotatedAtMs: rotation.atMs }),
     ...(nowMs < expiresAtMs && {
       oldSecret: { expiresAtMs, ...(lastUsedAtMs && { lastUsedAtMs }) },

@@ -156,12 +156,12 @@ async function requestNotice(data: Data, { statuses }: Source): Promise<Notice |
 }
 
 function budgetNotice(title: string, data: Data): Notice {
-  const { budget, subject, label = subject, unit, used, limit } = data;
+  const { budget, subject, label, unit, used, limit } = data;
   const isMoney = unit === 'microusd';
   const text = (amount: unknown): string =>
     isMoney ? fixedDollars(Number(amount), 2) : String(amount);
   const amounts = `${text(used)} of ${text(limit)}${isMoney ? '' : ` ${unit}`}`;
-  const detail = `${label} has used ${amounts} in the budget ${budget}`;
+  const detail = `${label ?? subject} has used ${amounts} in the budget ${budget}`;
   return { title, path: pathOf('budgets', budget, subject), detail };
 }
 

@@ -31,7 +31,7 @@ export function alertOnce(
   return due.map((alert) => {
     const { limit, used, resetAtMs } = use.status();
     const { name: budget, unit, keys } = use.budget;
-    const label = keys?.labelOf(use.subject) ?? use.subject;
+    const label = keys?.labelOf(use.subject) ?? null;
     const resetAt = eventTime(resetAtMs ?? undefined);
     return {
       kind: alert === 'alerted' ? 'budget.nearly-used' : 'budget.refused',

@@ -4,10 +4,11 @@ import { apiCall, CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#stora
 
 const BUDGET = 'budget name';
 const SUBJECT = 'budget subject';
+const LABEL = 'an API key’s name and owner, or null';
 const BUDGET_STANDING = {
   budget: BUDGET,
   subject: SUBJECT,
-  label: 'an API key’s name and owner, or else the subject',
+  label: LABEL,
   unit: '`microusd`, `tokens` or `requests`',
   limit: 'in that unit',
   used: 'in that unit',
@@ -86,6 +87,7 @@ export const budgetAuditEvents = {
     data: {
       budget: BUDGET,
       subject: SUBJECT,
+      label: LABEL,
       limit: 'in the budget’s unit',
       until: 'expiration time, or null',
       reason: 'stated reason',
@@ -100,7 +102,8 @@ export const budgetAuditEvents = {
     data: {
       budget: BUDGET,
       subject: SUBJECT,
-      limit: 'the budget’s default limit',
+      label: LABEL,
+      limit: 'the budget’s default limit, or an API key’s own',
       removed: 'the removed override: `limit`, `until`',
     },
     sentence: '{by} removed the limit override of {subject} in {budget}',
@@ -141,6 +144,7 @@ export const budgetAuditEvents = {
     data: {
       budget: BUDGET,
       subject: SUBJECT,
+      label: LABEL,
       amount: 'requested adjustment; negative reduces usage',
       applied: 'applied adjustment; usage cannot go below zero',
       used: 'resulting usage',

@@ -2,12 +2,13 @@
  * API keys as the subjects of budgets. A key's overrides are in its usage row, where release 1.4
  * enforces them. Its record has a copy, so that they outlast the budget's name.
  */
-import { type KeyLimits, keyLabel, type StoredKey } from '#identity/api-keys.js';
+import { type KeyLimit, type KeyLimits, keyLabel, type StoredKey } from '#identity/api-keys.js';
 import type { StoredLimit } from './overrides.js';
 
 interface Definition {
   readonly name: string;
   readonly unit: string;
+  readonly period: string;
   readonly per?: string | undefined;
   readonly models?: readonly string[] | undefined;
 }
@@ -17,15 +18,19 @@ export interface KeySource {
   isWorking(key: StoredKey, nowMs: number): boolean;
 }
 
-/** The budget in which a key's limits apply: the one that has them, or else the first that can. */
+/** The budget in which a key's limits apply: the one that has them, or else the most similar. */
 export function budgetOfKey<One extends Definition>(
   budgets: Iterable<One>,
-  last?: string,
+  last?: Pick<KeyLimits, 'budget' | 'period'>,
 ): One | undefined {
   const able = [...budgets].filter(
     ({ per, unit, models }) => per === 'key' && unit === 'microusd' && !models,
   );
-  return able.find(({ name }) => name === last) ?? able[0];
+  return (
+    able.find(({ name }) => name === last?.budget) ??
+    able.find(({ period }) => period === last?.period) ??
+    able[0]
+  );
 }
 
 /** The subjects of one budget with `per: key`. */
@@ -65,8 +70,13 @@ export class KeySubjects {
 
   private limitsOf(id: string): KeyLimits | undefined {
     const limits = this.keys.find(id)?.limits;
-    const budget = limits && budgetOfKey(this.budgets.values(), limits.budget);
-    return budget?.name === this.budget ? limits : undefined;
+    const budget = limits && budgetOfKey(this.budgets.values(), limits);
+    if (limits === undefined || budget?.name !== this.budget) return undefined;
+    if (budget.name === limits.budget || budget.period === limits.period) return limits;
+    // Such as a monthly amount in a daily budget, where it must replace no lower limit.
+    const lowering = (one: KeyLimit): KeyLimit => ({ ...one, onlyLowers: true });
+    const { overrides, own } = limits;
+    return { ...limits, atMs: 0, overrides: overrides.map(lowering), own: own && lowering(own) };
   }
 }
 

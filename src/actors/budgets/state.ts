@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
@@ -57,7 +58,9 @@ export class UsageRow implements CountedRow {
   private readonly usedOn: number | undefined;
   private retainDays: number | undefined;
   private changed = false;
-  private hasKeyLimits = false;
+  private isMerged = false;
+  /** After `overridesIn`: the stored row differs from what its API key brings. */
+  lacksKeyLimits = false;
 
   constructor(
     readonly subject: string,
@@ -87,9 +90,11 @@ export class UsageRow implements CountedRow {
 
   /** In the order in which they apply. The row's next write stores those that a key brings. */
   overridesIn({ keys }: Budget): StoredLimit[] {
-    if (keys !== undefined && !this.hasKeyLimits) {
-      this.overrides = keys.overridesOf(this.subject, this.overrides, this.nowMs);
-      this.hasKeyLimits = true;
+    if (keys !== undefined && !this.isMerged) {
+      const inRow = this.overrides;
+      this.overrides = keys.overridesOf(this.subject, inRow, this.nowMs);
+      this.lacksKeyLimits = !isDeepStrictEqual(this.overrides, inRow);
+      this.isMerged = true;
     }
     return this.overrides;
   }

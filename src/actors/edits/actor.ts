@@ -42,7 +42,7 @@ export function editsActor(environment: EditsEnvironment): ActorDefinition {
   const progress = new EditProgress(environment);
   const pauseMs =
     REVIEW_EVERY_MS[environment.forge || environment.edits?.isEnabled ? 'editing' : 'other'];
-  let reviewAtMs = editablePolicy === undefined ? Infinity : clock.monotonicMs() + pauseMs;
+  let reviewAtMs = editablePolicy === undefined ? Infinity : 0;
   const review = async (): Promise<void> => {
     reviewAtMs = Infinity;
     await progress.review().catch((error: unknown) => {

@@ -103,7 +103,9 @@ function changeTeam(yaml: YamlEditor, change: TeamChange): void {
 function changeBudget(yaml: YamlEditor, change: BudgetChange): void {
   changeEntry(yaml, 'budget', change, (entry) => {
     const unit = yaml.get([...entry, 'unit']) ?? change.unit ?? 'microusd';
-    if (unit !== (change.unit ?? unit)) throw new ObsoleteChange('a budget’s unit cannot change');
+    const counted = unit === 'usd' ? 'microusd' : unit;
+    if (counted !== (change.unit ?? counted))
+      throw new ObsoleteChange('a budget’s unit cannot change');
     const { per, period, zone } = change;
     for (const [key, value] of Object.entries({ per, unit, period, zone })) {
       if (value !== undefined) yaml.set([...entry, key], value);
@@ -114,7 +116,7 @@ function changeBudget(yaml: YamlEditor, change: BudgetChange): void {
       const written = yaml.get(path);
       if (amount === undefined || amount === (parseDollars(String(written)) ?? written)) return;
       if (amount === null) yaml.delete(path);
-      else yaml.set(path, unit === 'microusd' ? plainDollars(amount) : amount);
+      else yaml.set(path, counted === 'microusd' ? plainDollars(amount) : amount);
     };
     setAmount(change.limit, 'limit');
     setAmount(change.leadsMayAdd, 'leadsMayAdd');

@@ -43,6 +43,14 @@ export function withoutPrefix(name: string): string {
   return BEDROCK_VENDOR.test(id) ? id.replace(BEDROCK_VENDOR, '').replace(BEDROCK_VERSION, '') : id;
 }
 
+/** A name as it is written, without a prefix, and also without a date. */
+export function spellingsOf(name: string): string[] {
+  const own = withoutPrefix(name);
+  // Other makers write versions with dots, and the key's spelling would defeat a rule's exception.
+  const undated = own.startsWith('claude-') ? parseModelName(name).key : own.replace(SNAPSHOT, '');
+  return [name, own, undated || name];
+}
+
 export function parseModelName(name: string): ModelName {
   if (name.length > NAME_LENGTH_MAX) return { key: name, snapshot: undefined };
   const own = withoutPrefix(name);

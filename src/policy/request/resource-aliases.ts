@@ -2,13 +2,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import type { EntityUid } from '../entity-uid.js';
-import {
-  AliasIndex,
-  mostSpecific,
-  parseModelName,
-  toolSplits,
-  withoutPrefix,
-} from '../names/aliases.js';
+import { AliasIndex, mostSpecific, toolSplits } from '../names/aliases.js';
 import type { PolicyRequest } from './request.js';
 import { serverTypeOf } from './resource-groups.js';
 
@@ -26,14 +20,6 @@ function kindOf(type: string): string | undefined {
 
 export function isModelType(type: string): boolean {
   return kindOf(type) === 'model';
-}
-
-/** Each name of a model as it is written, without a cloud's prefix, and also without its date. */
-export function modelSpellings(request: Pick<PolicyRequest, 'resource' | 'aliases'>): string[] {
-  return [request.resource.id, ...(request.aliases ?? [])].flatMap((name) => {
-    const { key, snapshot } = parseModelName(name);
-    return [name, withoutPrefix(name), key, ...(snapshot ? [`${key}-${snapshot}`] : [])];
-  });
 }
 
 /** The names of a request's resource that kills and rules are compared with. */

@@ -78,6 +78,8 @@ testWithRelease(t, RELEASE_1_4, 'no key gains from a mix of releases', async (t,
   t.strictSame(await admitted(current), [true, true, true]);
 
   const returned = await start(program);
+  const hasLimit = async () => (await limitOf(returned, 'apps', late.id)) === 60;
+  await eventually(hasLimit, WITHIN_MS, 'the limit in the renamed budget, on 1.4');
   t.strictSame(await admitted(returned), [false, false, true]);
   t.equal((await returned.admin('GET', PATH)).json.items.length, 3);
   for (const { id } of [restricted, early]) await returned.admin('DELETE', `${PATH}/${id}`);

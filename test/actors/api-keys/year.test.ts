@@ -134,7 +134,8 @@ class Year {
 
   private async remove(key: Expected): Promise<void> {
     await this.replica.ask(apiKeys).removeLimit({ budget: this.budget, subject: key.id, by });
-    key.permanent = key.own;
+    const wasHidden = this.day < (key.temporary?.until ?? 0);
+    key.permanent = wasHidden ? Math.min(key.permanent, key.own) : key.own;
     key.temporary = undefined;
   }
 
@@ -236,6 +237,32 @@ onEachBackend('a limit without a budget is a problem', wanted, async (one, _two,
     { code: 'api_key_limit_unenforced', detail: /job of svc/ },
   ]);
 });
+
+onEachBackend('a limit raises no budget of another period', wanted, async (one, _two, t) => {
+  const { id } = await one.ask(apiKeys).create(JOB);
+  await applyLimit(one.ask, id, { budget: 'keys', limit: 300, onlyLowers: false }, by);
+  const daily = '{name: daily, per: key, unit: microusd, period: day, limit: 10}';
+  const { ask } = await one.another({ 'budgets.yaml': `budgets: [${daily}]` });
+  const subject = { budget: 'daily', subject: id };
+  t.equal((await ask(budgets).explain(subject)).limit, 10);
+  t.equal((await ask(apiKeys).removeLimit({ by, ...subject })).limit, 10);
+});
+
+onEachBackend(
+  'an owner narrows a key, but extends no given limit',
+  wanted,
+  async (one, _two, t) => {
+    const owner = { by: { type: 'user', id: 'svc' }, ofUser: 'svc', overlapSeconds: 0 };
+    const keys = one.ask(apiKeys);
+    const { id, expiresAtMs } = await keys.create({ ...JOB, ...owner, models: ['claude-*'] });
+    await keys.setLimit({ budget: 'keys', subject: id, limit: 5_000, reason, by });
+    await t.rejects(
+      keys.rotate({ id, models: ['claude-x/models/gpt-*'], ...owner }),
+      /administrator/,
+    );
+    matches(t, await keys.rotate({ id, models: ['claude-haiku-*'], ...owner }), { expiresAtMs });
+  },
+);
 
 onEachBackend('receipts name whoever received a working secret', wanted, async (one, two, t) => {
   const { id } = await one.ask(apiKeys).create({ ...JOB, by: { type: 'user', id: 'ann' } });

@@ -89,7 +89,7 @@ const LAYOUTS = [
   '# Ours.\nteams: [] # The end.',
   '# Ours.\nteams:\n# The end.\nsignInGroups: true\n',
   '---\n# Ours.\nteams:\n- groups: [g]\n  name: red\n-\n  name: blue\n  agents:\n# The end.',
-  '# Ours.\nteams:\n  - name: red\n    groups: [\n      red, # one\n      blue,\n    ]\n# The end.\n',
+  '# Ours.\nteams:\n  - name: red\n    groups: [\n     red, # one\n     b,\n    ]\n# The end.',
   `# Ours.\n${JSON.stringify({ teams: [{ name: 'red', groups: ['red'] }] }, null, 2)}\n# The end.`,
 ];
 

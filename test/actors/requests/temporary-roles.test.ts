@@ -107,6 +107,9 @@ onEachBackend('a temporary administrator leaves no token behind', WANTED, async 
   for (const path of ['/users/bob/relink', '/directory/relink'])
     t.equal((await post('ann', path)).code, 'permanent_role_needed');
   t.equal((await post('ann', '/login-links', { user: 'boss' })).code, 'permanent_role_needed');
+  const change = { role: { action: 'grant', role: 'admin', kind: 'user', name: 'ann' } };
+  const edit = { change, digest: '0'.repeat(64), reason: 'To stay.' };
+  t.equal((await post('ann', '/policy/edits', edit)).code, 'permanent_role_needed');
   const enrollment = await post('ann', '/enrollment-tokens', { user: 'bob', ttlSeconds: 86_400 });
   t.equal(enrollment.expiresAt, endsAt);
   const { token } = await post('ann', '/gateways', { name: 'spare' });

@@ -29,6 +29,7 @@ export interface PartyFilter {
 
 /** The fields of an event's data that name what it concerns. */
 const TARGET_FIELDS = [
+  'edit',
   'target',
   'principal',
   'resource',

@@ -6,7 +6,8 @@ import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
 import { type BudgetsDraft, resolveSubject } from '../draft.js';
 import { budgetProblems } from '../problems.js';
-import { defaultLimit } from '../settings.js';
+import { type Budget, defaultLimit } from '../settings.js';
+import type { UsageRow } from '../state.js';
 
 /** Idempotent. Throws `budget_unknown`, `limit_already_expired` or `validation_failed`. */
 export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
@@ -31,6 +32,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
       data: {
         budget: budget.name,
         subject,
+        label: budget.keys?.labelOf(subject) ?? null,
         limit,
         until: eventTime(untilMs ?? undefined),
         reason: request.reason,
@@ -54,7 +56,7 @@ export function removeLimit(
   const { budget, subject } = resolveSubject(draft.known, request);
   const row = draft.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
-  const kept = budget.keys?.ownLimitOf(subject);
+  const kept = keptByKey(budget, row);
   const isKept =
     removed?.until === null &&
     removed.limit === kept?.limit &&
@@ -66,6 +68,7 @@ export function removeLimit(
       data: {
         budget: budget.name,
         subject,
+        label: budget.keys?.labelOf(subject) ?? null,
         limit: kept?.limit ?? defaultLimit(budget, subject, draft.unit.nowMs),
         removed,
       },
@@ -73,6 +76,17 @@ export function removeLimit(
     row.setOverride(kept && { ...kept, atMs: draft.unit.nowMs }, budget);
   }
   return draft.use(budget, subject).view();
+}
+
+/** Ending a key's temporary override does not also end a lasting reduction. */
+function keptByKey(budget: Budget, row: UsageRow): LimitOverride | undefined {
+  if (budget.keys === undefined) return undefined;
+  const own = budget.keys.ownLimitOf(row.subject);
+  const hidden = row
+    .overridesIn(budget)
+    .slice(1)
+    .find(({ untilMs }) => untilMs === null);
+  return hidden !== undefined && hidden.limit < (own ?? budget).limit ? hidden : own;
 }
 
 /** A negative amount reduces slots newest first, never below 0. */
@@ -91,6 +105,7 @@ export function adjustUse(
     data: {
       budget: budget.name,
       subject,
+      label: budget.keys?.labelOf(subject) ?? null,
       amount: request.amount,
       applied,
       used: before + applied,

@@ -253,6 +253,7 @@ export class ModelTable extends Map<string, Model> {
     const isPrefixed = ['.', '/'].some((mark) => own.endsWith(mark + providerModel));
     const isModel = (id: string): boolean =>
       id === name ||
+      provider.cloud === undefined ||
       MAKERS_NAME.test(parseModelName(id).key) ||
       this.modelPrices.modelNamed(provider, id) !== undefined;
     return (isPrefixed ? [providerModel] : [own, providerModel]).find(isModel);

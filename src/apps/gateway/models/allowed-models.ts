@@ -4,15 +4,16 @@ import type { Pass } from '../admission/pass.js';
 import { forApi, type Model } from '../config/model.js';
 import { Rejection } from '../errors.js';
 import type { RoutedCall } from './call-stages.js';
+import type { ModelRequest } from './request/model-request.js';
 
 export function isAllowed({ identified }: Pass, { name, realName = name }: Model): boolean {
   return modelDenial(identified.modelLists, realName) === undefined;
 }
 
-/** `others` are the further models that the request names, such as an advisor. */
+/** `request` has the further models that the client names, such as an advisor. */
 export function modelRejection(
   call: RoutedCall,
-  others: readonly string[],
+  request: Pick<ModelRequest, 'otherModels' | 'toolModels'>,
   model = call.model,
 ): Rejection | undefined {
   const { pass, models, endpoint } = call;
@@ -24,10 +25,13 @@ export function modelRejection(
     const other = known && forApi(known, endpoint.dialect);
     const served = other === undefined ? [] : (other.candidates ?? [other]);
     const reached = served.filter(({ provider }) => providers.includes(provider.name));
-    // A tool's model reaches the provider under the name that the client wrote.
-    return [written, ...reached.map(({ name, realName = name }) => realName)];
+    return reached.map(({ name, realName = name }) => realName);
   };
-  const names = [model.realName ?? model.name, ...others.flatMap(realNamesOf)];
+  const names = [
+    model.realName ?? model.name,
+    ...request.toolModels,
+    ...request.otherModels.flatMap(realNamesOf),
+  ];
   const denial = names.map((name) => modelDenial(modelLists, name)).find(Boolean);
   return denial === undefined ? undefined : new Rejection('model_not_allowed', denial);
 }

@@ -119,7 +119,8 @@ export class ModelRoutes {
     // Killing the name that clients request stops all of its variants.
     pass.watch([{ kind: 'model', id: requested.name }]);
     const release = new ReleaseCall(this.options, call, pass.caller);
-    const model = release.choose(requested.release, modelNamed) ?? requested;
+    const model =
+      release.choose(requested.release, modelNamed, (one) => isAllowed(pass, one)) ?? requested;
     return { requested, model, release, ...call };
   }
 
@@ -173,10 +174,10 @@ export class ModelRoutes {
     const { request } = failover;
     const { admission, config } = this.options;
     const approval = (call.request.headers[APPROVAL_HEADER] as string | undefined) || undefined;
-    if (modelRejection(call, request.otherModels) !== undefined) {
+    if (modelRejection(call, request) !== undefined) {
       // The lists are from the caller's last admission, and may have changed since.
       await admission.admit(pass, {});
-      const rejection = modelRejection(call, request.otherModels);
+      const rejection = modelRejection(call, request);
       if (rejection !== undefined) throw rejection;
     }
     for (const written of config.decide ? request.otherModels : []) {
@@ -211,8 +212,7 @@ export class ModelRoutes {
   private begin(call: AdmittedCall): boolean {
     const { request, response, pass, grant, failover } = call;
     const { budgets } = this.options;
-    const excluded =
-      versionRejection(request, grant) ?? modelRejection(call, failover.request.otherModels);
+    const excluded = versionRejection(request, grant) ?? modelRejection(call, failover.request);
     if (excluded !== undefined) {
       settle(budgets, grant, NO_CHARGE);
       throw excluded;
@@ -220,8 +220,8 @@ export class ModelRoutes {
     if (showsBudgets(request) && grant.usage) setBudgetHeaders(response, grant.usage);
     failover.first();
     pass.endIfKilled(failover.targets);
-    // If every allowed provider is killed, a fallback from before the admission can be left.
-    const unlisted = modelRejection(call, [], failover.request.model);
+    // With no provider left, the call keeps its choice from before the admission's new lists.
+    const unlisted = modelRejection(call, failover.request, failover.request.model);
     if (unlisted !== undefined) pass.end(unlisted);
     if (!pass.hasEnded && !response.destroyed) return true;
     settle(budgets, grant, NO_CHARGE);

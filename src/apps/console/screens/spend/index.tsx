@@ -241,7 +241,7 @@ async function exported(scope: Scope, by: Dimension): Promise<Blob> {
   const hasPrompts = total.prompts !== undefined;
   if (hasPrompts) counts.push('prompts', 'usd_per_prompt', 'cached_share');
   counts.push('cache_write_tokens', 'cache_write_1h_tokens', 'tool_usd');
-  if (by === 'key') counts.push('key_name');
+  if (by === 'key') counts.push('key_name', 'key_owner');
   const rows = items.map((item) => [
     from,
     to,
@@ -257,7 +257,7 @@ async function exported(scope: Scope, by: Dimension): Promise<Blob> {
     item.cacheWriteTokens ?? 0,
     item.cacheWrite1hTokens ?? 0,
     (item.toolMicrousd ?? 0) / MICROUSD_PER_DOLLAR,
-    ...(by === 'key' ? [item.keyName ?? ''] : []),
+    ...(by === 'key' ? [item.keyName ?? '', item.keyOwner ?? ''] : []),
   ]);
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }

@@ -44,11 +44,15 @@ export class ReleaseCall {
    * Returns the model to call, or undefined for the requested one. `resolve` throws a `Rejection`
    * for a model that this gateway lacks.
    */
-  choose(release: string, resolve: (name: string) => Model): Model | undefined {
+  choose(
+    release: string,
+    resolve: (name: string) => Model,
+    isAllowed: (model: Model) => boolean,
+  ): Model | undefined {
     const find = (name: string): Model | undefined => {
       try {
         const model = resolve(name);
-        return model.price === undefined ? undefined : model;
+        return model.price === undefined || !isAllowed(model) ? undefined : model;
       } catch (error) {
         if (error instanceof Rejection) return undefined;
         throw error;

@@ -62,6 +62,8 @@ export interface ModelRequest {
   readonly impliedTools: Usage['tools'];
   /** Other models that the provider may run. `otherPrices` has those of advisors and fallbacks. */
   readonly otherModels: readonly string[];
+  /** Those of them that reach the provider under the name that the client wrote. */
+  readonly toolModels: readonly string[];
   readonly otherPrices: ReadonlyMap<string, Price>;
   readonly fallbacks: readonly FallbackAttempt[];
 }
@@ -162,6 +164,7 @@ export function prepareRequest(
     providerTools,
     impliedTools: impliedTool === undefined ? undefined : { [impliedTool]: 1 },
     otherModels: [...otherModels.keys(), ...fallbacks.named],
+    toolModels: [...otherModels.keys()],
     otherPrices,
     fallbacks: fallbacks.attempts,
   };

@@ -32,7 +32,11 @@ function begin(headers = {}, caller = ANN, name = 'messages') {
     },
     caller,
   );
-  call.choose('r', () => ({ price: {} }) as Model);
+  call.choose(
+    'r',
+    () => ({ price: {} }) as Model,
+    () => true,
+  );
   const onText = call.watch(undefined);
   const end = (result: Partial<RelayResult>) => {
     call.end(result as RelayResult, 0);
