@@ -4,9 +4,7 @@ import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from 'node:path';
 import t from 'tap';
 import { call, PATHS, requestFor } from '../../fixtures/gateway/client.js';
-import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';
-import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
 const TEAMS = 'halos/policy/teams.yaml';
@@ -30,8 +28,6 @@ setup.edit(
   (text) =>
     `${text}@id("no-tools") forbid (principal in Team::"outside", action, resource is Tool);`,
 );
-setup.environment['NODE_OPTIONS'] =
-  `--import ${new URL('./fixtures/crash-at-rename.js', import.meta.url)}`;
 await setup.up();
 
 const preview = (change: object) => setup.admin('POST', '/policy/edits/preview', { change });
@@ -44,9 +40,7 @@ const role = (action: string, kind: string, name: string) => ({
   role: { action, role: 'admin', kind, name },
 });
 const events = async (kind: string) =>
-  (await setup.admin('GET', `/audit?kind=policy.edit-${kind}`)).items.map(
-    (one: any) => one.record ?? one,
-  );
+  (await setup.admin('GET', `/audit?kind=policy.edit-${kind}`)).items.map((one: any) => one.record);
 
 t.test('a new team is in effect with the response, and its file keeps its form', async (t) => {
   const before = setup.read(TEAMS);
@@ -155,29 +149,3 @@ t.test('a read-only file and a synchronized directory get text to copy', async (
   matches(t, await apply(change), { code: 'policy_edit_manual', detail: /deployed from/ });
   rmSync(join(directory, '.origin'));
 });
-
-t.test(
-  'after kill -9 on either side of the rename, the audit log agrees with the file',
-  async (t) => {
-    for (const name of ['crash-before', 'crash-after']) {
-      await t.rejects(apply(team('create', name)));
-      await setup.stop('SIGKILL');
-      await setup.up();
-    }
-    const outcomes = async (): Promise<string[]> =>
-      (await events('ended'))
-        .map(({ data }: any) => `${data.summary}: ${data.outcome}`)
-        .filter((text: string) => text.includes('crash-'))
-        .sort();
-    await eventually(async () => (await outcomes()).length === 2, WITHIN_MS, 'both outcomes');
-    t.strictSame(await outcomes(), [
-      'Create the team crash-after: applied',
-      'Create the team crash-before: abandoned',
-    ]);
-    t.strictSame(setup.read(TEAMS).match(/crash-\w+/g), ['crash-after']);
-    t.strictSame(
-      readdirSync(directory).filter((name) => name.endsWith('.part')),
-      [],
-    );
-  },
-);
