@@ -149,6 +149,10 @@ class Review {
       const estimate = before.listedEntry(provider, relative, now);
       return [...doubts, ...priceDoubts({ ...change, before: estimate }, FAMILY_FACTOR_MAX)];
     }
+    // Most of a coding agent's input is cached, and would then be charged in full.
+    if (change.before.cacheRead !== undefined && change.after?.cacheRead === undefined) {
+      doubts.push(`${provider}/${model} has lost its price for cached input`);
+    }
     // A provider can withdraw a price that it had announced.
     if (this.seemsNewer(listing)) return doubts;
     const predatesRelease = this.basis.installed?.predatesRelease ?? false;

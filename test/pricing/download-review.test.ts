@@ -18,7 +18,7 @@ const inputOf = (download: CatalogData, model: string) =>
   new PriceCatalog([], nowMs).withDownload(download).price('anthropic', model)?.entry.input;
 const from = (day: string | undefined, input: number) => ({
   ...(day && { constraint: { type: 'start_date', start_date: day } }),
-  prices: { input_mtok: input, output_mtok: 20 },
+  prices: { input_mtok: input, output_mtok: 20, cache_read_mtok: 0.5 },
 });
 
 t.test('the bundled catalog’s date belongs to its version', async (t) => {
@@ -42,6 +42,7 @@ t.test('one doubtful entry is skipped, and the others apply', async (t) => {
     [listedModel(KNOWN, 'five'), /input_mtok must be/],
     [listedModel(KNOWN, 5, { prices: brief }), /to \$0.01/],
     [listedModel(KNOWN, 5, { price_variants: [tier] }), /tiers.cheap.input/],
+    [listedModel(KNOWN, 5, { prices: { input_mtok: 5, output_mtok: 20 } }), /cached input/],
     [listedModel('claude-opus-8', 0.004), /to \$0.004/],
     [listedModel('claude-novel', 0, { prices: {} }), /is free/],
     [listedModel('claude-novel', 1, { match: { starts_with: 'claude' } }), /would also match/],

@@ -147,7 +147,9 @@ export class PriceUpdates {
       source,
       setupDir: dirname(configPath),
       installed: this.config.catalog,
-      previous: this.download?.providers ?? [],
+      // A new source must be able to undo what a bad one added.
+      previous:
+        this.download?.sourceDigest === this.digests.sourceDigest ? this.download.providers : [],
       nowMs: this.clock.wallMs(),
     };
     const deadline = new AbortController();

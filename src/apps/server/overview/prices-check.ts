@@ -46,7 +46,8 @@ function failingUpdates(all: readonly ProcessPrices[], nowMs: number): Problem[]
       title: `Price updates keep failing${onHosts(failing)}`,
       detail: `Gateway ${oldest.name} keeps the prices of ${day}. The last error: ${oldest.error}.`,
       nextStep:
-        'Let the gateway reach the source, or set priceUpdates in gateway.yaml to a mirror.',
+        'Let the gateway reach the source and write to its --usage-dir, or set priceUpdates in ' +
+        'gateway.yaml to a mirror.',
     },
   ];
 }

@@ -135,7 +135,7 @@ export function prepareRequest(
   const bounds = {
     inputTokens: Math.min(input.most, inputMax),
     outputTokens: limitOutput(body, endpoint, model) * choices,
-    tier: tierOf(body, price),
+    tier: tierOf(body, price, model),
     region: textIn(body, 'inference_geo'),
   };
   const searches =
@@ -256,8 +256,9 @@ function textIn(body: JsonObject, key: string): string | undefined {
   throw invalid(`"${key}" must be a string.`);
 }
 
-function tierOf(body: JsonObject, price: Price): string | undefined {
-  const tier = body.get('speed') === 'fast' ? 'fast' : textIn(body, 'service_tier');
+function tierOf(body: JsonObject, price: Price, { provider }: Model): string | undefined {
+  const isFast = body.get('speed') === 'fast' && !provider.dropFields?.includes('speed');
+  const tier = isFast ? 'fast' : textIn(body, 'service_tier');
   if (price.isFree || price.hasTier(tier)) return tier;
   throw unpriced(`The service tier ${quoted(tier ?? '')}`).forFeature('tier', tier ?? '');
 }
