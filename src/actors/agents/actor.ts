@@ -105,6 +105,10 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
     audiencesOf: (state, user, view) => audiencesOf(state, settings, user, view.storeTimeMs),
     personalAgents: (state, user, view) =>
       personalEntries(state, settings, user, view.storeTimeMs).map(({ agent }) => agent),
+    teamsUnder: ({ groups, bindings: links }, { teams, users }) =>
+      [...new Set([...users, ...groups.signIns.byUser.keys()])].map(
+        (user) => [user, teamsOf(teams, { groups, links }, user)] as const,
+      ),
     ledTeams: ({ groups, bindings: links }, user) =>
       teamsLedBy(settings.of(teamsFile), { groups, links }, user),
     unconfirmedTeams: ({ groups, bindings: links }, user, view) =>

@@ -4,6 +4,7 @@ import type { Caller, Identified } from '#client/admissions/admission-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { View } from '#http/schema/view.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
+import type { Teams } from '#policy/files/teams-file.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { KillTarget } from '../kill-list/contract.js';
@@ -103,6 +104,11 @@ export const agents = actor(
     personalAgents: read<string, readonly string[]>(),
     /** With a user: only that user's teams. In file order. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
+    /** The teams that these users, and all who have signed in, would have with another file. */
+    teamsUnder: read<
+      { readonly teams: Teams; readonly users: readonly string[] },
+      readonly (readonly [user: string, teams: readonly string[]])[]
+    >(),
     /** The user's teams that are known only from a stale or earlier sign-in, and grant nothing. */
     unconfirmedTeams: read<string, readonly string[]>(),
     /** When the user's devices need a new sign-in. Null: never. */

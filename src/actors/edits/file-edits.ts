@@ -19,8 +19,6 @@ import type {
 } from './contract.js';
 
 const VERBS = { create: 'Create', update: 'Change', remove: 'Remove' };
-/** Each single change parses the file again, so a list with more is written anew. */
-const SINGLE_CHANGES_MAX = 50;
 
 export interface DescribedEdit extends FileEdit {
   readonly summary: string;
@@ -110,12 +108,12 @@ function changeBudget(yaml: YamlEditor, change: BudgetChange): void {
     for (const [key, value] of Object.entries({ per, unit, period, zone })) {
       if (value !== undefined) yaml.set([...entry, key], value);
     }
-    if (per === 'prompt' && period === undefined) yaml.delete([...entry, 'period']);
+    if (per === 'prompt' && period === undefined) yaml.delete(entry, ['period']);
     const setAmount = (amount: number | null | undefined, ...keys: string[]): void => {
       const path = [...entry, ...keys];
       const written = yaml.get(path);
       if (amount === undefined || amount === (parseDollars(String(written)) ?? written)) return;
-      if (amount === null) yaml.delete(path);
+      if (amount === null) yaml.delete(path.slice(0, -1), path.slice(-1));
       else yaml.set(path, counted === 'microusd' ? plainDollars(amount) : amount);
     };
     setAmount(change.limit, 'limit');
@@ -124,7 +122,7 @@ function changeBudget(yaml: YamlEditor, change: BudgetChange): void {
     for (const { team, limit } of change.teamLimits ?? []) setAmount(limit, 'teamLimits', team);
     const teamLimits = [...entry, 'teamLimits'];
     if (change.teamLimits && Object.keys(yaml.get(teamLimits) ?? {}).length === 0)
-      yaml.delete(teamLimits);
+      yaml.delete(entry, ['teamLimits']);
   });
 }
 
@@ -148,11 +146,11 @@ function changeEntry(
   const existed = find() >= 0;
   const before = yaml.text;
   if (action === 'remove') {
-    if (existed) yaml.delete([list, find()]);
+    if (existed) yaml.delete([list], [find()]);
     return;
   }
   if (!existed && action === 'update') throw new ObsoleteChange(`there is no ${noun} ${name}`);
-  if (!existed) yaml.add([list], { name }, first ? 'first' : 'last');
+  if (!existed) yaml.add([list], [{ name }], first ? 'first' : 'last');
   fill([list, find()]);
   if (existed && action === 'create' && yaml.text !== before) {
     throw new ObsoleteChange(`the ${noun} ${name} already exists`);
@@ -172,13 +170,10 @@ function setList(
   const removed = written.flatMap((one, at) => (wanted.has(one) ? [] : at));
   const added = [...wanted].filter((one) => !written.includes(one));
   if (wanted.size === 0) {
-    if (written.length > 0) yaml.delete(path);
-  } else if (removed.length + added.length > SINGLE_CHANGES_MAX) {
-    yaml.delete(path);
-    yaml.set(path, [...wanted]);
+    if (written.length > 0) yaml.delete(path.slice(0, -1), path.slice(-1));
   } else {
-    for (const name of added) yaml.add(path, name);
-    for (const at of removed.reverse()) yaml.delete([...path, at]);
+    yaml.add(path, added);
+    yaml.delete(path, removed);
   }
 }
 

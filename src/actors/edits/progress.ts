@@ -14,7 +14,7 @@ import {
   type PolicyChange,
   type PolicyEdit,
 } from './contract.js';
-import { hasChange, textDigest } from './file-edits.js';
+import { hasChange } from './file-edits.js';
 import { allOf, findEdit, PENDING, PROPOSALS, type StoredEdit } from './state.js';
 
 /** The server's policy directory. */
@@ -37,7 +37,7 @@ export interface ProgressEnvironment extends SettingsEnvironment {
 const POLL_MS = 100;
 /** A request's next step follows at once, so one without it for this long has been cut off. */
 const INTERRUPTED_AFTER_MS = 10_000;
-/** After a merge, a deployment that still lacks the change has had it reworked or reverted. */
+/** After a merge, a newer policy that still lacks the change has had it reworked or reverted. */
 const DEPLOYED_WITHIN_MS = 15 * MINUTE_MS;
 
 export class EditProgress {
@@ -121,8 +121,7 @@ export class EditProgress {
     if (status.state === 'closed') return end('its pull request was closed');
     if (status.state === 'failed') return end(status.error ?? 'no pull request could be opened');
     if (status.state === 'open' || !this.hasWaited(edit, DEPLOYED_WITHIN_MS)) return;
-    const text = await this.activeText(edit);
-    if (text !== undefined && textDigest(text) !== edit.before) {
+    if ((this.missingFrom.get(edit.id) ?? edit.policy) !== edit.policy) {
       await end('its pull request was merged, but the deployed file differs from it');
     }
   }

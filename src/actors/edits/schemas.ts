@@ -20,6 +20,8 @@ import { AMOUNT_MAX, UNITS } from '../budgets/schemas.js';
 
 /** A larger team is better kept as a group. */
 const NAMES_MAX = 1_000;
+/** In one change. The file is parsed again for each. */
+const TEAM_LIMITS_MAX = 20;
 
 const action = word(['create', 'update', 'remove'], 'An update keeps the fields that it omits.');
 const names = (description: string) => optional(listOf(nameWithText(description), 0, NAMES_MAX));
@@ -64,7 +66,7 @@ export const budgetChange = fields({
         limit: nullable(amount),
       }),
       0,
-      NAMES_MAX,
+      TEAM_LIMITS_MAX,
     ),
   ),
 });

@@ -13,6 +13,7 @@ import {
   type Node,
   type Pair,
   parseDocument,
+  visit,
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
@@ -66,41 +67,50 @@ export class YamlEditor {
     });
   }
 
-  /** Adds an item to a list, in the style of its neighbor. */
-  add(path: YamlPath, value: unknown, where: 'first' | 'last' = 'last'): void {
+  /** Adds items to a list, in the style of their neighbor. */
+  add(path: YamlPath, values: readonly unknown[], where: 'first' | 'last' = 'last'): void {
     const list = this.nodeAt(path);
-    if (!isSeq(list) || (list.items.length === 0 && isRecord(value))) {
-      this.set(path, [value]);
+    if (values.length === 0) return;
+    if (!isSeq(list) || (list.items.length === 0 && isTable(values))) {
+      this.set(path, values);
       return;
     }
     const items = this.get(path) as unknown[];
     const isFirst = where === 'first' && items.length > 0;
-    this.verified(path, isFirst ? [value, ...items] : [...items, value], () => {
+    this.verified(path, isFirst ? [...values, ...items] : [...items, ...values], () => {
       const neighbor = list.items.at(isFirst ? 0 : -1);
-      const own =
-        isMap(neighbor) && !neighbor.flow && isRecord(value) ? pairTexts(value) : [flowText(value)];
-      const lines = list.flow ? own : own.map((line, at) => (at === 0 ? '- ' : '  ') + line);
+      const isBlock = isMap(neighbor) && !neighbor.flow;
+      const lines = values.flatMap((value) => {
+        const own = isBlock && isRecord(value) ? pairTexts(value) : [flowText(value)];
+        return list.flow ? own : own.map((line, at) => (at === 0 ? '- ' : '  ') + line);
+      });
       if (!isFirst) this.addLast(list, lines);
-      else if (list.flow) this.splice(startOf(neighbor), startOf(neighbor), `${lines[0]}, `);
+      else if (list.flow)
+        this.splice(startOf(neighbor), startOf(neighbor), `${lines.join(', ')}, `);
       // Above the comments of the item that was first.
       else this.addLines(this.colonOf(this.pairAt(path)), this.columnOf(list), lines);
     });
   }
 
-  /** Removes a key or an item. Comments above it stay. */
-  delete(path: YamlPath): void {
-    const above = path.slice(0, -1);
-    const key = path.at(-1) ?? '';
+  /** Removes keys from the map, or positions from the list, at `above`. Comment lines stay. */
+  delete(above: YamlPath, keys: YamlPath): void {
     const parent = this.nodeAt(above);
-    const item = isCollection(parent) ? parent.items[indexIn(parent, key)] : undefined;
-    if (!isCollection(parent) || item === undefined) return;
-    const kept = Object.entries(this.get(above) as object).filter(([name]) => name !== `${key}`);
+    if (!isCollection(parent)) return;
+    const places = new Set(keys.map((key) => indexIn(parent, key)));
+    const items = (parent.items as unknown[]).filter((_, at) => places.has(at));
+    if (items.length === 0) return;
+    const names = new Set(keys.map(String));
+    const kept = Object.entries(this.get(above) as object).filter(([name]) => !names.has(name));
     const rest = isSeq(parent) ? kept.map(([, value]) => value) : Object.fromEntries(kept);
     this.verified(above, rest, () => {
-      if (parent.flow) return this.cutFromFlow(parent, item);
-      const start = startOf(item);
-      this.cutLines(isSeq(parent) ? this.dashBefore(start, parent) : start, this.endOf(item));
-      if (kept.length > 0) return;
+      // From the end, so that the offsets of the others stay valid.
+      for (const item of items.reverse()) {
+        const start = startOf(item);
+        if (parent.flow) this.cutFromFlow(parent, item);
+        else
+          this.cutLines(isSeq(parent) ? this.dashBefore(start, parent) : start, this.endOf(item));
+      }
+      if (parent.flow || kept.length > 0) return;
       const at = this.colonOf(this.pairAt(above)) + 1;
       this.splice(at, at, ` ${flowText(rest)}`);
     });
@@ -130,9 +140,9 @@ export class YamlEditor {
     const rest = /^ *(,?) *(?:#.*)?$/.exec(this.text.slice(at, this.lineEnd(at)));
     if (last !== undefined && rest !== null && this.beginsLine(startOf(last))) {
       const [, comma] = rest;
-      this.addLines(at, this.columnOf(last), [`${lines[0]}${comma}`]);
+      this.addLines(at, this.columnOf(last), `${lines.join(',\n')}${comma}`.split('\n'));
       if (comma === '') this.splice(at, at, ',');
-    } else this.splice(at, at, `${last === undefined ? '' : ', '}${lines[0]}`);
+    } else this.splice(at, at, `${last === undefined ? '' : ', '}${lines.join(', ')}`);
   }
 
   private cutFromFlow({ items }: Collection, item: unknown): void {
@@ -151,8 +161,14 @@ export class YamlEditor {
 
   /** A key that shares its line with a dash leaves that behind. */
   private cutLines(start: number, end: number): void {
-    if (this.beginsLine(start)) this.splice(this.lineStart(start), this.lineEnd(end) + 1, '');
-    else this.splice(start - 1, this.lineEnd(end), '');
+    const comments =
+      this.text
+        .slice(start, end)
+        .match(/^ *#.*\n/gm)
+        ?.join('') ?? '';
+    const after = this.lineEnd(end) + 1;
+    if (this.beginsLine(start)) this.splice(this.lineStart(start), after, comments);
+    else this.splice(start - 1, after, `\n${comments}`);
   }
 
   /** Adds lines after the one that has `offset`. */
@@ -227,6 +243,11 @@ export class YamlEditor {
 function parsed(text: string) {
   const document = parseDocument(text, { stringKeys: true });
   if (document.errors.length > 0) throw new YamlEditError('it is, or would be, invalid YAML');
+  visit(document, {
+    Alias: () => {
+      throw new YamlEditError('it has an alias');
+    },
+  });
   return document;
 }
 

@@ -37,7 +37,7 @@ t.test('after kill -9 around an edit’s rename, the audit log agrees with the f
   const server = await start();
   const events = async (kind: string): Promise<any[]> =>
     (await server.admin('GET', `/api/v1/audit?kind=policy.edit-${kind}`)).json.items.map(
-      ({ record }: any) => record.data,
+      ({ data }: any) => data,
     );
   await eventually(async () => (await events('ended')).length === 2, WITHIN_MS, 'both outcomes');
   matches(t, await events('requested'), [{ summary: /after/ }, { summary: /before/ }]);

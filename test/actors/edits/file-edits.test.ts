@@ -31,6 +31,9 @@ t.test('only the changed characters differ', async (t) => {
     await apply(BLOCK, { team: { action: 'remove', name: 'blue' } }),
     BLOCK.replace(/.*blue.*\n/, ''),
   );
+  const many = Array.from({ length: 999 }, (_, at) => `user-${at}`);
+  t.equal(await update('red', ['ann', ...many]), BLOCK.replace('bob', many.join('\n        - ')));
+  t.equal(await update('red', []), BLOCK.replace(/^ +(users:|- Ann.*|- bob)\n/gm, ''));
   const hooks = 'version: 1\nhooks:\n  mode:   observe # for now\n';
   t.equal(await apply(hooks, { hooks: { mode: 'enforce' } }), hooks.replace('observe', 'enforce'));
 });

@@ -7,6 +7,7 @@ import { call, PATHS, requestFor } from '../../fixtures/gateway/client.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
+const SCIM_TOKEN = 'a-scim-token-for-tests-of-40-characters0';
 const TEAMS = 'halos/policy/teams.yaml';
 const setup = await NewSetup.init(t, ['anthropic']);
 const directory = join(setup.home, 'halos/policy');
@@ -28,6 +29,8 @@ setup.edit(
   (text) =>
     `${text}@id("no-tools") forbid (principal in Team::"outside", action, resource is Tool);`,
 );
+writeFileSync(join(setup.home, 'scim'), `okta:${SCIM_TOKEN}`, { mode: 0o600 });
+setup.edit('halos/server.env', (text) => `${text}HALO_SCIM_TOKEN_FILE=../scim\n`);
 await setup.up();
 
 const preview = (change: object) => setup.admin('POST', '/policy/edits/preview', { change });
@@ -40,7 +43,16 @@ const role = (action: string, kind: string, name: string) => ({
   role: { action, role: 'admin', kind, name },
 });
 const events = async (kind: string) =>
-  (await setup.admin('GET', `/audit?kind=policy.edit-${kind}`)).items.map((one: any) => one.record);
+  (await setup.admin('GET', `/audit?kind=policy.edit-${kind}`)).items;
+
+for (const userName of ['ann', 'bob', 'gone']) {
+  const headers = { authorization: `Bearer ${SCIM_TOKEN}`, 'content-type': 'application/json' };
+  await fetch(`${setup.ready.url}/scim/v2/Users`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify({ userName }),
+  });
+}
 
 t.test('a new team is in effect with the response, and its file keeps its form', async (t) => {
   const before = setup.read(TEAMS);
@@ -79,6 +91,14 @@ t.test('a preview names the consequences', async (t) => {
     /over the new limit.*: cy/,
   );
   matches(t, await spend({ period: 'month' }), /start again/);
+  await apply({
+    budget: { action: 'update', name: 'spend', teamLimits: [{ team: 'engineering', limit: 1 }] },
+  });
+  matches(
+    t,
+    await consequences(team('update', 'engineering', { users: ['ann', 'cy'] })),
+    /their new limit in spend: cy/,
+  );
   await setup.admin('PUT', '/kill-list/team/outside', { reason: 'A test.' });
   matches(
     t,
@@ -100,8 +120,11 @@ t.test('an invalid policy and a newly failing test block a change', async (t) =>
   t.equal(setup.read(TEAMS), before);
 });
 
-t.test('the last administrator stays, even beside a group without known members', async (t) => {
-  setup.edit('halos/policy/roles.yaml', () => 'admin: {users: [ann, gone], groups: [typo]}\n');
+t.test('the last administrator stays, even beside unknown and departed ones', async (t) => {
+  setup.edit(
+    'halos/policy/roles.yaml',
+    () => 'admin: {users: [ann, gone, typo], groups: [typo]}\n',
+  );
   await setup.admin('POST', '/users/gone/deprovision', { reason: 'Left.' });
   matches(t, await apply(role('remove', 'user', 'ANN')), { detail: /would be an administrator/ });
 });

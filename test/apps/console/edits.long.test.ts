@@ -7,7 +7,7 @@ import { GatewaySite, MODELS, WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
-import { eventually, newInstallation } from '../../fixtures/programs/halo-server.js';
+import { ADMIN_TOKEN, eventually, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 import { startGitea } from '../../fixtures/releases/gitea.js';
 
@@ -42,7 +42,6 @@ async function addContractors(
   Models: string,
   deploy?: (file: string) => Promise<void>,
 ) {
-  await tab.load('/teams');
   await change(t, tab, 'Create a team', { Name: 'contractors', Users: 'cy', Leads: 'lea', Models });
   await deploy?.('teams.yaml');
   await tab.page.getByRole('link', { name: 'contractors', exact: true }).click();
@@ -68,6 +67,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requirePrograms(t, 'gitea'
     t.teardown(() => tab.close());
     await tab.page.setViewportSize({ width: 360, height: 740 });
     await tab.useLink((await setup.admin('POST', '/login-links', { user: 'ann' })).url);
+    await tab.load('/teams');
     await addContractors(t, tab, 'claude-sonnet-*, claude-haiku-*');
     const { key } = await setup.admin('POST', '/api-keys', { user: 'cy', name: 'job' });
     t.equal(await outcomeOf(setup.ready.gatewayUrl, key, 'claude-haiku-4-5'), '200');
@@ -95,10 +95,12 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requirePrograms(t, 'gitea'
     const site = await GatewaySite.start(t, FILES, 2, [
       '--forge-file',
       join(directory, 'forge.yaml'),
-      '--sign-in-links',
     ]);
     const { server } = site;
-    const tab = await ConsoleTab.signIn(chromium, server, 'ann', 'staff');
+    const tab = await ConsoleTab.open(chromium, server.url);
+    await tab.load('/teams');
+    await tab.page.getByLabel('Admin token').fill(ADMIN_TOKEN);
+    await tab.page.keyboard.press('Enter');
     t.teardown(() => tab.close());
     const policyDir = (await server.admin('GET', '/api/v1/policy')).json.directory;
     const openRequest = async (): Promise<string> => {

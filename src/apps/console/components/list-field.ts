@@ -14,7 +14,7 @@ export function listField(
     name,
     label,
     hint,
-    initial: initial.map((one) => one.replace(/[\\,]/g, '\\$&')).join(', '),
+    initial: listText(initial),
     isOptional: true,
     maxLength: LENGTH_MAX,
   };
@@ -26,6 +26,10 @@ export function modelsField(initial?: readonly string[]): Field {
 }
 
 /** A backslash keeps a comma in its name, as a group from LDAP needs. */
+export function listText(names: readonly string[]): string {
+  return names.map((one) => one.replace(/[\\,]/g, '\\$&')).join(', ');
+}
+
 export function listIn(text = ''): string[] {
   const names = text.match(/(?:\\[\\,]|[^,])+/g) ?? [];
   return [...new Set(names.map((one) => one.replace(/\\([\\,])/g, '$1').trim()))].filter(

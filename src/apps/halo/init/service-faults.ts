@@ -23,13 +23,17 @@ export function* serviceFaults(
 ): Generator<ServiceFault> {
   if (!names.includes(COMPOSE_FILE)) return;
   for (const file of names.filter((name) => name.endsWith('.service'))) {
-    yield* unitFaults(file, setup.text(file) ?? '', installation);
+    yield* unitFaults(file, setup, installation);
   }
   yield* composeFaults(setup.yaml(COMPOSE_FILE), installation);
   yield* ownerFaults(setup, installation);
 }
 
-function* unitFaults(file: string, text: string, { user, owner }: Installation) {
+function* unitFaults(file: string, setup: ExistingSetup, { user, owner }: Installation) {
+  const text = setup.text(file) ?? '';
+  const isEdited =
+    setup.variables.get('HALO_POLICY_EDITS') === 'true' &&
+    setup.variables.get('HALO_POLICY_DIR') === 'policy';
   const valuesOf = (key: string): string[] =>
     [...text.matchAll(new RegExp(`^ *${key}=(.*)`, 'gm'))].map(([, value = '']) => value.trim());
   const writable = valuesOf('ReadWritePaths').flatMap((value) => value.match(UNIT_WORD) ?? []);
@@ -37,7 +41,12 @@ function* unitFaults(file: string, text: string, { user, owner }: Installation) 
     const reason = 'Without a - before it, a missing data/ fails with 226/NAMESPACE.';
     yield { file, key: 'ReadWritePaths', reason };
   }
-  if (file.endsWith('/halos.service') && !writable.some((path) => /\/policy"?$/.test(path))) {
+  if (
+    isEdited &&
+    file.endsWith('/halos.service') &&
+    writable.length > 0 &&
+    !writable.some((path) => /\/policy"?$/.test(path))
+  ) {
     yield { file, key: 'ReadWritePaths', reason: 'Without policy/, the console cannot edit it.' };
   }
   if (valuesOf('ExecStartPre').some((value) => /^\+\S*install -d -o /.test(value))) {

@@ -4,7 +4,7 @@ import { budgets } from '#actors/budgets/contract.js';
 import type { KnownBudgets } from '#actors/budgets/draft.js';
 import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { definitionOf, isSameCount } from '#actors/budgets/periods.js';
-import { type Budget, defaultLimit } from '#actors/budgets/settings.js';
+import { type Budget, budgetsFile, defaultLimit } from '#actors/budgets/settings.js';
 import type { BudgetChange } from '#actors/edits/contract.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { keyLabel } from '#identity/api-keys.js';
@@ -49,7 +49,29 @@ export async function budgetConsequences(
   return found;
 }
 
-async function exhaustedBy(ask: Ask, budget: Budget, nowMs: number): Promise<string[]> {
+/** The users whose paying team changes, each with the new one. */
+type Payers = ReadonlyMap<string, string | undefined>;
+
+export async function limitsWithPayers(
+  { ask, clock, settings }: RouteContext,
+  payers: Payers,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const budget of settings.of(budgetsFile).values()) {
+    if (payers.size === 0 || budget.per !== 'user' || !budget.teamLimits) continue;
+    const over = await exhaustedBy(ask, budget, clock.wallMs(), payers);
+    found.push(...naming(`Already at or over their new limit in ${budget.name}`, over));
+  }
+  return found;
+}
+
+/** With `payers`, only among those users. */
+async function exhaustedBy(
+  ask: Ask,
+  budget: Budget,
+  nowMs: number,
+  payers?: Payers,
+): Promise<string[]> {
   const { name, unit, teamLimits } = budget;
   // The file can be ahead of the active policy.
   if (!(await ask(budgets).list()).some((one) => one.name === name)) return [];
@@ -57,8 +79,11 @@ async function exhaustedBy(ask: Ask, budget: Budget, nowMs: number): Promise<str
   for (const one of await ask(budgets).ranked({ budget: name, limit: COMPARED_MAX })) {
     const { subject, label = subject, used, own } = one;
     if (used === 0 || (own !== null && !own.onlyLowers)) continue;
-    const [team] = teamLimits ? await ask(agents).teams({ user: subject }) : [];
-    const payingTeamOf = () => team && { name: team.name, isUnconfirmed: false };
+    if (payers?.has(subject) === false) continue;
+    const [team] = teamLimits && !payers ? await ask(agents).teams({ user: subject }) : [];
+    const payer = payers?.get(subject) ?? team?.name;
+    const payingTeamOf = () =>
+      payer === undefined ? undefined : { name: payer, isUnconfirmed: false };
     const limit = defaultLimit({ payingTeamOf, ...budget }, subject, nowMs);
     if (used >= limit) found.push(`${label} (${roundedText(used, unit)})`);
   }

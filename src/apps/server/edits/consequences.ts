@@ -3,7 +3,7 @@ import { budgetsFile } from '#actors/budgets/settings.js';
 import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
 import { directory } from '#actors/directory/contract.js';
-import type { EditPlan, RoleChange } from '#actors/edits/contract.js';
+import { type EditPlan, edits, type RoleChange } from '#actors/edits/contract.js';
 import { type RoleSettings, rolesFile, rolesOf } from '#actors/sessions/settings.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { mayActAs } from '#identity/roles.js';
@@ -30,28 +30,41 @@ export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly strin
   if (plan.errors.length > 0 || role?.role !== 'admin' || role.action !== 'remove')
     return plan.errors;
   const [, after] = versionsOf(plan, rolesFile);
-  const known = await knownUsers(ask, after.ofUsers.keys());
+  const known = await knownUsers(ask, await withIdentity(ask, [...after.ofUsers.keys()]));
   const users = known
     .filter((one) => rolesOf(after, one).includes('admin'))
     .map(({ user }) => user);
   const { departed, killed } = await ask(directory).blocked({ users });
   if (users.some((user) => !departed.includes(user) && !killed.includes(user))) return [];
   return [
-    'No active user that Halos knows would be an administrator. Grant the role to one first.',
+    'No active user who has signed in would be an administrator. Grant the role to one first.',
   ];
+}
+
+/** A name in the file may be misspelled. */
+async function withIdentity(ask: Ask, users: readonly string[]): Promise<string[]> {
+  const identities = await Promise.all(users.map((user) => ask(directory).identityOf(user)));
+  return users.filter((_, at) => identities[at]?.isKnown);
 }
 
 export async function consequencesOf(plan: EditPlan, context: RouteContext): Promise<string[]> {
   if (plan.settings.after === undefined) return [];
   const { ask } = context;
   const { team, budget, role, hooks } = plan.checked.change;
+  const pending = (await ask(edits).list()).filter(
+    ({ state, file }) => state === 'pending' && file === plan.checked.file,
+  );
   const isAhead = plan.checked.policy !== context.settings.digest;
   return [
-    ...(team ? await teamConsequences(ask, team, ...versionsOf(plan, teamsFile)) : []),
+    ...(team ? await teamConsequences(context, team, ...versionsOf(plan, teamsFile)) : []),
     ...(budget ? await budgetConsequences(context, budget, ...versionsOf(plan, budgetsFile)) : []),
     ...(role ? await roleConsequences(ask, role, ...versionsOf(plan, rolesFile)) : []),
     ...(hooks ? [await hookConsequence(ask, hooks.mode)] : []),
     ...plan.notes,
+    ...naming(
+      'This ignores pending changes of the file, which may conflict',
+      pending.map(({ summary }) => summary),
+    ),
     ...(isAhead ? ['The directory has other changes that are not active yet.'] : []),
   ];
 }

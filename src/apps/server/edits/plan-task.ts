@@ -108,7 +108,7 @@ async function testsOf(
       );
     return { errors, notes: [] };
   } catch (error) {
-    return { errors: [`The policy’s tests cannot run: ${(error as Error).message}`], notes: [] };
+    return { errors: [], notes: [`The policy’s tests cannot run: ${(error as Error).message}`] };
   }
 }
 

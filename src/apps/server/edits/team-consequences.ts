@@ -3,31 +3,40 @@ import { catalogs } from '#actors/catalog/contract.js';
 import type { TeamChange } from '#actors/edits/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { coversModel } from '#client/admissions/hold-plan.js';
-import { type Team, type Teams, teamsWith } from '#policy/files/teams-file.js';
+import type { RouteContext } from '#http/routes/route.js';
+import type { Team, Teams } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { type KnownUser, knownUsers, naming } from './known-users.js';
+import { limitsWithPayers } from './budget-consequences.js';
+import { knownUsers, naming } from './known-users.js';
 
 export async function teamConsequences(
-  ask: Ask,
+  context: RouteContext,
   { name }: TeamChange,
   before: Teams,
   after: Teams,
 ): Promise<string[]> {
   const [old, next] = [before, after].map(({ all }) => all.find((team) => team.name === name));
-  const users = await knownUsers(ask, [...(old?.users ?? []), ...(next?.users ?? [])]);
-  const teamsIn = (teams: Teams, { user, groups }: KnownUser) =>
-    teamsWith(teams, { users: [user], groups, agents: [] });
-  const members = (teams: Teams, team: Team | undefined): string[] => [
-    ...users.filter((one) => teamsIn(teams, one).includes(name)).map(({ user }) => user),
+  const { ask } = context;
+  const listed = [...(old?.users ?? []), ...(next?.users ?? [])];
+  const users = (await knownUsers(ask, listed)).map(({ user }) => user);
+  const were = new Map(await ask(agents).teamsUnder({ teams: before, users }));
+  const willBe = new Map(await ask(agents).teamsUnder({ teams: after, users }));
+  const members = (byUser: typeof were, team: Team | undefined): string[] => [
+    ...[...byUser].flatMap(([user, teams]) => (teams.includes(name) ? user : [])),
     ...(team?.groups ?? []).map((group) => `the group ${group}`),
     ...(team?.agents ?? []).map((agent) => `the agent ${agent}`),
   ];
-  const joining = added(members(before, old), members(after, next));
-  const leaving = added(members(after, next), members(before, old));
-  const paidElsewhere = users.flatMap((one) => {
-    const [payer] = joining.includes(one.user) ? teamsIn(after, one) : [name];
-    return payer === name ? [] : `${one.user} (${payer})`;
+  const joining = added(members(were, old), members(willBe, next));
+  const leaving = added(members(willBe, next), members(were, old));
+  const paidElsewhere = joining.flatMap((user) => {
+    const [payer = name] = willBe.get(user) ?? [];
+    return payer === name ? [] : `${user} (${payer})`;
   });
+  const payers = [...willBe].map(([user, [payer]]) => [user, payer] as const);
+  const newPayers = new Map(payers.filter(([user, payer]) => were.get(user)?.[0] !== payer));
+  const moved = [...newPayers].flatMap(([user, payer]) =>
+    payer && were.get(user)?.length ? `${user} (${payer})` : [],
+  );
   const isKilled = (await ask(killList).firstOf([{ kind: 'team', id: name }])) !== null;
   const afterKill = next
     ? 'Leaving the killed team, and no longer stopped by it'
@@ -37,6 +46,8 @@ export async function teamConsequences(
     ...naming(isKilled ? 'The team is killed, so this stops' : 'Joining the team', joining),
     ...naming(isKilled ? afterKill : 'Leaving the team, with its rules and budgets', leaving),
     ...naming('An earlier team pays for these members, and sets their limits', paidElsewhere),
+    ...naming('Another team will pay for these users, and set their limits', moved),
+    ...(await limitsWithPayers(context, newPayers)),
     ...naming(
       'Halos knows no members of these groups',
       added([...known, ...(old?.groups ?? [])], next?.groups),

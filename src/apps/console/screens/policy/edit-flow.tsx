@@ -7,7 +7,7 @@ import { visible } from '../../text/format.js';
 
 export type Edit = Action<EditPreview>;
 
-interface EditForm extends Pick<Action, 'title' | 'target' | 'effect'> {
+interface EditForm extends Pick<Action, 'title' | 'target' | 'effect' | 'resolve'> {
   readonly fields?: readonly Field[];
   /** The API's `change`. `changed` has only the values that differ from the initial ones. */
   readonly change: (values: Values, changed: Values) => object;

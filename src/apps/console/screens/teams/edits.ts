@@ -1,8 +1,12 @@
 /** The forms that change `teams.yaml`. */
+
+import { get } from '../../api/client.js';
 import type { Team } from '../../api/types.js';
 import type { Field, Values } from '../../components/action.js';
-import { listField, listIn, modelsField } from '../../components/list-field.js';
+import { listField, listIn, listText, modelsField } from '../../components/list-field.js';
 import { type Edit, edit } from '../policy/edit-flow.js';
+
+const LISTS = ['users', 'groups', 'agents', 'leads', 'models'] as const;
 
 const ORDER: Field = {
   name: 'order',
@@ -24,10 +28,22 @@ function listFields(team?: Team): Field[] {
 }
 
 function listsIn(changed: Values): object {
-  const names = listFields()
-    .map(({ name }) => name)
-    .filter((name) => name in changed);
+  const names = LISTS.filter((name) => name in changed);
   return Object.fromEntries(names.map((name) => [name, listIn(changed[name])]));
+}
+
+/** Keeps what another administrator has changed since the form was opened. */
+async function withLaterChanges(opened: Team, typed: Values): Promise<Values> {
+  const { items } = await get<{ items: Team[] }>('/teams');
+  const current = items.find(({ name }) => name === opened.name) ?? opened;
+  const merged = (key: (typeof LISTS)[number]): string[] => {
+    const before = opened[key] ?? [];
+    const both = [current[key] ?? [], listIn(typed[key])];
+    const isRemoved = (name: string) =>
+      before.includes(name) && both.some((one) => !one.includes(name));
+    return [...new Set(both.flat())].filter((name) => !isRemoved(name));
+  };
+  return Object.fromEntries(LISTS.map((key) => [key, listText(merged(key))]));
 }
 
 export function createTeam(): Edit {
@@ -45,6 +61,7 @@ export function changeTeam(team: Team): Edit {
     title: 'Edit this team',
     target: [team.name],
     fields: listFields(team),
+    resolve: (typed) => withLaterChanges(team, typed),
     change: (_values, changed) => ({
       team: { action: 'update', name: team.name, ...listsIn(changed) },
     }),
