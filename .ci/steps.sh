@@ -46,6 +46,12 @@ test_step() {
   runs_tests[$1]=yes
 }
 
+# optional_test_step NAME SECONDS COMMAND: declares an unlisted test step, which runs only by name.
+optional_test_step() {
+  test_step "$@"
+  unset 'names[-1]'
+}
+
 # Adds the counts in the last step's output, and fails if no test passed.
 count_tests() {
   local passes failures

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { guaranteeFiles } from './core-files.js';
 import { planJobs } from './jobs.js';
-import { readSelection } from './selection.js';
+import { listTestFiles, readSelection } from './selection.js';
 
 function selected(...args: string[]): string[] {
   return [...new Set(planJobs(readSelection(args)).flatMap((job) => job.files))].sort();
@@ -37,4 +37,19 @@ t.test('a path in src or test selects the files of that folder', async (t) => {
     t.strictSame(selected('--extended', path), files, path);
   }
   t.strictSame(selected('test/runner/jobs.test.ts'), ['runner/jobs.test.js']);
+});
+
+t.test('the long steps together run every job of the long suite once', async (t) => {
+  const declaration = /^test_step long-\d+ (\d+) 'SHARD=(\S+) long_tests'$/gm;
+  const steps = [...readFileSync('.ci/long', 'utf8').matchAll(declaration)];
+  const titles = (shard = '1/1'): string[] =>
+    planJobs(readSelection(['--long', `--shard=${shard}`])).map(({ title }) => title);
+  const planned = steps.flatMap(([, , shard]) => titles(shard));
+  t.strictSame(planned.sort(), titles().sort());
+  const longFiles = listTestFiles().filter((name) => name.includes('.long.'));
+  t.strictSame(
+    longFiles.filter((name) => !planned.includes(name)),
+    [],
+  );
+  for (const [, seconds] of steps) t.ok(Number(seconds) < 3_600, 'its limit is under an hour');
 });
