@@ -17,7 +17,7 @@ export const NO_DIRECTORY: Obstacle = {
 };
 
 export const OLD_FORMAT: Obstacle = {
-  detail: 'The database is in a format that release 1.0 can use, so no record may be removed.',
+  detail: 'The database is in a format that older releases can use, so no record may be removed.',
   nextStep: 'When you no longer need to roll back, run `halo-server migrate --finish`.',
 };
 

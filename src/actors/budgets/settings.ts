@@ -7,7 +7,7 @@ import { referencesIn } from '#policy/names/references.js';
 import { parseDollars } from '#runtime/text/amount.js';
 import { unitWarning } from '#runtime/text/dollars.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
-import { fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
+import { budgetUnit, fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
 import type { KeySubjects } from './key-subjects.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';
@@ -32,7 +32,7 @@ const MINUTE = '1min';
 
 const budget = object({
   name,
-  unit: word('microusd', 'tokens', 'requests'),
+  unit: budgetUnit,
   /** Required, except with `per: prompt`. */
   period: optional(word(...PERIODS, MINUTE)),
   /** Like `weekStart`, applies only to calendar periods. */

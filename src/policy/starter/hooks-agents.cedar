@@ -1,5 +1,5 @@
 // The settings and credentials of Copilot CLI and OpenCode.
-// This file needs no other, so you can copy it into a policy that an earlier release wrote.
+// This file needs no other, so you can copy it into any policy.
 
 @id("protect-more-agent-settings")
 @message("Only the user can change the settings of a coding agent.")

@@ -22,6 +22,14 @@ export function word<const Word extends string>(...words: readonly Word[]): Stru
   return value<Word>(`one of ${words.join(', ')}`, (one) => words.includes(one as Word));
 }
 
+const BUDGET_UNITS = ['microusd', 'tokens', 'requests'] as const;
+
+/** `usd` is not an alias, because `limit: 100` would then be misread by a factor of a million. */
+export const budgetUnit = value<(typeof BUDGET_UNITS)[number]>(
+  `one of ${BUDGET_UNITS.join(', ')}; for dollars, use microusd and write limits as $100`,
+  (one) => BUDGET_UNITS.some((unit) => unit === one),
+);
+
 export function wholeNumber(least: number, most = Number.MAX_SAFE_INTEGER): Struct<number, null> {
   const isIn = (one: unknown): boolean =>
     Number.isSafeInteger(one) && (one as number) >= least && (one as number) <= most;

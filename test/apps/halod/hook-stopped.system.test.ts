@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
@@ -42,6 +42,7 @@ const personal = ['claude-code', 'codex'].map((agent) => ({
 const { directory } = newInstallation();
 const policy = writeFiles(join(directory, 'policy'), {
   ...STARTER,
+  'hooks-older-servers.cedar': readFileSync('deploy/policy/hooks-older-servers.cedar', 'utf8'),
   'workloads.yaml': JSON.stringify({ personal }),
   'roles.yaml': 'approver: {users: [boss], groups: [sre]}\nadmin: {users: [root]}',
 });

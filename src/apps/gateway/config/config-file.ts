@@ -4,7 +4,7 @@ import { array, defaulted, define, type Infer, object, optional, type Struct } f
 import { LIKELY_CALLS_MAX, SUBJECT_KINDS } from '#client/admissions/admission-types.js';
 import { parseNetwork } from '#http/outbound/networks.js';
 import { isProtected } from '#pricing/source-url.js';
-import { flag, fraction, name, wholeNumber, word } from '#runtime/yaml/yaml-values.js';
+import { budgetUnit, flag, fraction, name, wholeNumber, word } from '#runtime/yaml/yaml-values.js';
 import { configMs, mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';
 
 const TOKENS_MAX = 100_000_000;
@@ -28,7 +28,7 @@ const model = object({
 
 const budget = object({
   name,
-  unit: word('microusd', 'tokens', 'requests'),
+  unit: budgetUnit,
   per: word(...SUBJECT_KINDS),
 });
 

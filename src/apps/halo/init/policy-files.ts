@@ -49,6 +49,7 @@ hooks:
 `;
 
 const BUDGETS = `# Every model call is charged to these. Without a zone, days are in UTC.
+# The unit microusd counts money. Write limits with a $, or they mean millionths of a dollar.
 budgets:
   # What each user may spend per day. With leadsMayAdd, a team's leads can grant that much more.
   - {name: spend, per: user, unit: microusd, period: day, limit: $100, leadsMayAdd: $200}

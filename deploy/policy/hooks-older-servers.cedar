@@ -1,6 +1,6 @@
 // For servers of releases 1.0 and 1.1.
 // They lack optional context, without which other rules never match.
-// These coarser ones apply instead. Delete this file if you will not run those releases.
+// These coarser ones apply instead. Copy this file into a policy that those releases load.
 
 @id("confirm-lose-earlier-work-on-1.1")
 @confirm
