@@ -92,6 +92,7 @@ export class Rankings {
       used: total('used'),
       held: total('held'),
       subjects: subjects.length,
+      activeSubjects: subjects.filter(({ used }) => used > 0).length,
       top: subjects.slice(0, TOP),
       exhausted: inState('exhausted'),
       nearlyExhausted: inState('nearly_exhausted'),

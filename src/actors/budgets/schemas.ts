@@ -196,5 +196,6 @@ export const budgetSpend = fields({
   used,
   held,
   subjects: count('The number of subjects.'),
+  activeSubjects: optional(count('The number of subjects with usage in this period.')),
   top: array(fields({ subject, label, used, held, limit })),
 });

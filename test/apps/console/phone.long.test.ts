@@ -1,6 +1,7 @@
 /** The portal at phone width, where tables become cards. */
 import { join } from 'node:path';
 import t from 'tap';
+import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
@@ -27,5 +28,26 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     const label = `getComputedStyle(
       document.querySelector('[aria-label=Sessions] td'), '::before').content`;
     matches(t, await tab.page.evaluate(label), /^"Signed in/);
+  });
+
+  t.test('the Policy screen fits, also with a trial', async (t) => {
+    const installation = newInstallation();
+    const policy = writeFiles(join(installation.directory, 'policy'), {
+      ...STARTER,
+      'roles.yaml': 'admin: {users: [olga]}',
+      'models.cedar.trial':
+        '@id("no-models") forbid (principal, action == Action::"model:call", resource);',
+    });
+    const storage = ['--data-dir', join(installation.directory, 'data')];
+    const server = await HaloServer.start(installation, storage, ['--dev', '--policy-dir', policy]);
+    t.teardown(() => server.stop());
+    const chromium = await startChromium([], 0);
+    t.teardown(() => chromium.stop());
+    const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
+    await tab.page.setViewportSize({ width: 375, height: 740 });
+    await tab.load('/policy');
+    await tab.sees('no-models');
+    await tab.sees('confirm-release');
+    t.equal(await tab.page.evaluate('document.documentElement.scrollWidth'), 375);
   });
 }

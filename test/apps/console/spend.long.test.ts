@@ -7,6 +7,7 @@ import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
 import { apiRequest, logExport } from '../../fixtures/otlp-export.js';
 import { portalOptions, startPortal } from '../server/fixtures/portal.js';
+import { spend } from './journeys.js';
 import { seedMarkup, startConsoleServer } from './screens.js';
 
 const OVERFLOW =
@@ -74,6 +75,39 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await page.getByLabel('Period').selectOption('Today');
     await next;
     t.equal(abandoned.failure(), null, 'it has not timed out yet');
+    await tab.close();
+  });
+
+  t.test('the totals agree although a call arrives between two reports', async (t) => {
+    const server = await startConsoleServer(t);
+    await seedMarkup(server);
+    const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
+    await tab.page.route(/v1\/spend\?/, async (route) => {
+      const json = await (await route.fetch()).json();
+      const microusd = route.request().url().includes('by=day') ? 5_010_000 : 5_000_000;
+      const total = { ...json.total, microusd };
+      await route.fulfill({
+        json: { ...json, total, items: [{ ...total, user: 'ann', day: json.to }] },
+      });
+    });
+    await tab.load('/spend');
+    for (const figure of ['.stat strong', '.figure', '.legend .muted']) {
+      t.equal(await tab.page.locator(figure).first().textContent(), '$5.00', figure);
+    }
+    await tab.close();
+  });
+
+  t.test('the overview counts only the budgets and subjects that have usage', async (t) => {
+    const server = await startConsoleServer(t);
+    const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
+    const limit = { limit: 5_000_000, reason: 'a test' };
+    t.equal((await server.admin('PUT', '/api/v1/budgets/agents/limits/idle', limit)).status, 200);
+    await tab.load('');
+    await tab.sees('Budgets without usage in this period');
+    t.equal(await tab.page.getByRole('link', { name: 'Open agents' }).count(), 0);
+    await spend(server, 'agents', 'busy', 1);
+    await tab.sees('this period, by 1 ');
+    t.equal(await tab.page.locator('.ranking li').count(), 1);
     await tab.close();
   });
 

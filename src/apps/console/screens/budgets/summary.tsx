@@ -25,7 +25,7 @@ function noteOf(budget: Budget): string {
 export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }): VNode {
   return (
     <div class="columns">
-      {spend.map(({ budget, used, subjects, top }) => (
+      {spend.map(({ budget, used, subjects, activeSubjects = subjects, top }) => (
         <Card
           key={budget.name}
           title={budget.name}
@@ -36,7 +36,7 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
             </a>
           }
         >
-          {top.length === 0 ? (
+          {used === 0 ? (
             <Empty title="No usage in this period" />
           ) : (
             <>
@@ -44,18 +44,20 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
                 <strong class="figure">{amount(used, budget.unit)}</strong>{' '}
                 <span class="muted">
                   {budget.per === 'prompt' ? 'in their costliest recent prompts' : 'this period'}
-                  {budget.per !== 'all' && `, by ${counted(subjects, subjectNoun(budget))}`}
+                  {budget.per !== 'all' && `, by ${counted(activeSubjects, subjectNoun(budget))}`}
                 </span>
               </p>
               <ul class="list ranking">
-                {top.map((usage) => (
-                  <li key={usage.subject}>
-                    <Named>
-                      <SubjectLink budget={budget} subject={usage.subject} label={usage.label} />
-                    </Named>
-                    <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
-                  </li>
-                ))}
+                {top
+                  .filter((usage) => usage.used > 0)
+                  .map((usage) => (
+                    <li key={usage.subject}>
+                      <Named>
+                        <SubjectLink budget={budget} subject={usage.subject} label={usage.label} />
+                      </Named>
+                      <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
+                    </li>
+                  ))}
               </ul>
             </>
           )}

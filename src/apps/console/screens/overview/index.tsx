@@ -8,6 +8,7 @@ import { Card, Named, Notice, Page } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { useFeatures } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
+import { budgetHref } from '../budgets/feature.js';
 import { BudgetSummaries } from '../budgets/summary.js';
 import { POLICY_HOME } from '../policy/feature.js';
 import { ObserveNotice } from '../policy/observe-notice.js';
@@ -151,6 +152,27 @@ function Counts({ counts }: Pick<Overview, 'counts'>): VNode {
   );
 }
 
+function Budgets({ spend }: Pick<Overview, 'spend'>): VNode {
+  const inUse = spend.filter(({ used }) => used !== 0);
+  const unused = spend.filter(({ used }) => used === 0);
+  return (
+    <>
+      {inUse.length > 0 && <BudgetSummaries spend={inUse} />}
+      {unused.length > 0 && (
+        <p class="muted">
+          Budgets without usage in this period:{' '}
+          {unused.map(({ budget: { name } }, at) => (
+            <span key={name}>
+              {at > 0 && ', '}
+              <a href={budgetHref(name)}>{name}</a>
+            </span>
+          ))}
+        </p>
+      )}
+    </>
+  );
+}
+
 export function OverviewScreen(): VNode {
   return (
     <Page title="Overview">
@@ -165,7 +187,7 @@ export function OverviewScreen(): VNode {
             <Problems problems={data.problems} />
             <Checklist of={data} />
             <Counts counts={data.counts} />
-            {data.spend.length > 0 && <BudgetSummaries spend={data.spend} />}
+            <Budgets spend={data.spend} />
           </>
         )}
       </View>

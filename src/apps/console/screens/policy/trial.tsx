@@ -88,17 +88,19 @@ export function Trial(): VNode | null {
           }}
         />
       </div>
-      {rules.length > 0 && (
-        <Rows label="Rules on trial" columns={columns} rows={rules} keyOf={({ id }) => id} />
-      )}
-      {examples.length > 0 && (
-        <Rows
-          label="Calls whose result would change"
-          columns={EXAMPLE_COLUMNS}
-          rows={examples}
-          keyOf={({ rule, ref }) => rule + ref}
-        />
-      )}
+      <div class="rows">
+        {rules.length > 0 && (
+          <Rows label="Rules on trial" columns={columns} rows={rules} keyOf={({ id }) => id} />
+        )}
+        {examples.length > 0 && (
+          <Rows
+            label="Calls whose result would change"
+            columns={EXAMPLE_COLUMNS}
+            rows={examples}
+            keyOf={({ rule, ref }) => rule + ref}
+          />
+        )}
+      </div>
     </Card>
   );
 }

@@ -41,6 +41,16 @@ function seriesOf({ items }: SpendReport, by: Dimension): Series[] {
   );
 }
 
+/** Takes each series' total from `totals`, which can name more series than the chart has colors. */
+function withTotals(series: readonly Series[], totals: SpendReport, by: Dimension): Series[] {
+  const ranked = seriesOf(totals, by).filter(({ isOther }) => !isOther);
+  const totalOf = ({ item }: Series): number =>
+    ranked.find((one) => one.item[by] === item[by])?.total ?? 0;
+  const named = series.filter(({ isOther }) => !isOther);
+  const rest = named.reduce((left, one) => left - totalOf(one), totals.total.microusd);
+  return series.map((one) => ({ ...one, total: one.isOther ? rest : totalOf(one) }));
+}
+
 function daysOf({ from, to }: SpendReport): string[] {
   const length = Math.min(DAYS_MAX, (Date.parse(to) - Date.parse(from)) / DAY_MS + 1);
   const dayAt = (at: number) => new Date(Date.parse(to) - (length - 1 - at) * DAY_MS);
@@ -55,21 +65,28 @@ function roundUp(value: number): number {
 
 interface Grouped {
   readonly by: Dimension;
+  /** The report that the screen also shows. The chart's is read later, and can have more calls. */
+  readonly totals?: SpendReport | undefined;
   /** Makes the names in the legend links. */
   readonly hrefOf?: ((item: SpendItem) => string) | undefined;
 }
 
-function Stacks({ report, by, hrefOf }: Grouped & { readonly report: SpendReport }): VNode {
+function Stacks({
+  report,
+  by,
+  hrefOf,
+  totals = report,
+}: Grouped & { readonly report: SpendReport }): VNode {
   const [hovered, setHovered] = useState<string>();
-  const series = seriesOf(report, by);
+  const series = withTotals(seriesOf(report, by), totals, by);
   const days = daysOf(report);
   const sumOn = (day: string) => series.reduce((sum, one) => sum + (one.days.get(day) ?? 0), 0);
   const top = roundUp(Math.max(...days.map(sumOn)));
   const colorOf = ({ isOther }: Series, at: number) => `series-${isOther ? 'other' : at}`;
   const period = `${labelOf(days[0])} to ${labelOf(report.to)}, ${report.zone}`;
-  const { estimatedMicrousd } = report.total;
+  const { estimatedMicrousd } = totals.total;
   const estimated = estimatedMicrousd > 0 ? `; ${dollars(estimatedMicrousd)} estimated` : '';
-  const shown = hovered ? sumOn(hovered) : report.total.microusd;
+  const shown = hovered ? sumOn(hovered) : totals.total.microusd;
   const summary = days.filter(sumOn).map((day) => `${labelOf(day)}: ${dollars(sumOn(day))}`);
   return (
     <div class="pad">
@@ -118,7 +135,12 @@ function Stacks({ report, by, hrefOf }: Grouped & { readonly report: SpendReport
 }
 
 /** The scope's filter can also select the period. */
-export function DailySpend({ scope, by, hrefOf }: Grouped & { readonly scope: Scope }): VNode {
+export function DailySpend({
+  scope,
+  by,
+  hrefOf,
+  totals,
+}: Grouped & { readonly scope: Scope }): VNode {
   return (
     <View of={useSpend(scope, { by: `day,${by}`, top: SERIES_MAX })} isFixed>
       {(report) =>
@@ -128,7 +150,7 @@ export function DailySpend({ scope, by, hrefOf }: Grouped & { readonly scope: Sc
             client, see <a href="/console/models">Models</a>.
           </Empty>
         ) : (
-          <Stacks report={report} by={by} hrefOf={hrefOf} />
+          <Stacks report={report} by={by} hrefOf={hrefOf} totals={totals} />
         )
       }
     </View>

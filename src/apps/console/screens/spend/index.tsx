@@ -346,7 +346,12 @@ export function SpendScreen({ params }: { readonly params: Params }): VNode {
             />
           ))}
         </div>
-        <DailySpend scope={scope} by={by} hrefOf={(item) => drillHref(query, item, by)} />
+        <DailySpend
+          scope={scope}
+          by={by}
+          totals={ranking.data}
+          hrefOf={(item) => drillHref(query, item, by)}
+        />
       </Card>
       {ranking.data?.items.length !== 0 && ![403, 422].includes(ranking.error?.status ?? 0) && (
         <Card title={`By ${nounOf(by)}`}>
