@@ -147,7 +147,7 @@ t.test(
   },
 );
 
-t.test('the first commands of the quickstart print what it shows', async (t) => {
+t.test('the first commands of the quickstart print what it shows', unless('script'), async (t) => {
   const cwd = t.testdir({});
   const program = join(COMPILED, 'src/cli/halo-server.js');
   const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
@@ -156,9 +156,16 @@ t.test('the first commands of the quickstart print what it shows', async (t) => 
   const { commands, printed } = blocksOf('Run your own server');
   const [starting, killing = ''] = commands;
   t.equal(starting, 'npm start\n');
-  const { stdout, stderr } = await run('sh', ['-ec', killing], { cwd, env });
-  t.equal(stderr, '');
-  t.equal(normalized(stdout), normalized(printed.join('')));
+  const onTerminal = async (lines: string): Promise<string> =>
+    (await run('script', ['-qec', `stty cols 80; ${lines}`, '/dev/null'], { cwd, env })).stdout;
+  t.equal(normalized(await onTerminal(killing)), normalized(printed.join('')));
+  const tail = await onTerminal(
+    'until halo audit tail | grep -q lifted; do sleep 0.2; done; halo audit tail',
+  );
+  t.match(tail, /Admin token admin killed agent runaway\.\s+Reason: spends too much/);
+  t.notMatch(tail, /[{}]/);
+  t.match(await onTerminal('halo lift agent runaway'), /^Nothing was lifted: agent runaway /);
+  t.match(await onTerminal('halo lift agent runaway | cat'), /^version {2}2/m, 'a pipe');
   t.equal(await stop(server), 0);
 });
 

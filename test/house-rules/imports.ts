@@ -148,7 +148,9 @@ const importDirection: UnitRule = {
 /** The console runs in a browser, so it may import only response types and these modules. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
+    'src/actors/decisions/approval-lines.ts',
     'src/actors/devices/windows-enrollment.ts',
+    'src/audit/summaries/sentences.ts',
     'src/coding-agents/coverage.ts',
     'src/coding-agents/hooks/sender.ts',
     'src/coding-agents/names.ts',
@@ -158,6 +160,7 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
     'src/runtime/text/csv.ts',
     'src/runtime/text/amount.ts',
     'src/runtime/text/dollars.ts',
+    'src/runtime/text/sentence-case.ts',
     'src/runtime/time/units.ts',
   ];
   return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));

@@ -3,6 +3,7 @@
 import { summaryText } from '#audit/summaries/summary-text.js';
 import type { Received } from '#cli/api/read-response.js';
 import {
+  below,
   type Column,
   factsText,
   fittedTableText,
@@ -147,17 +148,18 @@ function callerText(one: ShownCall): string {
 const CALL_COLUMNS: readonly Column<ShownCall>[] = [
   { heading: 'TIME (UTC)', value: ({ at }) => timeText(at) },
   { heading: 'CALLER', value: callerText },
-  { heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' },
+  below({ heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' }),
   { heading: 'OUTCOME', value: ({ outcome, toolError }) => (toolError ? 'tool error' : outcome) },
   {
     heading: 'COST',
     value: ({ microusd, estimated }) => (microusd ? markedCost(microusd, estimated) : '-'),
   },
-  { heading: 'REQUEST', value: ({ requestId }) => requestId },
+  below({ heading: 'REQUEST', value: ({ requestId }) => requestId }),
 ];
 
 const SUMMARY: Column<ShownCall> = {
   heading: 'SUMMARY',
+  isBelow: true,
   value: ({ summary, command = '' }) => (summary ? summaryText(summary) : command),
 };
 

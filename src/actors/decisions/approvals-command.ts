@@ -3,8 +3,10 @@ import type { Api } from '#cli/api/api.js';
 import { fetchItems, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, tableText } from '#cli/program/console.js';
+import { blockText, type Column, factsOfRow, tableText } from '#cli/program/console.js';
+import { terminalWidth } from '#cli/program/terminal-width.js';
 import { visibleJson } from '#runtime/text/invisible.js';
+import { linesOf } from './approval-lines.js';
 import { exactRequest, pendingApproval } from './schemas.js';
 
 const PAGE_LIMIT_MAX = 100;
@@ -56,17 +58,31 @@ export async function listApprovals(api: Api, limit: number): Promise<CommandOut
     PAGE_LIMIT_MAX,
   );
   const waiting = found.items;
-  const columns = [
-    ...COLUMNS,
-    ...[RULES, ...LOCATION, ARGUMENTS].filter(({ value }) =>
-      waiting.some((one) => value(one) !== ''),
-    ),
-  ];
-  const text = waiting.length === 0 ? 'No pending approvals.\n' : tableText(columns, waiting);
+  const text = waiting.length === 0 ? 'No pending approvals.\n' : waitingText(waiting);
+  const gap = terminalWidth() === undefined ? ' ' : '\n  ';
   const hints = waiting
     .filter(({ masked }) => masked)
-    .map(({ ref }) => `Partly hidden; before approving, run: halo approvals --reveal ${ref}\n`);
+    .map(
+      ({ ref }) => `Partly hidden; before approving, run:${gap}halo approvals --reveal ${ref}\n`,
+    );
   return { value: found, text: text + hints.join('') + moreText(found.more, limit) };
+}
+
+function waitingText(waiting: readonly Waiting[]): string {
+  if (terminalWidth() !== undefined) return waiting.map(blockOf).join('\n');
+  const needed = [RULES, ...LOCATION, ARGUMENTS].filter(({ value }) =>
+    waiting.some((one) => value(one) !== ''),
+  );
+  return tableText([...COLUMNS, ...needed], waiting);
+}
+
+/** Also shows the context, such as the amount of a payment. */
+function blockOf(waiting: Waiting): string {
+  const details = linesOf(waiting.action, waiting);
+  return blockText([
+    ...factsOfRow([...COLUMNS, RULES, ...LOCATION], waiting),
+    ...details.map((line) => ['with', line] as const),
+  ]);
 }
 
 function actingFor(caller: Waiting['caller']): string {

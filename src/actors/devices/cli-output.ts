@@ -2,7 +2,14 @@ import type { Api } from '#cli/api/api.js';
 import { fetchItems, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import {
+  below,
+  type Column,
+  factsText,
+  minor,
+  tableText,
+  timeColumn,
+} from '#cli/program/console.js';
 import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schemas.js';
 
 type Device = Received<typeof deviceSchema>;
@@ -11,12 +18,12 @@ type Device = Received<typeof deviceSchema>;
 const PAGE_LIMIT_MAX = 500;
 
 const COLUMNS: ReadonlyArray<Column<Device>> = [
-  { heading: 'ID', value: (device) => device.id },
+  below({ heading: 'ID', value: (device) => device.id }),
   { heading: 'USER', value: (device) => device.user },
   { heading: 'NAME', value: (device) => device.name },
-  { heading: 'PLATFORM', value: (device) => device.platform },
-  timeColumn('ENROLLED', (device) => device.enrolledAt),
-  timeColumn('LAST SEEN', (device) => device.lastSeenAt),
+  minor({ heading: 'PLATFORM', value: (device) => device.platform }),
+  minor(timeColumn('ENROLLED', (device) => device.enrolledAt)),
+  minor(timeColumn('LAST SEEN', (device) => device.lastSeenAt)),
   { heading: 'STATE', value: stateOf },
 ];
 

@@ -2,7 +2,7 @@ import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { parseChoice } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { factsText, printable } from '#cli/program/console.js';
+import { blockText, printable } from '#cli/program/console.js';
 import { providersText } from '#client/secret-findings.js';
 import { finding, RESOLUTIONS } from './schemas.js';
 
@@ -11,7 +11,7 @@ const PAGE_MAX = 500;
 
 /** An ID takes most of a line, so a table would not fit. */
 function findingText(one: Received<typeof finding>): string {
-  return factsText([
+  return blockText([
     ['finding', one.id],
     ['secret', one.kind + (one.hasMore ? ', and later ones that were not recorded' : '')],
     ['caller', [one.agent, one.user].filter(Boolean).join(' for ')],

@@ -1,5 +1,12 @@
 import type { Received } from '#cli/api/read-response.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import {
+  below,
+  type Column,
+  factsText,
+  minor,
+  tableText,
+  timeColumn,
+} from '#cli/program/console.js';
 import type { devicePosture, fleetDevice, fleetSummary } from './schemas.js';
 
 type Device = Received<typeof fleetDevice>;
@@ -7,15 +14,16 @@ type Summary = Received<typeof fleetSummary>;
 type Fact = readonly [name: string, value: string];
 
 const COLUMNS: ReadonlyArray<Column<Device>> = [
-  { heading: 'ID', value: ({ id }) => id },
+  below({ heading: 'ID', value: ({ id }) => id }),
   { heading: 'NAME', value: ({ name }) => name },
   { heading: 'USER', value: ({ user }) => user },
-  { heading: 'PLATFORM', value: ({ platform }) => platform },
-  { heading: 'HALOD', value: ({ version }) => version ?? '-' },
-  timeColumn('REPORTED', ({ reportedAt }) => reportedAt),
+  minor({ heading: 'PLATFORM', value: ({ platform }) => platform }),
+  minor({ heading: 'HALOD', value: ({ version }) => version ?? '-' }),
+  minor(timeColumn('REPORTED', ({ reportedAt }) => reportedAt)),
   { heading: 'POSTURE', value: ({ posture }) => posture },
   {
     heading: 'REASON',
+    isBelow: true,
     value: ({ reasons: [first, ...others] }) =>
       (first?.detail ?? '') + (others.length > 0 ? ` (+${others.length})` : ''),
   },

@@ -1,7 +1,7 @@
 import type { Api } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
 import {
   createdGateway,
   type gateway,
@@ -26,7 +26,7 @@ function columns(version: number): ReadonlyArray<Column<Gateway>> {
   return [
     { heading: 'ID', value: ({ id }) => id },
     { heading: 'NAME', value: ({ name }) => name },
-    timeColumn('CREATED', ({ createdAt }) => createdAt),
+    minor(timeColumn('CREATED', ({ createdAt }) => createdAt)),
     { heading: 'STREAMS', value: ({ connections }) => String(connections) },
     { heading: 'VERSION', value: ({ ackVersion }) => String(ackVersion ?? '-') },
     { heading: 'STATE', value: (gateway) => stateOf(gateway, version) },

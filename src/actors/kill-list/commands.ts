@@ -6,8 +6,16 @@ import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
-import { type Column, factsText, printable, tableText, timeColumn } from '#cli/program/console.js';
+import {
+  below,
+  type Column,
+  factsText,
+  printable,
+  tableText,
+  timeColumn,
+} from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { terminalWidth } from '#cli/program/terminal-width.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import {
@@ -98,7 +106,9 @@ async function killAndWait(
   const { value, place, facts } = await kill(api, request);
   const ownKill = await ownKillWarning(api, request);
   if (ownKill !== undefined) output.err(`halo: warning: ${printable(ownKill)}\n`);
-  if (request.wait === undefined) return { value, text: factsText(facts) };
+  if (request.wait === undefined) {
+    return { value, text: factsText(facts), sentence: killSentence(value.entry) };
+  }
   if (ownKill !== undefined) {
     const unconfirmed = ['known', 'unconfirmed: repeat the command with another token'] as const;
     return { value, text: factsText([...facts, unconfirmed]), hasFailed: true };
@@ -115,6 +125,10 @@ async function killAndWait(
   };
 }
 
+function killSentence({ kind, id, expiresAt }: Received<typeof killEntry>): string {
+  return `Killed ${kind} ${id}. It is blocked until ${expiresAt ?? 'the kill is lifted'}.`;
+}
+
 function warnOfGap({ gap }: Marks, output: Output): void {
   if (gap !== undefined) output.err(`halo: warning: ${printable(gap)}\n`);
 }
@@ -126,7 +140,7 @@ const COLUMNS: readonly Column<Entry>[] = [
   timeColumn('KILLED', ({ at }) => at),
   timeColumn('EXPIRES', ({ expiresAt }) => expiresAt),
   { heading: 'BY', value: ({ by }) => by },
-  { heading: 'REASON', value: ({ reason }) => reason },
+  below({ heading: 'REASON', value: ({ reason }) => reason }),
 ];
 
 const MARK: Column<Entry> = {
@@ -142,7 +156,9 @@ async function listKills(api: Api, output: Output): Promise<CommandOutput> {
   const entries = list.entries.map((entry) => ({ ...entry, unmatched: marks.of(entry) }));
   const isMarked = entries.some(({ unmatched }) => unmatched !== undefined);
   const text = tableText(isMarked ? [...COLUMNS, MARK] : COLUMNS, entries);
-  return { value: { ...list, entries }, text };
+  const count = entries.length === 1 ? '1 kill is' : `${entries.length} kills are`;
+  const lead = terminalWidth() === undefined ? '' : `${count} active.\n\n`;
+  return { value: { ...list, entries }, text: lead + text };
 }
 
 const LIFT: CommandSpec = {
@@ -162,7 +178,10 @@ const LIFT: CommandSpec = {
       // Report a no-op, or a misspelled name would look lifted while the target stays killed.
       const wasKilled = value.lifted !== false;
       const nothing = ['lifted', `nothing: ${kind} ${id} was not killed`] as const;
-      return { value, text: factsText(wasKilled ? [place] : [nothing, place]) };
+      const sentence = wasKilled
+        ? `Lifted the kill of ${kind} ${id}.`
+        : `Nothing was lifted: ${kind} ${id} was not killed.`;
+      return { value, text: factsText(wasKilled ? [place] : [nothing, place]), sentence };
     });
   },
 };

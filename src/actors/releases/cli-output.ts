@@ -1,5 +1,5 @@
 import type { Received } from '#cli/api/read-response.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
 import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
 import type { trial, trialDetails } from './schemas.js';
 
@@ -15,7 +15,7 @@ const verdictText = ({ verdict }: Summary): string =>
 
 const TRIALS: readonly Column<Summary>[] = [
   { heading: 'NAME', value: ({ name }) => name },
-  { heading: 'KIND', value: ({ kind }) => kind },
+  minor({ heading: 'KIND', value: ({ kind }) => kind }),
   { heading: 'STATE', value: ({ state }) => words(state) },
   { heading: 'CURRENT', value: ({ current }) => current },
   { heading: 'CANDIDATE', value: ({ candidate }) => candidate },

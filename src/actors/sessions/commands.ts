@@ -5,7 +5,7 @@ import { forKnownUser } from '#cli/api/unknown-user.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandOutput } from '#cli/program/command.js';
-import { type Column, tableText, timeColumn } from '#cli/program/console.js';
+import { below, type Column, minor, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { EXTENSION_SECONDS_MAX, extendedSignIns, revokedSessions, session } from './schemas.js';
 
@@ -15,12 +15,12 @@ type Session = Received<typeof session>;
 const PAGE_LIMIT_MAX = 500;
 
 const COLUMNS: ReadonlyArray<Column<Session>> = [
-  { heading: 'ID', value: ({ id }) => id },
+  below({ heading: 'ID', value: ({ id }) => id }),
   { heading: 'USER', value: ({ user }) => user },
   { heading: 'ROLES', value: ({ roles }) => roles.join(', ') },
-  timeColumn('SIGNED IN', ({ signedInAt }) => signedInAt),
-  timeColumn('LAST USED', ({ lastUsedAt }) => lastUsedAt),
-  timeColumn('ENDS', ({ expiresAt }) => expiresAt),
+  minor(timeColumn('SIGNED IN', ({ signedInAt }) => signedInAt)),
+  minor(timeColumn('LAST USED', ({ lastUsedAt }) => lastUsedAt)),
+  minor(timeColumn('ENDS', ({ expiresAt }) => expiresAt)),
 ];
 
 export const SESSION_COMMANDS: CommandGroup = {

@@ -47,6 +47,10 @@ const AUDIT_TOOLS: AuditTools = {
   withChain,
   handOver: async (...input) => (await import('./backup/signing-keys.js')).handOver(...input),
   runRedo: async (...input) => (await import('./backup/redo/redo.js')).runRedo(...input),
+  loadSentences: async () => {
+    const kinds = Object.entries((await import('#apps/server/modules.js')).AUDIT_EVENT_KINDS);
+    return Object.fromEntries(kinds.map(([kind, { sentence }]) => [kind, sentence]));
+  },
 };
 
 /** Keyed by name, so that a missing module is a compile error. */

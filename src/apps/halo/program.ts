@@ -24,7 +24,7 @@ import {
   OutputClosed,
   type ServerCommand,
 } from '#cli/program/command.js';
-import { applyConsole, type Console, printable } from '#cli/program/console.js';
+import { applyConsole, type Console, paragraphText, printable } from '#cli/program/console.js';
 import {
   EXIT_DONE,
   EXIT_FAILED,
@@ -183,7 +183,8 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
             { ...readApiOptions(common), unusedProxy: unusedProxy(console.environment) },
             output,
           );
-    if (shown) console.out(isJson ? `${JSON.stringify(shown.value)}\n` : shown.text);
+    if (shown)
+      console.out(isJson ? `${JSON.stringify(shown.value)}\n` : readableText(shown, console));
     if (shown?.hasFailed === true) end.exitCode = EXIT_FAILED;
   });
 }
@@ -226,6 +227,10 @@ async function withKeepAlive<T>(work: () => Promise<T>): Promise<T> {
   } finally {
     allowExit();
   }
+}
+
+function readableText({ text, sentence }: CommandOutput, { columns }: Console): string {
+  return sentence === undefined || columns === undefined ? text : paragraphText(sentence);
 }
 
 function outputTo(console: Console, isJson: boolean): Output {

@@ -1,6 +1,6 @@
 /** The overview's problems in `halo status`, so that it gives the same account as the console. */
 import { type Api, ApiError } from '#cli/api/api.js';
-import { LINE_WIDTH, printable, wrappedLines } from '#cli/program/console.js';
+import { LINE_WIDTH, paragraphText, wrappedLines } from '#cli/program/console.js';
 import { isRecord } from '#runtime/json.js';
 
 type Problem = Readonly<Record<string, unknown>>;
@@ -24,10 +24,10 @@ export async function fetchOverview(api: Api): Promise<{ readonly problems: read
   return { problems: [{ code: 'check_failed', severity: 'warning', title, detail, nextStep }] };
 }
 
-/** The first line of each is not wrapped, so that `grep` finds all of it. */
+/** In a pipe, the first line of each is not wrapped, so that `grep` finds all of it. */
 export function problemsText(problems: readonly Problem[]): string {
   const lines = problems.flatMap(({ severity, title, detail, nextStep }) => [
-    printable(`${severity}: ${title}. ${detail}`),
+    paragraphText(`${severity}: ${title}. ${detail}`).trimEnd(),
     ...wrappedLines(String(nextStep), LINE_WIDTH - INDENT.length).map((line) => INDENT + line),
   ]);
   return lines.map((line) => `${line}\n`).join('');

@@ -6,6 +6,8 @@ import type { Console } from './console.js';
 export interface CommandOutput {
   readonly value: unknown;
   readonly text: string;
+  /** Replaces `text` on a terminal. */
+  readonly sentence?: string;
   /** The command ran but its result is negative, so it exits with code 1. */
   readonly hasFailed?: boolean;
 }

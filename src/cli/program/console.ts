@@ -4,6 +4,7 @@ import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { eastAsianWidth } from 'get-east-asian-width';
 import { EXIT_DONE, EXIT_FAILED } from './exit-codes.js';
+import { setTerminalWidth, terminalWidth } from './terminal-width.js';
 
 /** Results go to `out`, everything else to `err`. Tests pass their own implementation. */
 export interface Console {
@@ -13,6 +14,8 @@ export interface Console {
   err(text: string): void;
   /** Whether `err` is a terminal, the only place where progress is shown. Default: false. */
   readonly isTerminal?: boolean;
+  /** The width of `out`. Present only if that is a terminal. */
+  readonly columns?: number;
   /** Prompts the user. Present only at a terminal. */
   readonly confirm?: (question: string) => Promise<boolean>;
   /** Resolves when `out` has drained, or with false if its reader has gone. */
@@ -22,6 +25,10 @@ export interface Console {
 export interface Column<Row> {
   readonly heading: string;
   readonly value: (row: Row) => string;
+  /** A narrow terminal omits it, if each row then fits on one line. */
+  readonly isMinor?: boolean;
+  /** A narrow terminal shows it on a line below its row. For wide values in long lists. */
+  readonly isBelow?: boolean;
 }
 
 /** Write errors of a pipe, terminal or socket whose reader has gone. */
@@ -50,6 +57,8 @@ export function processConsole(): Console {
     },
     err: (text) => void process.stderr.write(text),
     isTerminal: process.stderr.isTTY === true,
+    // A terminal without a size reports 0.
+    ...(process.stdout.isTTY ? { columns: process.stdout.columns || LINE_WIDTH } : {}),
     drained: () => drained,
     ...(isatty(0) && isatty(2) ? { confirm } : {}),
   };
@@ -67,10 +76,11 @@ async function confirm(question: string): Promise<boolean> {
 }
 
 /**
- * Makes the command throw instead of exiting, write to `console`, and redact the credentials of
- * URLs in its error messages.
+ * Makes the command throw instead of exiting, write to `console` at its width, and redact the
+ * credentials of URLs in its error messages.
  */
 export function applyConsole(command: Command, console: Console): Command {
+  setTerminalWidth(console.columns);
   return command
     .exitOverride()
     .configureOutput({
@@ -96,7 +106,52 @@ export function withoutCredentials(text: string): string {
 
 const GAP = '  ';
 
+export function below<Row>(column: Column<Row>): Column<Row> {
+  return { ...column, isBelow: true };
+}
+
+export function minor<Row>(column: Column<Row>): Column<Row> {
+  return { ...column, isMinor: true };
+}
+
+/**
+ * On a terminal that is too narrow, omits empty columns and then minor ones, from the right. If
+ * that is not enough, each row becomes a block with all of its values. No value is ever cut.
+ */
 export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
+  const most = terminalWidth();
+  if (most === undefined || rows.length === 0 || tableWidth(columns, rows) <= most) {
+    return gridText(columns, rows);
+  }
+  const filled = columns.filter(({ value }) => rows.some((row) => value(row) !== ''));
+  const shown = filled.filter(({ isBelow }) => !isBelow);
+  const moved = filled.filter(({ isBelow }) => isBelow);
+  const omitted: string[] = [];
+  while (tableWidth(shown, rows) > most) {
+    const last = shown.findLastIndex(({ isMinor }) => isMinor);
+    if (last === -1) return rows.map((row) => blockText(factsOfRow(filled, row))).join('\n');
+    omitted.unshift(...shown.splice(last, 1).map(({ heading }) => heading));
+  }
+  const note = `A wider terminal or a pipe also shows ${omitted.join(', ')}.`;
+  const [headings, ...lines] = gridText(shown, rows).split('\n');
+  const body = rows.map((row, at) => {
+    const facts = factsOfRow(moved, row).filter(([, value]) => value !== '');
+    return `${lines[at]}\n${blockText(facts.map(([name, value]) => [GAP + name, value]))}`;
+  });
+  const footer = omitted.length === 0 ? '' : `\n${paragraphText(note)}`;
+  return `${headings}\n${body.join('')}${footer}`;
+}
+
+/** Includes the gap that follows the column. */
+function columnWidth<Row>({ heading, value }: Column<Row>, rows: readonly Row[]): number {
+  return GAP.length + rows.reduce((most, row) => Math.max(most, width(value(row))), width(heading));
+}
+
+function tableWidth<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): number {
+  return columns.reduce((sum, column) => sum + columnWidth(column, rows), -GAP.length);
+}
+
+function gridText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
   const lines = [
     columns.map((column) => column.heading),
     ...rows.map((row) => columns.map((column) => printable(column.value(row)))),
@@ -105,7 +160,9 @@ export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readon
   return lines.map((line) => `${alignLine(line, widths)}\n`).join('');
 }
 
-export function factsText(facts: ReadonlyArray<readonly [name: string, value: string]>): string {
+type Facts = ReadonlyArray<readonly [name: string, value: string]>;
+
+export function factsText(facts: Facts): string {
   const widest = Math.max(...facts.map(([name]) => width(name)));
   return facts
     .map(([name, value]) => `${alignLine([name, printable(value)], [widest])}\n`)
@@ -117,18 +174,42 @@ export const LINE_WIDTH = 80;
 
 /** Breaks text at spaces. A word that is longer than `most`, such as a URL, stays whole. */
 export function wrappedLines(text: string, most = LINE_WIDTH): string[] {
-  const line = new RegExp(`\\S.{0,${most - 1}}(?= |$)|\\S+`, 'g');
-  return printable(text).match(line) ?? [];
+  const lines: string[] = [];
+  let free = 0;
+  for (const spaced of printable(text)
+    .trim()
+    .match(/ *[^ ]+/g) ?? []) {
+    free -= width(spaced);
+    if (lines.length > 0 && free >= 0) {
+      lines[lines.length - 1] += spaced;
+    } else {
+      const word = spaced.trimStart();
+      lines.push(word);
+      free = most - width(word);
+    }
+  }
+  return lines;
 }
 
 /** Like `factsText`, but a long value continues on the next lines. */
-export function wrappedFactsText(facts: Parameters<typeof factsText>[0]): string {
-  const most = LINE_WIDTH - GAP.length - Math.max(...facts.map(([name]) => width(name)));
+export function wrappedFactsText(facts: Facts, lineWidth = LINE_WIDTH): string {
+  const most = lineWidth - GAP.length - Math.max(...facts.map(([name]) => width(name)));
   return factsText(
     facts.flatMap(([name, value]) =>
       wrappedLines(value, most).map((line, at) => [at === 0 ? name : '', line] as const),
     ),
   );
+}
+
+/** Like `factsText`, but a terminal gets wrapped values. Not for commands that users copy. */
+export function blockText(facts: Facts): string {
+  const most = terminalWidth();
+  return most === undefined ? factsText(facts) : wrappedFactsText(facts, most);
+}
+
+/** One line, which is wrapped on a terminal. */
+export function paragraphText(text: string): string {
+  return `${wrappedLines(text, terminalWidth() ?? Number.POSITIVE_INFINITY).join('\n')}\n`;
 }
 
 /**
@@ -140,14 +221,14 @@ export function fittedTableText<Row>(
   columns: ReadonlyArray<Column<Row>>,
   rows: readonly Row[],
 ): string {
-  const widthOf = ({ heading, value }: Column<Row>): number =>
-    GAP.length + rows.reduce((most, row) => Math.max(most, width(value(row))), width(heading));
-  const free = keys.reduce((left, key) => left - widthOf(key), LINE_WIDTH + GAP.length);
+  const free = keys.reduce((left, key) => left - columnWidth(key, rows), LINE_WIDTH + GAP.length);
   const parts: Column<Row>[][] = [];
   let left = 0;
   for (const column of columns) {
-    const needed = widthOf(column);
-    if (needed > free) return rows.map((row) => rowFacts([...keys, ...columns], row)).join('\n');
+    const needed = columnWidth(column, rows);
+    if (needed > free) {
+      return rows.map((row) => blockText(factsOfRow([...keys, ...columns], row))).join('\n');
+    }
     if (needed > left) {
       parts.push([...keys]);
       left = free;
@@ -158,8 +239,11 @@ export function fittedTableText<Row>(
   return parts.map((part) => tableText(part, rows)).join('\n');
 }
 
-function rowFacts<Row>(columns: ReadonlyArray<Column<Row>>, row: Row): string {
-  return factsText(columns.map(({ heading, value }) => [heading.toLowerCase(), value(row)]));
+export function factsOfRow<Row>(columns: ReadonlyArray<Column<Row>>, row: Row): Facts {
+  return columns.map(({ heading, value }) => [
+    heading.toLowerCase().replace('(utc)', '(UTC)'),
+    value(row),
+  ]);
 }
 
 /** Replaces control and format characters, so that server text cannot control the terminal. */

@@ -3,6 +3,7 @@ import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
+import { runHalo } from '#apps/halo/program.js';
 import { runHalod } from '#apps/halod/program.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
@@ -13,6 +14,44 @@ const PROGRAM = fileURLToPath(new URL('../../../src/cli/halo-server.js', import.
 const AGENT = 'runaway-refactor';
 
 type Get = (path: string) => Promise<any>;
+
+const LISTINGS = [
+  'approvals',
+  'audit tail',
+  'budget holds',
+  'budget list',
+  'calls',
+  'devices list',
+  'exception list',
+  'exp list',
+  'finding list',
+  'fleet list',
+  'gateway list',
+  'gateway processes',
+  'key list',
+  'kill list',
+  'leader',
+  'mandate list',
+  'profile status',
+  'request list',
+  'session list',
+  'spend',
+  'status',
+  'teams',
+  'user list',
+];
+
+async function testListings(t: Test, url: string, tokenFile: string): Promise<void> {
+  for (const listing of LISTINGS) {
+    const { exitCode, out } = await runInProcess(
+      (args, console) => runHalo(args, { ...console, columns: 80 }),
+      [...listing.split(' '), '--url', url, '--token-file', tokenFile],
+    );
+    t.strictSame([exitCode, out.match(/.{81,}/g)], [0, null], `halo ${listing} fits a terminal`);
+    if (listing === 'approvals') t.match(out, /amountUsd: 8400/);
+    if (listing === 'devices list') t.match(out, /dev_[\w-]{36}/);
+  }
+}
 
 async function testSamples(t: Test, get: Get, getAsEmployee: Get): Promise<void> {
   await t.test('every unrevoked device reports its agents, and some leave a gap', async (t) => {
@@ -101,6 +140,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   t.match(screen, /^ {2}admin \(.*\n {2}http/m, 'the admin’s link is on a screen of 80 by 24');
   const [, state = '', event = ''] =
     /halod hook claude-code --state-dir (\S+) < (\S+)/.exec(demo.output) ?? [];
+  await testListings(t, demo.url, join(dirname(state), 'admin-token'));
   const hook = runInProcess(
     (args, console) => runHalod(args, console, { input: () => createReadStream(event) }),
     ['hook', 'claude-code', '--state-dir', state],

@@ -26,6 +26,7 @@ import { DAY_MS } from '#runtime/time/units.js';
 import { acceptedLosses, statementRecord } from '../schemas.js';
 import { exportAudit, fileSink } from './export-command.js';
 import { FILTER_OPTIONS, filterOf, PERIOD_OPTIONS, periodOf } from './filter-options.js';
+import type { LoadSentences } from './record-text.js';
 import { type RunRedo, redoCommand } from './redo-command.js';
 import { type AuditSource, type Fields, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
@@ -51,6 +52,7 @@ export interface AuditTools {
   readonly withChain: WithChain;
   readonly handOver: HandOver;
   readonly runRedo: RunRedo;
+  readonly loadSentences: LoadSentences;
 }
 
 /** Up to the server's maximum page size. */
@@ -59,7 +61,7 @@ const TAIL_DEFAULT = '10';
 /** Up to a day. To follow for longer, omit `--for`. */
 const FOLLOW_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 
-const tailCommand = (withChain: WithChain): CommandSpec => ({
+const tailCommand = (withChain: WithChain, loadSentences: LoadSentences): CommandSpec => ({
   usage: 'tail',
   description: 'Show the newest audit records, oldest first; with --json, one per line',
   options: [
@@ -82,7 +84,7 @@ const tailCommand = (withChain: WithChain): CommandSpec => ({
         const { filter } = request;
         const principal = filter.principal && (await resolveEntity(api, filter.principal, output));
         const resolved = { ...request, filter: principal ? { ...filter, principal } : filter };
-        return tailAudit(serverSource(api), resolved, output, systemClock);
+        return tailAudit(serverSource(api), resolved, output, systemClock, loadSentences);
       };
     }
     if ('dataDir' in where && request.followMs !== undefined) {
@@ -92,7 +94,7 @@ const tailCommand = (withChain: WithChain): CommandSpec => ({
     }
     return new Offline((output) =>
       withChain(where, undefined, output, (chain) =>
-        tailAudit(chain, request, output, systemClock),
+        tailAudit(chain, request, output, systemClock, loadSentences),
       ),
     );
   },
@@ -245,14 +247,14 @@ const ROTATE: CommandSpec = {
 
 /** `others` are the commands that other modules add to the group. */
 export function auditCommands(
-  { withChain, handOver, runRedo }: AuditTools,
+  { withChain, handOver, runRedo, loadSentences }: AuditTools,
   others: readonly CommandSpec[],
 ): CommandGroup {
   return {
     name: 'audit',
     description: 'Read, export and verify the audit log; manage its checkpoints and keys',
     commands: [
-      tailCommand(withChain),
+      tailCommand(withChain, loadSentences),
       exportCommand(withChain),
       ...others,
       CHECKPOINT,

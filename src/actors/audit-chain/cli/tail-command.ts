@@ -1,14 +1,14 @@
 import { summaryText } from '#audit/summaries/summary-text.js';
-import { ApiError, textOf } from '#cli/api/api.js';
+import { ApiError } from '#cli/api/api.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { ProgressLine } from '#cli/program/progress-line.js';
 import { CodedError } from '#runtime/failure.js';
-import { isRecord } from '#runtime/json.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { joinOmissions, type OmissionBody, omissionText } from '../reading/omissions.js';
 import { CALL_FILTERS, type RecordFilter } from './filter-options.js';
+import { chooseRecordText, type LoadSentences, type RecordText } from './record-text.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';
 
 export interface TailRequest {
@@ -27,11 +27,18 @@ export async function tailAudit(
   { lines, filter, followMs }: TailRequest,
   output: Output,
   clock: Clock,
+  loadSentences: LoadSentences,
 ): Promise<undefined> {
+  const recordText = await chooseRecordText(output.isJson, loadSentences);
   const bar = output.isTerminal ? new ProgressLine(output, 'Searching the archives: ') : undefined;
   const newest = await readNewest(source, { lines, filter }, bar).finally(() => bar?.clear());
   const isAboutCalls = CALL_FILTERS.some((name) => filter[name] !== undefined);
-  await showAll([...newest.items].reverse(), output, isAboutCalls ? newest.summaries : []);
+  await showAll(
+    [...newest.items].reverse(),
+    output,
+    recordText,
+    isAboutCalls ? newest.summaries : [],
+  );
   if (newest.warning !== undefined) output.err(`halo: warning: ${printable(newest.warning)}\n`);
   for (const omission of newest.omitted ?? []) {
     output.err(`halo: warning: not searched: ${printable(omissionText(omission))}\n`);
@@ -42,7 +49,7 @@ export async function tailAudit(
   try {
     for (let after = nextAfter(newest, -1); clock.monotonicMs() < endMs; ) {
       await delay(clock, Math.min(FOLLOW_PERIOD_MS, Math.max(0, endMs - clock.monotonicMs())));
-      after = await showNew(source, { after, filter }, output);
+      after = await showNew(source, { after, filter }, output, recordText);
     }
   } finally {
     release();
@@ -87,12 +94,13 @@ async function showNew(
   source: AuditSource,
   query: PageQuery & { readonly after: number },
   output: Output,
+  recordText: RecordText,
 ): Promise<number> {
   let { after } = query;
   try {
     for (;;) {
       const page = await source.page({ ...query, after });
-      await showAll(page.items, output);
+      await showAll(page.items, output, recordText);
       after = page.next ?? nextAfter(page, after);
       if (page.next === undefined) return after;
     }
@@ -118,33 +126,11 @@ function nextAfter({ items, headSeq }: Page, before: number): number {
 async function showAll(
   records: readonly Fields[],
   output: Output,
+  recordText: RecordText,
   summaries: Page['summaries'] = [],
 ): Promise<void> {
   for (const record of records) {
     const summary = summaries.find(({ ref }) => ref === record['ref']);
-    if (output.isJson) await output.write(`${JSON.stringify(record)}\n`);
-    else await output.write(summary ? callLines(record, summaryText(summary)) : lineOf(record));
+    await output.write(recordText(record, summary && summaryText(summary)));
   }
-}
-
-/** A decision's data fills a dozen lines of a terminal, and hides who made the call. */
-function callLines({ seq, at, data }: Fields, summary: string): string {
-  const { decision, principal, caller } = isRecord(data) ? data : ({} as Fields);
-  const name = isRecord(principal) ? textOf(principal['id']) : undefined;
-  const user = isRecord(caller) ? textOf(caller['user']) : undefined;
-  const who = user === undefined || user === name ? name : `${name} for ${user}`;
-  const words = [String(seq).padStart(8), textOf(at), textOf(decision), who];
-  return `${printable(words.join('  '))}\n${' '.repeat(10)}${printable(summary)}\n`;
-}
-
-function lineOf({ seq, at, kind, by, data }: Fields): string {
-  const who = isRecord(by) ? `${String(by['type'])} ${String(by['id'])}` : '';
-  const words = [
-    String(seq).padStart(8),
-    textOf(at) ?? '',
-    textOf(kind) ?? 'damaged',
-    who,
-    JSON.stringify(data ?? null),
-  ];
-  return `${printable(words.join('  '))}\n`;
 }

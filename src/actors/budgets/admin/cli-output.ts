@@ -3,7 +3,7 @@ import { resolveDevice } from '#cli/api/device-name.js';
 import { fetchItems } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
-import { type Column, factsText, tableText } from '#cli/program/console.js';
+import { type Column, factsText, minor, tableText } from '#cli/program/console.js';
 import { dollarsText } from '#runtime/text/dollars.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
 
@@ -33,7 +33,7 @@ const BUDGETS = [
 const subjectColumns = (unit: string | undefined): Column<Row>[] => [
   cell('SUBJECT'),
   ...['USED', 'HELD', 'LIMIT'].map((heading) => amountCell(heading, unit)),
-  cell('NEXT RESET', 'resetAt'),
+  minor(cell('NEXT RESET', 'resetAt')),
 ];
 const slotColumns = (unit: string | undefined): Column<Row>[] => [
   cell('FROM'),

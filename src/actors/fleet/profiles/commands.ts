@@ -1,7 +1,7 @@
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
 import { fixedDollars } from '#runtime/text/dollars.js';
 import { fleetProfiles, userProfiles } from './schemas.js';
 
@@ -26,8 +26,8 @@ const DEVICES: ReadonlyArray<Column<Summary['items'][number]>> = [
   { heading: 'USER', value: ({ user }) => user },
   { heading: 'STATE', value: ({ state }) => state },
   { heading: 'HAS', value: ({ version }) => version ?? '-' },
-  { heading: 'ASSIGNED', value: ({ assigned }) => assigned ?? '-' },
-  timeColumn('REPORTED', ({ reportedAt }) => reportedAt),
+  minor({ heading: 'ASSIGNED', value: ({ assigned }) => assigned ?? '-' }),
+  minor(timeColumn('REPORTED', ({ reportedAt }) => reportedAt)),
   {
     heading: 'REASON',
     value: ({ problem, exclusions }) => [problem ?? [], exclusions].flat().join(' '),

@@ -1,6 +1,13 @@
 import { type Api, ApiError } from '#cli/api/api.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, factsText, printable, tableText } from '#cli/program/console.js';
+import {
+  below,
+  type Column,
+  factsText,
+  minor,
+  printable,
+  tableText,
+} from '#cli/program/console.js';
 import { shortId } from '../../kill-list/ack-status.js';
 import { allGateways } from '../cli-output.js';
 
@@ -21,9 +28,9 @@ export async function listProcesses(api: Api): Promise<CommandOutput> {
   const columns: ReadonlyArray<Column<(typeof items)[number]>> = [
     { heading: 'PROCESS', value: ({ id }) => shortId(id) },
     { heading: 'GATEWAY', value: ({ name }) => name },
-    { heading: 'HOST', value: ({ host }) => host },
+    below({ heading: 'HOST', value: ({ host }) => host }),
     { heading: 'CONFIG', value: ({ revision = '-' }) => revision.slice(0, REVISION_SHOWN) },
-    { heading: 'VERSION', value: ({ ackVersion }) => String(ackVersion ?? '-') },
+    minor({ heading: 'VERSION', value: ({ ackVersion }) => String(ackVersion ?? '-') }),
     {
       heading: 'STATE',
       value: ({ connected, ackVersion = 0 }) => {

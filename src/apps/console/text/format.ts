@@ -1,6 +1,9 @@
 /** Display formats for amounts, durations and names. */
 
 import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
+import { sentenceCase } from '#runtime/text/sentence-case.js';
+
+export { sentenceCase };
 
 export type Unit = 'microusd' | 'tokens' | 'requests';
 
@@ -63,9 +66,4 @@ export function period(name: string): string {
   const [, count, letter = ''] = /^(\d+)([dhms])$/.exec(name) ?? [];
   const size = SPANS.find(([unit]) => unit.charAt(0) === letter)?.[1];
   return size === undefined ? `per ${name}` : `in any ${duration(Number(count) * size)}`;
-}
-
-/** Turns an identifier such as `needs_approval` into `Needs approval`. */
-export function sentenceCase(name: string): string {
-  return name.charAt(0).toUpperCase() + name.slice(1).replace(/[_.-]/g, ' ');
 }

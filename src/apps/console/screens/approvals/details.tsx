@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { commandOf, type Inputs, linesOf } from '#actors/decisions/approval-lines.js';
 import { visibleText } from '#runtime/text/invisible.js';
 import { asApiError, mutate, path } from '../../api/client.js';
 import type { PendingDecision } from '../../api/types.js';
@@ -9,7 +10,6 @@ import { randomKey } from '../../clock.js';
 import { Code, Facts, Json, Named, Notice } from '../../components/layout.js';
 import { Summary } from '../call-summary.js';
 import { callerFacts } from './caller.js';
-import { commandOf, type Inputs, linesOf } from './summary.js';
 
 export type ApprovalRequest = Inputs &
   Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'> &

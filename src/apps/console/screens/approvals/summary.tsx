@@ -1,42 +1,13 @@
 /** A held call in a few lines. My access shows these too, without the code that decides on one. */
 
 import type { VNode } from 'preact';
-import { visibleJson } from '#runtime/text/invisible.js';
+import { linesOf } from '#actors/decisions/approval-lines.js';
 import { useSession } from '../../api/session.js';
 import type { PendingDecision } from '../../api/types.js';
 import { Named } from '../../components/layout.js';
 import { recordHref } from '../audit/feature.js';
 import { Summary } from '../call-summary.js';
 import { callerSummary } from './caller.js';
-
-const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace', 'targets', 'destinations'];
-
-export type Inputs = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
-
-export function commandOf(action: string, { arguments: given }: Inputs): string | undefined {
-  const command = given?.['command'];
-  return action === 'shell:run' && typeof command === 'string' ? command : undefined;
-}
-
-/** The arguments, then the facts that add to them, each as `name: value`. */
-export function linesOf(action: string, inputs: Inputs): string[] {
-  const { arguments: given, context, resourceAttributes } = inputs;
-  // Apart from its targets, a command's context follows from its text and its directory.
-  const isCommand = commandOf(action, inputs) !== undefined;
-  const targets = Object.entries(context ?? {}).filter(([name]) => TARGETS.includes(name));
-  const all = [resourceAttributes, isCommand ? Object.fromEntries(targets) : context].flatMap(
-    (one) => Object.entries(one ?? {}),
-  );
-  // `context.arguments` only repeats some of a tool call's arguments.
-  const facts = all.filter(([name]) => !given || name !== 'arguments');
-  return [...Object.entries(given ?? {}), ...facts].map(
-    ([name, value]) => `${unquoted(name)}: ${unquoted(value)}`,
-  );
-}
-
-function unquoted(value: unknown): string {
-  return visibleJson(value).replace(/^"(.*)"$/, '$1');
-}
 
 export function summaryOf(decision: PendingDecision): string {
   const details = linesOf(decision.action, decision);

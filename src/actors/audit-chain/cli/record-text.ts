@@ -1,0 +1,66 @@
+/**
+ * How `halo audit tail` prints a record: as a sentence on a terminal, and with its data elsewhere.
+ */
+import { fieldOf, type Sentences, sentenceParts } from '#audit/summaries/sentences.js';
+import { textOf } from '#cli/api/api.js';
+import { blockText, printable } from '#cli/program/console.js';
+import { terminalWidth } from '#cli/program/terminal-width.js';
+import { isRecord } from '#runtime/json.js';
+import type { Fields } from './source.js';
+
+export type LoadSentences = () => Promise<Sentences>;
+export type RecordText = (record: Fields, summary: string | undefined) => string;
+
+export async function chooseRecordText(isJson: boolean, load: LoadSentences): Promise<RecordText> {
+  if (isJson) return (record) => `${JSON.stringify(record)}\n`;
+  if (terminalWidth() === undefined) {
+    return (record, summary) =>
+      summary === undefined ? lineOf(record) : callLines(record, summary);
+  }
+  const sentences = await load();
+  return (record, summary) => sentenceLines(record, sentences, summary);
+}
+
+function sentenceLines(
+  { seq, at, kind, by, data }: Fields,
+  sentences: Sentences,
+  summary = '',
+): string {
+  const record = {
+    kind: textOf(kind),
+    by: isRecord(by) ? { type: String(by['type']), id: String(by['id']) } : undefined,
+    data: isRecord(data) ? data : undefined,
+  };
+  const time = textOf(at)?.replace(/\.\d+/, '') ?? '';
+  const reason = fieldOf(record, 'reason');
+  return blockText([
+    [
+      printable(`${String(seq).padStart(6)}  ${time}`),
+      `${sentenceParts(record, sentences).join('')}.`,
+    ],
+    ['', reason && `Reason: ${reason}`],
+    ['', summary],
+  ]);
+}
+
+/** A decision's data fills a dozen lines of a terminal, and hides who made the call. */
+function callLines({ seq, at, data }: Fields, summary: string): string {
+  const { decision, principal, caller } = isRecord(data) ? data : ({} as Fields);
+  const name = isRecord(principal) ? textOf(principal['id']) : undefined;
+  const user = isRecord(caller) ? textOf(caller['user']) : undefined;
+  const who = user === undefined || user === name ? name : `${name} for ${user}`;
+  const words = [String(seq).padStart(8), textOf(at), textOf(decision), who];
+  return `${printable(words.join('  '))}\n${' '.repeat(10)}${printable(summary)}\n`;
+}
+
+function lineOf({ seq, at, kind, by, data }: Fields): string {
+  const who = isRecord(by) ? `${String(by['type'])} ${String(by['id'])}` : '';
+  const words = [
+    String(seq).padStart(8),
+    textOf(at) ?? '',
+    textOf(kind) ?? 'damaged',
+    who,
+    JSON.stringify(data ?? null),
+  ];
+  return `${printable(words.join('  '))}\n`;
+}

@@ -1,0 +1,65 @@
+/** Audit records as sentences. A kind that no module declares is shown by its name. */
+import { sentenceCase } from '#runtime/text/sentence-case.js';
+
+/** The `sentence` that each module declares, by kind of event. */
+export type Sentences = Readonly<Record<string, string>>;
+
+interface Entity {
+  readonly type: string;
+  readonly id: string;
+}
+
+interface AuditRecord {
+  readonly kind?: string | undefined;
+  readonly by?: Entity | undefined;
+  readonly data?: Readonly<Record<string, unknown>> | undefined;
+}
+
+const DECIDED: Readonly<Record<string, string>> = {
+  allow: '{principal.id} was allowed {action} on {resource.id}',
+  deny: '{principal.id} was denied {action} on {resource.id}',
+  needs_approval: '{principal.id} needed approval for {action} on {resource.id}',
+};
+
+/** The initiator of a change, worded as the subject of a sentence. */
+export function initiator(by: Entity | undefined): string {
+  if (by === undefined || by.type === 'server') return 'Halos';
+  if (by.type === 'user') return by.id;
+  if (by.type === 'device' || by.type === 'gateway') return `A ${by.type}`;
+  const type = { admin: 'Admin token', 'directory-service': 'SCIM client' }[by.type];
+  return `${type ?? sentenceCase(by.type)} ${by.id}`;
+}
+
+/** The field at a dotted path, as text; empty if it is missing. */
+export function fieldOf({ data }: Pick<AuditRecord, 'data'>, dotted: string): string {
+  let value: unknown = data;
+  for (const name of dotted.split('.')) value = (value as AuditRecord['data'])?.[name];
+  if (value === undefined || value === null) return '';
+  return Array.isArray(value) ? value.join(', ') : String(value);
+}
+
+function templateOf(kind: string, record: AuditRecord, sentences: Sentences): string {
+  const general = sentences[kind] ?? sentenceCase(kind.replace(/^chain/, 'audit log'));
+  // Events of release 1.4 have only the ID of an API key.
+  if (fieldOf(record, 'label')) return general.replace('{subject}', '{label}');
+  if (kind !== 'decision.made') return general;
+  const template = DECIDED[fieldOf(record, 'decision')] ?? general;
+  return fieldOf(record, 'caller.agent') && fieldOf(record, 'caller.user')
+    ? template.replace('{principal.id}', '{principal.id}, acting for {caller.user},')
+    : template;
+}
+
+/** The sentence in parts. Those at odd positions are names, which views emphasize. */
+export function sentenceParts(record: AuditRecord, sentences: Sentences): string[] {
+  const { kind } = record;
+  if (kind === undefined) return ['This record is damaged'];
+  const parts = templateOf(kind, record, sentences)
+    .replace(/\{(kind|target\.kind)\}/g, (_all, name: string) =>
+      fieldOf(record, name).replace(/[{}]/g, ''),
+    )
+    .split(/\{([\w.]+)\}/);
+  return parts.map((part, at) => {
+    if (at % 2 === 0) return part;
+    return part === 'by' ? initiator(record.by) : fieldOf(record, part);
+  });
+}
