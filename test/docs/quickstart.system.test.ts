@@ -2,11 +2,11 @@
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
-
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import { CHECKOUT_PATH } from './checkout-path.js';
@@ -147,7 +147,8 @@ t.test(
   },
 );
 
-t.test('the first commands of the quickstart print what it shows', unless('script'), async (t) => {
+t.test('the first commands of the quickstart print what it shows', async (t) => {
+  if (!requirePrograms(t, 'script')) return;
   const cwd = t.testdir({});
   const program = join(COMPILED, 'src/cli/halo-server.js');
   const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
