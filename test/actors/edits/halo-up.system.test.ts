@@ -109,6 +109,23 @@ t.test('a preview names the consequences', async (t) => {
   matches(t, await consequences({ hooks: { mode: 'enforce' } }), /hooks will deny/);
 });
 
+t.test('a budget’s preview names misspelled models and the new limits of teams', async (t) => {
+  const teamLimits = [
+    { team: 'engineering', limit: null },
+    { team: 'outside', limit: 5_000_000 },
+  ];
+  const models = ['Opus', 'claude-haiku-*'];
+  const text = await consequences({
+    budget: { action: 'update', name: 'spend', teamLimits, models },
+  });
+  matches(t, text, containing('engineering ($100.00), outside ($5.00).'));
+  matches(t, text, containing('No gateway lists a model that matches: Opus.'));
+});
+
+t.test('removing a team with a limit of its own says what to do first', async (t) => {
+  matches(t, await apply(team('remove', 'engineering')), { detail: /First clear.*: spend/ });
+});
+
 t.test('an invalid policy and a newly failing test block a change', async (t) => {
   const before = setup.read(TEAMS);
   for (const [change, detail] of [

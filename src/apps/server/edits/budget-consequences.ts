@@ -11,6 +11,7 @@ import { keyLabel } from '#identity/api-keys.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { naming } from './known-users.js';
+import { unmatchedModels } from './unmatched-models.js';
 
 /** The subjects with the highest usage. */
 const COMPARED_MAX = 1_000;
@@ -38,6 +39,11 @@ export async function budgetConsequences(
     const over = await exhaustedBy(ask, next, clock.wallMs());
     found.push(...naming('Already at or over the new limit, and so denied', over));
   }
+  if (next !== undefined) found.push(...naming('New limits of teams', newTeamLimits(old, next)));
+  if (next?.models !== undefined && next.models.join() !== old?.models?.join()) {
+    found.push(...naming('It counts and limits only calls to these models', next.models));
+    found.push(...(await unmatchedModels(ask, next.models)));
+  }
   if (budgetOfKey(before.values()) !== undefined && budgetOfKey(after.values()) === undefined) {
     const keys = (await ask(apiKeys).limited()).map(keyLabel);
     found.push(...naming('No budget will enforce the limits of these API keys', keys));
@@ -47,6 +53,14 @@ export async function budgetConsequences(
     found.push(`No budget per user covers all models, so a caller with no ${needed} is denied.`);
   }
   return found;
+}
+
+/** A team that loses its own limit gets the default, which can be much higher. */
+function newTeamLimits(old: Budget | undefined, { teamLimits, limit, unit }: Budget): string[] {
+  const teams = new Set([...(old?.teamLimits?.keys() ?? []), ...(teamLimits?.keys() ?? [])]);
+  return [...teams]
+    .filter((team) => old?.teamLimits?.get(team) !== teamLimits?.get(team))
+    .map((team) => `${team} (${roundedText(teamLimits?.get(team) ?? limit, unit)})`);
 }
 
 /** The users whose paying team changes, each with the new one. */

@@ -26,7 +26,8 @@ function versionsOf<Settings>(
 
 /** Any of these blocks the change. */
 export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly string[]> {
-  const { role } = plan.checked.change;
+  const { role, team } = plan.checked.change;
+  if (team?.action === 'remove') return [...remainingLimits(plan, team.name), ...plan.errors];
   if (plan.errors.length > 0 || role?.role !== 'admin' || role.action !== 'remove')
     return plan.errors;
   const [, after] = versionsOf(plan, rolesFile);
@@ -39,6 +40,16 @@ export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly strin
   return [
     'No active user who has signed in would be an administrator. Grant the role to one first.',
   ];
+}
+
+/** The validator reports only that the team is missing, and not what to do about it. */
+function remainingLimits(plan: EditPlan, team: string): string[] {
+  const [budgets] = versionsOf(plan, budgetsFile);
+  const limiting = [...budgets.values()].filter(({ teamLimits }) => teamLimits?.has(team));
+  return naming(
+    'First clear the team’s own limit, under Limits on its page, in these budgets',
+    limiting.map(({ name }) => name),
+  );
 }
 
 /** A name in the file may be misspelled. */

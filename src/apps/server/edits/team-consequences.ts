@@ -1,13 +1,12 @@
 import { agents } from '#actors/agents/contract.js';
-import { catalogs } from '#actors/catalog/contract.js';
 import type { TeamChange } from '#actors/edits/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
-import { coversModel } from '#client/admissions/hold-plan.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Team, Teams } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { limitsWithPayers } from './budget-consequences.js';
 import { knownUsers, naming } from './known-users.js';
+import { unmatchedModels } from './unmatched-models.js';
 
 export async function teamConsequences(
   context: RouteContext,
@@ -67,15 +66,9 @@ async function modelConsequences(
 ): Promise<string[]> {
   if (next === undefined) return old ? ['The team no longer limits its members’ models.'] : [];
   if (old?.join() === next.join()) return [];
-  const served = (await ask(catalogs).list()).flatMap(({ models }) =>
-    models.map(({ name }) => name),
-  );
-  const unmatched = next.filter(
-    (one) => served.length > 0 && !served.some((name) => coversModel(one, name)),
-  );
   return [
     ...naming('Its members can call only these models', next),
-    ...naming('No gateway lists a model that matches', unmatched),
+    ...(await unmatchedModels(ask, next)),
   ];
 }
 

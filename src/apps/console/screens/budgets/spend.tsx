@@ -52,7 +52,7 @@ export function SubjectSpend({
   const budgets = isCovered ? ofKind : [...ofKind, ...all.filter((one) => !subjectKind(one))];
   if (budgets.length === 0) return null;
   return (
-    <Card title="Limits">
+    <Card title="Budget usage">
       <ul class="list">
         {budgets.map((budget) => (
           <Line key={budget.name} budget={budget} subject={subject} kind={kind} />

@@ -32,8 +32,8 @@ const COLUMNS: readonly Column<Team>[] = [
     ),
   ],
   ['Status', statusBadge],
-  ['Members of the groups', ({ groups }) => <Tags names={groups} />],
-  ['Further users', ({ users }) => <Tags names={users} />],
+  ['Groups', ({ groups }) => <Tags names={groups} />],
+  ['Users', ({ users }) => <Tags names={users} />],
   ['Agents', ({ agents }) => <Tags names={agents} />],
   ['Actions', ({ name }) => <KillToggle kind="team" id={name} />, 'actions'],
 ];
@@ -79,8 +79,8 @@ function Members({ team }: { readonly team: Team }): VNode {
     <div class="pad">
       <Facts
         of={{
-          'Members of the groups': <Tags names={groups} />,
-          'Further users': <Tags names={users} />,
+          Groups: <Tags names={groups} />,
+          Users: <Tags names={users} />,
           Agents: <Tags names={agents} />,
           Leads: <Tags names={leads} />,
           Models: models ? <Tags names={models} /> : 'All',
