@@ -1,15 +1,14 @@
-/** The rollback table of docs/operations/upgrade.md, against the programs of release 1.1. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** The rollback table of docs/operations/upgrade-older.md, against the programs of release 1.1. */
+import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { RELEASE_1_1, testWithRelease } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
+import { UPGRADE_NOTES } from './upgrade-notes.js';
 
 /** A return to 1.1 also needs the steps for each later release. */
-const [TABLE = ''] =
-  /\n## From .*?to 1\.1\.0:\n.*?\n## /s.exec(readFileSync('docs/operations/upgrade.md', 'utf8')) ??
-  [];
+const [TABLE = ''] = /\n## From .*?to 1\.1\.0:\n.*?\n## /s.exec(UPGRADE_NOTES) ?? [];
 
 const CHECKS = {
   policy: ['halo', 'policy', 'check', 'halos/policy'],

@@ -1,5 +1,4 @@
 /** The upgrade page's steps for a return to a recent release, against that release's programs. */
-import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import {
@@ -10,13 +9,14 @@ import {
 } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
-
-const PAGE = readFileSync('docs/operations/upgrade.md', 'utf8');
+import { UPGRADE_NOTES } from './upgrade-notes.js';
 
 /** A return to a release also needs the steps for each later one, whose sections come first. */
 function notesSince(version: string): string {
   return (
-    new RegExp(`(?=\\n## From ).*?\\n## From ${version}\\n.*?\\n## `, 's').exec(PAGE)?.[0] ?? ''
+    new RegExp(`(?=\\n## From ).*?\\n## From ${version}\\n.*?\\n## `, 's').exec(
+      UPGRADE_NOTES,
+    )?.[0] ?? ''
   );
 }
 
