@@ -13,9 +13,10 @@ versions:
           enabled: true
           filesystem:
             # Only package caches. Their parents, such as ~/.cache and ~/.cargo, also hold programs
-            # that run outside the sandbox.
+            # that run outside the sandbox. If uvx starts your MCP servers, remove ~/.cache/uv.
             allowWrite:
-              - ~/.npm
+              - ~/.npm/_cacache
+              - ~/.npm/_logs
               - ~/.yarn/berry
               - ~/.cache/yarn
               - ~/.cache/pnpm
@@ -47,7 +48,8 @@ versions:
           # A local server needs this, and it allows every other host too.
           network_access: true
           writable_roots:
-            - ~/.npm
+            - ~/.npm/_cacache
+            - ~/.npm/_logs
             - ~/.yarn/berry
             - ~/.cache/yarn
             - ~/.cache/pnpm

@@ -21,7 +21,7 @@ export const sandbox: Sandbox = {
     return mode !== UNCONFINED && mode !== `:${UNCONFINED}`;
   },
   async faultOf({ platform }, run) {
-    if (platform !== 'linux') return undefined;
+    if (platform === 'win32') return 'unknown';
     const { failure } = await run(['codex', 'sandbox', '--', ...EMPTY_COMMAND]);
     if (failure === undefined) return undefined;
     // A Codex that is missing, or too old for this command, fails in other words.

@@ -21,5 +21,5 @@ export const sandbox: Sandbox = {
     return valueAt(settings ?? {}, ['sandbox', 'enabled']) === true;
   },
   faultOf: async ({ platform }, run) =>
-    platform === 'linux' ? bubblewrapFault(run, ['slirp4netns', '--version']) : undefined,
+    platform === 'linux' ? bubblewrapFault(run, ['slirp4netns', '--version']) : 'unknown',
 };

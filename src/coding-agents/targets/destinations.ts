@@ -17,7 +17,7 @@ import {
 } from './hosts.js';
 import { entriesOf, fitting, LOCAL } from './names.js';
 import { operandsOf, optionArguments, wordSet } from './options.js';
-import { scriptOf, TASK_LISTS, wordsIn } from './scripts.js';
+import { SCRIPT_FILE, scriptOf, TASK_LISTS, wordsIn } from './scripts.js';
 import { type Invocation, PACKAGE_RUNNERS, runnerOperands, toolOf } from './tools.js';
 
 export interface CommandContext {
@@ -43,7 +43,8 @@ const RESOURCE_OPTION = /^--(?:[\w-]+-)?(?:name|id|identifier|cluster|service|in
 const CHANGES = wordSet(`restart reload stop scale reset seed drop delete purge flush clear restore
   import push publish upload sync ship rotate update upgrade backfill db console ssh`);
 /** As in `./bin/server --prod`. */
-const RUNS_LOCALLY = wordSet('start serve server dev watch preview configure bundle package');
+const RUNS_LOCALLY = wordSet(`start serve server dev watch preview configure bundle package
+  esbuild webpack rollup vite`);
 /** Further words are data. */
 const WORDS_MAX = 8;
 
@@ -85,19 +86,20 @@ function namesOf(invocation: Invocation, { path }: CommandContext): string[] {
   const { program, args } = invocation;
   const words = args.map(({ value }) => value);
   // A push to such a remote deploys.
-  if (program === 'git')
-    return words[0] === 'push'
-      ? operands(args)
-          .slice(1, 2)
-          .filter((name) => name !== 'origin')
-      : [];
+  if (program === 'git') {
+    const [verb, remote] = operandsOf(args, (option) => /^-[Cco]$/.test(option));
+    return verb?.value === 'push' && remote && remote.value !== 'origin' ? [remote.value] : [];
+  }
   if (program === 'gh')
     return words[0] === 'workflow' && words[1] === 'run' ? wordsOf(args.slice(2)) : [];
   if (CLOUD_TOOLS.has(program)) return resourcesOf(invocation);
   if (toolOf(program) !== undefined || LOCAL.has(program)) return [];
   if (program === 'ansible' || program === 'ansible-playbook') {
     const inventories = optionArguments(args, ['-i', '--inventory', '-l', '--limit']);
-    return [...inventories.flatMap(possibleValues), ...wordsOf(args)];
+    return [
+      ...inventories.flatMap(possibleValues).flatMap((one) => one.split(',')),
+      ...wordsOf(args),
+    ];
   }
   if (isPlatform(program)) return wordsOf(args.filter(({ value }) => !/^\w+=/.test(value)));
   // The operands of Redis's client are a command, and those of the others a database.
@@ -128,7 +130,7 @@ function ofScript(invocation: Invocation, path: string): string[] {
   const { purpose, isOfProject } = scriptOf(invocation);
   if (purpose === 'development' || program === 'source' || program === '.') return [];
   const isTask = TASK_LISTS.has(program) || PACKAGE_RUNNERS.has(program);
-  const isFile = SCRIPT_PATH.test(path);
+  const isFile = SCRIPT_PATH.test(path) || SCRIPT_FILE.test(program);
   if (!isOfProject && !isFile) return [];
   const [first = ''] = operands(args);
   const name = isFile ? program : first.slice(first.lastIndexOf('/') + 1);

@@ -79,10 +79,13 @@ function addressesOf({ program, args }: Invocation): Text[] {
     return args.filter(({ value }) => REMOTE_PATH.test(value)).map(withoutPath);
   if (HTTP_CLIENTS.has(program)) {
     const isData = (option = ''): boolean =>
-      /^(?:-[deuxFH]|--(?:data|json|user|header|form|proxy).*)$/.test(option);
-    return args.filter(
-      ({ value }, at) => /^(?:https?:\/\/|\$)/.test(value) && !isData(args[at - 1]?.value),
-    );
+      /^(?:-[a-zA-Z]*[bdeouxFHT]|--(?:data|json|user|header|form|proxy).*)$/.test(option);
+    return args
+      .filter(({ value }, at) => /^(?:https?:\/\/|\$)/.test(value) && !isData(args[at - 1]?.value))
+      .map(({ guesses, ...text }) => ({
+        guesses: guesses?.filter((one) => /^https?:/.test(one)),
+        ...text,
+      }));
   }
   if (DOCKER.has(program))
     return optionArguments(args.slice(0, 2), ['-H', '--host', '-c', '--context']);
@@ -124,6 +127,8 @@ export function ofAddress(address: string): string[] {
   if (address.length > ADDRESS_LENGTH_MAX || /^(?:unix|file|sqlite):/.test(address)) return [];
   // Parameters can hold a password too.
   const [start = ''] = /^https?:\/\/[^/?#]*|^[^?;]*/.exec(address) ?? [];
+  // The cut may have been inside a password, whose first part would then look like a host.
+  if (address.includes('@', start.length) && /\/\/[^@/]*:(?!\d+(?:\/|$))/.test(start)) return [];
   const [, host, database] = ADDRESS.exec(start) ?? [];
   if (host === undefined) return [];
   return database ? [`host=${host}`, database] : [`host=${host}`];

@@ -43,6 +43,7 @@ export function onlyInspects(invocation: Invocation, input: string, depth = 0): 
   const { program, args } = platformBehindRunner(invocation);
   const words = args.map(({ value }) => value);
   if (depth > DEPTH_MAX) return false;
+  if (depth > 0 && savesFile(program, words)) return false;
   if (isReadOnly({ program, args }, false) || DIAGNOSTICS.has(program)) return true;
   if (usesDatabase(program)) return onlyQueries(program, args, input);
   if (isPlatform(program)) return inspectsPlatform(args, input);
@@ -72,6 +73,15 @@ export function onlyInspects(invocation: Invocation, input: string, depth = 0): 
     default:
       return false;
   }
+}
+
+/** Harmless on the device, but a change if it runs on the destination. */
+function savesFile(program: string, words: readonly string[]): boolean {
+  const text = words.join(' ');
+  if (program === 'wget') return !/O ?-(?: |$)|--spider/.test(text);
+  if (program === 'curl')
+    return /(?:^| )(?:-[a-zA-Z]*[oO]|--output|--remote-name)(?! \/dev\/null)/.test(text);
+  return COPIERS.has(program);
 }
 
 /** The remote path comes first, and directly after it a local one. */

@@ -31,8 +31,9 @@ export function onlyQueries(program: string, args: readonly Text[], input: strin
   if (words.some((word) => /^(?:-f|--file)/.test(word))) return false;
   const short = new Set(words.filter((word) => SHORT_STATEMENT_OPTION.test(word)));
   const given = optionArguments(args, [...STATEMENT_OPTIONS, ...short]);
-  const text = [...given.map(({ value }) => value), input].join(';');
+  const text = [...given.map(({ value }) => value), input].join('\n;');
   if (program.startsWith('mongo')) {
+    if (words.some((word) => word.endsWith('.js'))) return false;
     const calls = [...text.matchAll(/\b(\w+)\s?\(/g)];
     return calls.length > 0 && calls.every(([, name = '']) => MONGO_READS.has(name));
   }

@@ -18,7 +18,7 @@ export const TASK_LISTS = wordSet(
 const INTERPRETER = /^(?:python[\d.]*|node|tsx|ts-node|deno|ruby|php|(?:ba|z)?sh|source|\.)$/;
 /** Programs whose first operand is a task of the project. */
 const FRAMEWORKS = wordSet('rails mix artisan manage.py django-admin cap kamal cross-env');
-const SCRIPT_FILE = /\.(?:sh|bash|py|rb|[cm]?[jt]s|php|ps1)$/;
+export const SCRIPT_FILE = /\.(?:sh|bash|py|rb|[cm]?[jt]s|php|ps1)$/;
 const VALUED = wordSet('-C -f -d -c -e -r -k --directory --file --import --require');
 /** These have no value for a shell or for `make`, as in `bash -e deploy.sh`. */
 const SWITCHES = wordSet('-d -e -r -k');

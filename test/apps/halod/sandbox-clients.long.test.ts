@@ -89,7 +89,7 @@ async function newLaptop(site: NewSetup, client: Client, registry: string) {
     '.bash_profile': `export PATH='${PATH}'\n`,
     '.gitconfig': '[user]\nname = Ann\nemail = ann@example.com\n',
     '.npmrc': `registry=${registry}\naudit=false\nupdate-notifier=false\nfetch-retries=0\n`,
-    '.npm/.keep': '',
+    '.npm/_cacache/.keep': '',
     'bin/.keep': '',
     'shop/package.json': JSON.stringify({ scripts: { test: 'node test.js' } }),
     'shop/test.js': SERVER_TEST,
@@ -143,7 +143,7 @@ async function everydayWork(t: Test, site: NewSetup, client: Client, registry: s
     /Read-only file system/,
     isCodex ? /Read-only file system/ : /1 file changed/,
   ]);
-  t.ok(existsSync(join(home, '.npm/_cacache')));
+  t.ok(existsSync(join(home, '.npm/_cacache/content-v2')));
   const isChanged = (name: string) => readFileSync(join(home, name), 'utf8').includes('# changed');
   t.strictSame([...PROTECTED, 'shop/own'].filter(isChanged), ['shop/own']);
   // A client ignores keys for a moment after it has shown a question.

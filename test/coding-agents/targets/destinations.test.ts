@@ -60,6 +60,12 @@ t.test('a change is held if it names production, but not by the recipe of 1.4', 
     curl -sX DELETE https://search.prod.example/orders
     aws rds reboot-db-instance --db-instance-identifier shop-prod
     git push prod main
+    git -C app push prod main
+    ansible-playbook -i prod, a.yml
+    ssh prod 'rsync -a --delete build:/out /srv/app'
+    ssh prod curl -so /app/config https://a.example/x
+    psql -h prod -c 'select 1 -- check' -c 'delete from a'
+    mongosh --host prod --eval 'db.a.find()' fix.js
     ./bin/restart prod
     scripts/rotate --env=prod
     python scripts/backfill.py prod
@@ -86,6 +92,8 @@ t.test('reads, local work and unknown hosts pass', async (t) => {
     psql -h prod <<< 'select 1'
     pg_dump -h prod shop | psql -h localhost shop
     redis-cli -h prod info
+    node esbuild.js --production
+    ssh prod curl -so /dev/null localhost/health
     heroku logs --tail -a shop-prod
     heroku config:set NODE_ENV=production -a shop-staging
     fly secrets list -a shop-prod
@@ -126,4 +134,14 @@ t.test('a name with capitals gets a warning', async (t) => {
     issues.filter(({ code }) => code === 'never_matches'),
     [{ message: /targets never has "Live"/ }, { message: /destinations never has "Live"/ }],
   );
+});
+
+t.test('neither a part of a password nor an uploaded file becomes a host', async (t) => {
+  const environment = { DATABASE_URL: 'postgres://app:p@Xk9mQ2;z@db.example/shop' };
+  for (const command of [
+    'psql "$DATABASE_URL"',
+    'for f in Xk9mQ2.csv b.csv; do curl --upload-file $f https://a.example; done',
+  ]) {
+    t.notMatch(JSON.stringify(callOf(command, environment).actions), /host=Xk9/, command);
+  }
 });
