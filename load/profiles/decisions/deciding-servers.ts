@@ -7,6 +7,7 @@ import { postJson } from '../../data/devices.js';
 import type { DecisionsJob, DecisionsResult } from '../../generators/decision-traffic.js';
 import { nowMs } from '../../generators/open-loop.js';
 import type { LoadOptions } from '../../harness/options.js';
+import { describePauses, sampleWaits } from '../../harness/pauses.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
 import { untilVerified, warmUp } from '../../harness/warm-up.js';
@@ -115,6 +116,16 @@ export class DecidingServers {
     const measured = await measureSaturation(job, this.servers, this.databases, generator);
     this.results.push(measured.result);
     return measured;
+  }
+
+  /** Also says what caused the measurement's longest pause. */
+  async measureWithPauses(differs: Partial<DecisionsJob>): Promise<[SaturationResult, string]> {
+    // The proxy would delay the sampler's statements, and count them.
+    if (this.databases.network) return [await this.measure(differs), 'Pauses were not sampled.'];
+    const [measured, samples] = await this.connected((client) =>
+      sampleWaits(client, this.measure(differs)),
+    );
+    return [measured, describePauses(samples)];
   }
 
   drained(): Promise<void> {

@@ -40,7 +40,8 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   context.progress(`at maximum rate, seed ${halos.job.seed}`);
   const fast = await halos.measure(saturating);
   context.progress(`${ratePerSecond} decisions/s for ${durationSeconds} s, evenly paced`);
-  const paced = await halos.measure({ ratePerSecond });
+  const [paced, pauses] = await halos.measureWithPauses({ ratePerSecond });
+  context.note(pauses);
   const endedMs = nowMs();
   await halos.drained();
   const chainedAfterMs = nowMs() - endedMs;

@@ -67,10 +67,14 @@ export class Buffers {
           chunks.push(chunk);
         }
       };
+      const onClose = (): void => resolve(undefined);
       pass.onEnd = fail;
-      request.on('data', onData);
-      request.on('end', () => resolve(joined(chunks.splice(0))));
-      request.on('close', () => resolve(undefined));
+      request.on('data', onData).on('close', onClose);
+      request.once('end', () => {
+        // Through the promise, a listener would keep the body for as long as the call runs.
+        request.off('data', onData).off('close', onClose);
+        resolve(joined(chunks.splice(0)));
+      });
     });
   }
 }

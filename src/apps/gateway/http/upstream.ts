@@ -1,4 +1,5 @@
 /** A server that the gateway forwards to, with its connections and its credentials. */
+import type { Readable } from 'node:stream';
 import { type Dispatcher, Pool } from 'undici';
 import { type ProxySettings, proxyConnector } from '#http/outbound/proxy-connector.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
@@ -118,17 +119,33 @@ export class Upstream {
     const target = (`${this.path}${sent.path}` || '/') + search;
     const options = { method, path: target, headers: sent.headers, body: sent.body };
     if (renewed === undefined) {
-      this.pool.dispatch(options, handlers);
+      this.dispatch(options, handlers);
       return;
     }
     renewed.authorize({ ...options, host: this.host }, handlers).then(
-      ([all, watched]) => this.pool.dispatch({ ...options, headers: all }, watched),
+      ([all, watched]) => this.dispatch({ ...options, headers: all }, watched),
       (error: Error) => handlers.onError?.(error),
     );
   }
 
   async close(): Promise<void> {
     await Promise.all([this.pool.destroy(), this.tokens?.close()]);
+  }
+
+  /** undici keeps a buffer until its response ends, so it gets an iterable that empties itself. */
+  private dispatch(
+    request: Outgoing & { readonly method: Dispatcher.HttpMethod },
+    handlers: Dispatcher.DispatchHandlers,
+  ): void {
+    if (!request.body?.length) {
+      this.pool.dispatch(request, handlers);
+      return;
+    }
+    const unsent = [request.body];
+    // undici documents iterable bodies, but its types omit them.
+    const body = { [Symbol.iterator]: () => unsent.splice(0).values() } as unknown as Readable;
+    const headers = [...request.headers, 'content-length', String(request.body.length)];
+    this.pool.dispatch({ ...request, headers, body }, handlers);
   }
 
   /** The client cannot override a parameter of the configured URL. */

@@ -66,7 +66,7 @@ export class ModelRoutes {
 
   private async serve(received: ReceivedCall): Promise<void> {
     const { admission, buffers, secrets, config } = this.options;
-    const { request, response } = received;
+    const { request } = received;
     let latest: ModelCall = received;
     const reach = <Stage extends ModelCall>(stage: Stage): Stage => {
       latest = stage;
@@ -76,9 +76,8 @@ export class ModelRoutes {
       const pass = await admission.open(presentedBy(request, GATEWAY_AUDIENCE));
       const authenticated = reach({ pass, ...received });
       pass.throwIfEnded();
-      const bytes = await buffers.read(request, response, pass);
-      if (bytes !== undefined) {
-        const body = new CallBody(bytes);
+      const body = await this.readBody(authenticated);
+      if (body !== undefined) {
         const routed = reach(this.route(authenticated, body));
         pass.watch(this.options.config.models.aliases.killTargets(routed.model));
         const inSession = reach(this.joinSession(routed, body));
@@ -92,7 +91,7 @@ export class ModelRoutes {
         const admitted = reach(await this.admit(inSession, failover));
         if (this.begin(admitted)) {
           const recipients: string[] = [];
-          reach(await this.forwarder.forward(admitted, recipients));
+          reach(await this.forwarder.forward(admitted, body, recipients));
           if (unscanned !== undefined) secrets?.scan(unscanned, recipients);
         }
       }
@@ -107,6 +106,12 @@ export class ModelRoutes {
         buffers.free(latest.pass);
       }
     }
+  }
+
+  /** Apart from `serve`, whose variables would keep the bytes until the call ends. */
+  private async readBody(call: AuthenticatedCall): Promise<CallBody | undefined> {
+    const bytes = await this.options.buffers.read(call.request, call.response, call.pass);
+    return bytes && new CallBody(bytes);
   }
 
   private route(call: AuthenticatedCall, body: CallBody): RoutedCall {

@@ -9,6 +9,7 @@ import type { AdmittedCall, SettledCall } from '../call-stages.js';
 import { type Charge, NO_CHARGE } from '../cost/charge.js';
 import { Checkpoint, CRASHED } from '../cost/checkpoint.js';
 import { settle } from '../cost/spending.js';
+import type { CallBody } from '../request/call-body.js';
 import type { ModelRequest } from '../request/model-request.js';
 import { Relay } from '../response/relay.js';
 import type { RelayOptions, RelayResult } from '../response/relay-contract.js';
@@ -28,7 +29,7 @@ export class Forwarder {
   }
 
   /** Adds to `recipients` each provider to which the request is written. */
-  async forward(call: AdmittedCall, recipients: string[]): Promise<SettledCall> {
+  async forward(call: AdmittedCall, source: CallBody, recipients: string[]): Promise<SettledCall> {
     const { shadow, metrics, log, clock } = this.options;
     const { failover } = call;
     const sample = shadow?.sample(failover.request);
@@ -36,7 +37,7 @@ export class Forwarder {
     const onText = call.release?.watch(sample?.add) ?? sample?.add;
     for (;;) {
       const { model } = failover.request;
-      const settled = await this.attempt({ ...call, model }, onText, recipients);
+      const settled = await this.attempt({ ...call, model }, source, onText, recipients);
       if (settled !== undefined) {
         if (outcomeOf(settled.result) === 'ok') sample?.submit(clock.monotonicMs() - sentAtMs);
         return settled;
@@ -54,6 +55,7 @@ export class Forwarder {
   /** Resolves with undefined if the call moves to another provider. */
   private attempt(
     call: AdmittedCall,
+    source: CallBody,
     onText: RelayOptions['onText'],
     recipients: string[],
   ): Promise<SettledCall | undefined> {
@@ -89,7 +91,10 @@ export class Forwarder {
         meter,
         failover,
         onText,
-        onProgress: () => checkpoint?.update(),
+        onProgress: () => {
+          checkpoint?.update();
+          if (relay.isSent && !relay.canMove) source.release(request);
+        },
         onCharge,
         onEnd,
       });

@@ -45,8 +45,10 @@ export class ShadowQueue {
 
   sample(request: Pick<ModelRequest, 'endpoint' | 'body' | 'isStream'>): Sample | undefined {
     if (request.endpoint.name !== 'chat' || this.random.fraction() >= this.settings.sample) return;
+    // The request releases its body before the response ends.
+    const { body, isStream } = request;
     let text = '';
-    const fits = (): boolean => request.body.length + text.length <= JOB_BYTES_MAX;
+    const fits = (): boolean => body.length + text.length <= JOB_BYTES_MAX;
     return {
       add: (more) => {
         if (fits()) text += more;
@@ -54,7 +56,7 @@ export class ShadowQueue {
       submit: (latencyMs) => {
         const isFull = this.queued >= this.queuedMax || this.queuedBytes >= QUEUED_BYTES_MAX;
         if (isFull || !fits()) this.counts.dropped += 1;
-        else void this.send(request, text, latencyMs);
+        else void this.send({ body, isStream }, text, latencyMs);
       },
     };
   }

@@ -1,10 +1,13 @@
 import { JsonObject } from '../../http/json-object.js';
+import type { ModelRequest } from './model-request.js';
+
+const RELEASED = Buffer.alloc(0);
 
 /** A call's request body. Its parsed form is large, so it is not kept while the call runs. */
 export class CallBody {
   private cached: JsonObject | undefined;
 
-  constructor(private readonly bytes: Buffer) {}
+  constructor(private bytes: Buffer) {}
 
   /** Throws a `Rejection` for invalid JSON. */
   get parsed(): JsonObject {
@@ -17,5 +20,11 @@ export class CallBody {
     const { parsed } = this;
     this.cached = undefined;
     return parsed;
+  }
+
+  /** Call once no other attempt can follow `last`, whose response may run for minutes. */
+  release(last: ModelRequest): void {
+    this.bytes = RELEASED;
+    last.body = RELEASED;
   }
 }

@@ -40,8 +40,8 @@ export interface ModelRequest {
   readonly endpoint: Endpoint;
   readonly model: Model;
   readonly price: Price;
-  /** What the provider receives. */
-  readonly body: Buffer;
+  /** What the provider receives. `CallBody.release` empties it. */
+  body: Buffer;
   readonly isStream: boolean;
   /** The gateway asked for the usage event, and the client did not. */
   readonly hidesUsage: boolean;

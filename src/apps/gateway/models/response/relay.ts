@@ -63,6 +63,11 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResourc
     return this.parts.attempt.isSent;
   }
 
+  /** Whether another attempt could still take over. */
+  get canMove(): boolean {
+    return this.parts.client.canMove;
+  }
+
   progress(): Progress {
     return this.parts.attempt.current();
   }
