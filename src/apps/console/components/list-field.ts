@@ -21,7 +21,7 @@ export function listField(
 }
 
 export function modelsField(initial?: readonly string[]): Field {
-  const hint = 'Such as claude-sonnet-*, claude-haiku-*. Leave it empty for all models.';
+  const hint = 'Such as claude-sonnet*, claude-haiku*. Leave it empty for all models.';
   return listField('models', 'Models', hint, initial);
 }
 

@@ -1,6 +1,6 @@
 /** The self-service portal: a user's own access, devices, budgets and sessions. */
 
-import type { VNode } from 'preact';
+import type { ComponentProps, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { DAY_MS } from '#runtime/time/units.js';
 import { useSession } from '../../api/session.js';
@@ -11,12 +11,13 @@ import { Card, Empty, Facts, Notice, Page, Tags } from '../../components/layout.
 import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
+import { lazyCard } from '../../lazy-card.js';
 import { counted } from '../../text/format.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { OwnFindings } from '../findings/index.js';
 import { OwnPosture } from '../fleet/posture.js';
-import { ApiKeys } from '../people/api-keys.js';
+import type { ApiKeys } from '../people/api-keys.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { Usage } from '../spend/usage.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
@@ -105,7 +106,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
       <OwnRequests user={user} />
       {!isNew && deviceCard}
       <Connections user={user} />
-      <ApiKeys user={user} title="My API keys" />
+      <LazyApiKeys user={user} title="My API keys" />
       <Card title="My sessions">
         <SessionTable of={sessions} />
       </Card>
@@ -154,3 +155,5 @@ export function MyAccess(): VNode {
 export { BudgetsScreen } from './budgets.js';
 export { ConnectionsScreen } from './connections.js';
 export { LedTeamScreen } from './team.js';
+
+const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('people', 'ApiKeys');

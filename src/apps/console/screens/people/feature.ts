@@ -14,7 +14,7 @@ export const people: Feature = {
   screens: {
     '/console/people': screen('PeopleList'),
     '/console/people/:user': screen('Person'),
-    '/console/roles': screen('Roles'),
+    '/console/roles': lazyScreens('policy')('Roles'),
   },
   results: { user: hrefOf, session: (_id, user) => hrefOf(user) },
 };

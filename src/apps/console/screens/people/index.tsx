@@ -144,8 +144,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
   );
 }
 
-export { AllApiKeys } from './api-keys.js';
-export { Roles } from './roles.js';
+export { AllApiKeys, ApiKeys } from './api-keys.js';
 
 export function Person({ params }: { readonly params: Params }): VNode {
   const status = useResource<UserStatus>(path`/users/${params.user ?? ''}`);

@@ -162,6 +162,8 @@ function Accepted({ of }: { readonly of: PolicySummary }): VNode {
   );
 }
 
+export { Roles } from './roles.js';
+
 export function PolicyScreen(): VNode {
   const summary = useResource<PolicySummary>('/policy');
   const mode = summary.data?.hooks?.mode;

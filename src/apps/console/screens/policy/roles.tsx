@@ -7,8 +7,8 @@ import { Card, Empty, Named, Page } from '../../components/layout.js';
 import { List } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { sentenceCase } from '../../text/format.js';
-import { type Edit, edit } from '../policy/edit-flow.js';
-import { PendingEdits } from '../policy/pending-edits.js';
+import { type Edit, edit } from './edit-flow.js';
+import { PendingEdits } from './pending-edits.js';
 
 const FIELDS: readonly Field[] = [
   {
