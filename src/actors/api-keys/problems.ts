@@ -32,7 +32,7 @@ export const apiKeyProblems = problems({
     status: 404,
     title: 'API key not found',
     meaning: 'No key that the caller may change has this ID.',
-    usualCause: 'It is already revoked. `halo key list` shows the others.',
+    usualCause: 'It is revoked, or its name was given. `halo key list` shows the IDs.',
   },
   api_key_limit_reached: {
     status: 409,

@@ -17,6 +17,7 @@ import { backoffMs } from '../time/backoff.js';
 import { type Clock, delay, repeat } from '../time/clock.js';
 import { RESTART_BOUNDS, RestartIntensity } from './restart-policy.js';
 import type { PingedControl, ThreadControl, ThreadEvent, ThreadStart } from './thread-control.js';
+import { YOUNG_GENERATION } from './young-generation.js';
 
 export interface ThreadSpec {
   readonly name: string;
@@ -107,9 +108,7 @@ export class SupervisedThread<Control extends ThreadControl> {
       workerData: start,
       transferList: [port2, ...transferList],
       name,
-      ...(heapMaxMib === undefined
-        ? {}
-        : { resourceLimits: { maxOldGenerationSizeMb: heapMaxMib } }),
+      resourceLimits: { ...YOUNG_GENERATION, maxOldGenerationSizeMb: heapMaxMib },
     });
     this.worker = worker;
     this.alive = true;

@@ -73,7 +73,9 @@ export class Buffers {
       request.once('end', () => {
         // Through the promise, a listener would keep the body for as long as the call runs.
         request.off('data', onData).off('close', onClose);
-        resolve(joined(chunks.splice(0)));
+        resolve(joined(chunks));
+        if (chunks.length > 1) chunks.forEach(freeCopiedChunk);
+        chunks.length = 0;
       });
     });
   }
@@ -81,6 +83,12 @@ export class Buffers {
 
 export function joined(chunks: readonly Buffer[]): Buffer {
   return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
+}
+
+/** V8 starts a full garbage collection when buffers pile up. Node 20 cannot free one early. */
+function freeCopiedChunk(chunk: Buffer): void {
+  const memory: { byteLength: number; transfer?(length: number): unknown } = chunk.buffer;
+  if (memory.byteLength === chunk.length) memory.transfer?.(0);
 }
 
 function tooLarge(bytesMax: number): Rejection {

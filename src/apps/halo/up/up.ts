@@ -29,6 +29,7 @@ import type { Log } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
 import { systemRandom } from '#runtime/random.js';
 import { proveFreePort } from '#runtime/threads/exclusive-port.js';
+import { YOUNG_GENERATION } from '#runtime/threads/young-generation.js';
 import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { type ReadyFacts, removeReadyFile, writeReadyFile } from '#startup/ready-file.js';
 import { runService } from '#startup/run-service.js';
@@ -144,7 +145,10 @@ class UpServer extends Server {
     await registerGateway(api, up.gateway.gatewayTokenFile, this.storage);
     if (this.isStopping) return;
     const workerData = { ...up.gateway, serverUrls: [facts.url] };
-    const worker = new Worker(programFile('apps/halo/up/gateway-thread.js'), { workerData });
+    const worker = new Worker(programFile('apps/halo/up/gateway-thread.js'), {
+      workerData,
+      resourceLimits: YOUNG_GENERATION,
+    });
     worker.on('error', (error) => this.reportFatal(`the gateway failed: ${describe(error)}`));
     worker.on('exit', () => this.reportFatal('the gateway’s thread ended'));
     for (const event of ['error', 'exit']) {

@@ -48,6 +48,7 @@ const PUBLIC_OPTIONS = [
   'outbound-no-proxy',
   'outbound-ca-file',
   'policy-dir',
+  'policy-edits',
   'audit-sinks-file',
   'forge-file',
   'release-tick',
