@@ -18,7 +18,7 @@ const RUNNING_STATEMENTS = {
 };
 
 export interface WaitSample {
-  /** How late the sampler's own timer fired. */
+  /** How late the sample was. Its query needs neither the disk nor a row's lock. */
   readonly lateMs: number;
   readonly statements: ReadonlyArray<{ readonly event: string; readonly ageMs: number }>;
 }
@@ -33,8 +33,8 @@ export async function sampleWaits<Result>(
     while (!isDone) {
       const dueMs = performance.now() + PERIOD_MS;
       await wait(PERIOD_MS);
-      const lateMs = performance.now() - dueMs;
-      samples.push({ lateMs, statements: (await client.query(RUNNING_STATEMENTS)).rows });
+      const { rows } = await client.query(RUNNING_STATEMENTS);
+      samples.push({ lateMs: performance.now() - dueMs, statements: rows });
     }
     return samples;
   };

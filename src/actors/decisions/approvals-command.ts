@@ -79,9 +79,11 @@ function waitingText(waiting: readonly Waiting[]): string {
 /** Also shows the context, such as the amount of a payment. */
 function blockOf(waiting: Waiting): string {
   const details = linesOf(waiting.action, waiting);
+  // The agent chooses its arguments, so they must not pass for the context.
+  const argumentCount = Object.keys(waiting.arguments ?? {}).length;
   return blockText([
     ...factsOfRow([...COLUMNS, RULES, ...LOCATION], waiting),
-    ...details.map((line) => ['with', line] as const),
+    ...details.map((line, at) => [at < argumentCount ? 'argument' : 'context', line] as const),
   ]);
 }
 

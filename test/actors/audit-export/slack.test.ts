@@ -163,7 +163,14 @@ t.test('a server posts a pending approval, and retries until Slack accepts it', 
     principal: { type: 'Agent', id: 'bot' },
     action: 'shell:run',
     resource: { type: 'Program', id: 'kubectl' },
-    context: { command: 'kubectl delete', args: ['delete'], computed: false, directory: '/' },
+    context: {
+      command: 'kubectl delete',
+      args: ['delete'],
+      subcommands: ['kubectl', 'kubectl delete'],
+      dryRun: false,
+      computed: false,
+      directory: '/',
+    },
   });
   await eventually(async () => receiver.calls.length > 0, 30_000, 'the first attempt');
   receiver.responseMode = 200;

@@ -32,7 +32,9 @@ function sentenceLines(
     data: isRecord(data) ? data : undefined,
   };
   const time = textOf(at)?.replace(/\.\d+/, '') ?? '';
-  const reason = fieldOf(record, 'reason');
+  const reason = sentences[record.kind ?? '']?.includes('{reason}')
+    ? ''
+    : fieldOf(record, 'reason');
   return blockText([
     [
       printable(`${String(seq).padStart(6)}  ${time}`),

@@ -85,7 +85,10 @@ export function joined(chunks: readonly Buffer[]): Buffer {
   return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
 }
 
-/** V8 starts a full garbage collection when buffers pile up. Node 20 cannot free one early. */
+/**
+ * Detaches the chunk's memory, except on Node 20. V8 starts a full garbage collection whenever
+ * buffers pile up.
+ */
 function freeCopiedChunk(chunk: Buffer): void {
   const memory: { byteLength: number; transfer?(length: number): unknown } = chunk.buffer;
   if (memory.byteLength === chunk.length) memory.transfer?.(0);

@@ -108,7 +108,7 @@ export class ModelRoutes {
     }
   }
 
-  /** Apart from `serve`, whose variables would keep the bytes until the call ends. */
+  /** Separate from `serve`, whose variables would keep the bytes until the call ends. */
   private async readBody(call: AuthenticatedCall): Promise<CallBody | undefined> {
     const bytes = await this.options.buffers.read(call.request, call.response, call.pass);
     return bytes && new CallBody(bytes);

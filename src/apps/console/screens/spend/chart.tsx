@@ -44,11 +44,11 @@ function seriesOf({ items }: SpendReport, by: Dimension): Series[] {
 /** Takes each series' total from `totals`, which can name more series than the chart has colors. */
 function withTotals(series: readonly Series[], totals: SpendReport, by: Dimension): Series[] {
   const ranked = seriesOf(totals, by).filter(({ isOther }) => !isOther);
-  const totalOf = ({ item }: Series): number =>
-    ranked.find((one) => one.item[by] === item[by])?.total ?? 0;
+  const totalOf = ({ item, total }: Series): number =>
+    ranked.find((one) => one.item[by] === item[by])?.total ?? total;
   const named = series.filter(({ isOther }) => !isOther);
   const rest = named.reduce((left, one) => left - totalOf(one), totals.total.microusd);
-  return series.map((one) => ({ ...one, total: one.isOther ? rest : totalOf(one) }));
+  return series.map((one) => ({ ...one, total: one.isOther ? Math.max(0, rest) : totalOf(one) }));
 }
 
 function daysOf({ from, to }: SpendReport): string[] {
