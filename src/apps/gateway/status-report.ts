@@ -5,7 +5,7 @@ import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { Gateway } from './gateway.js';
 
 /** Callers can cause at most one write in this time. */
-const CHECK_MS = 3_000;
+const CHECK_MS = 4_000;
 /** The server shows a process's prices for 20 minutes. */
 const REFRESH_MS = 5 * 60_000;
 /** An older server lacks the route until it is upgraded. */

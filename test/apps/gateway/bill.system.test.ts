@@ -75,7 +75,7 @@ t.test('the cost of each row follows from its tokens, by tier and by API key', a
       'cacheWriteTokens,cacheWrite1hTokens,toolMicrousd,usd,keyName',
     `${id},2,1440,1000,20,22280,0,0,80,60,20000,0.02228,'=ci`,
   ]);
-  matches(t, await spend('--by', 'key'), containing(`=ci (…${id.slice(-6)})`));
+  matches(t, await spend('--by', 'key'), containing(`=ci of ann (…${id.slice(-6)})`));
   const table = await spend('--by', 'model,tier');
   t.match(table, /^claude +standard +\$0\.02 +300 +1,000 +80 +60 +20$/m);
   matches(t, table, containing('$0.02 is for providers’ tools.'));

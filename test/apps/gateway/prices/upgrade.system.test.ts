@@ -11,7 +11,12 @@ import { NewSetup } from '#test/fixtures/programs/new-setup.js';
 const MODEL = 'claude-opus-4-8';
 
 testWithRelease(t, [LAST_RELEASE], 'it ignores downloads and status reports', async (t, server) => {
-  const setup = await NewSetup.init(t, ['anthropic']);
+  const released = (name: string): string => join(dirname(server), `${name}.js`);
+  const setup = await NewSetup.open(t);
+  const current = setup.pathOf;
+  setup.pathOf = released;
+  await setup.init(['anthropic']);
+  setup.pathOf = current;
   const { provider } = setup;
   const original = setup.read('halos/gateway.yaml');
   setup.edit('halos/gateway.yaml', () => `${original}priceUpdates: ${provider.url}/prices\n`);
@@ -34,7 +39,7 @@ testWithRelease(t, [LAST_RELEASE], 'it ignores downloads and status reports', as
   t.equal(await setup.stop('SIGTERM'), 0);
 
   setup.edit('halos/gateway.yaml', () => original);
-  setup.pathOf = (name) => join(dirname(server), `${name}.js`);
+  setup.pathOf = released;
   await setup.up();
   t.equal((await send({})).status, 200);
   t.equal(await setup.spent(), 100 * 5 + 20 * 25);
