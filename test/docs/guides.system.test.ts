@@ -20,10 +20,13 @@ import { shows } from './expected-output.js';
 const GUIDES = readdirSync('docs/guides').sort();
 /** It needs an identity provider, which the tutorial's test has. */
 const SSO = 'sso.md';
+const IN_CONSOLE = 'Change settings in the console';
 
 /** The blocks inside the first section's steps, each with the last file that the text names. */
 function blocksOf(guide: string) {
-  const [, section = ''] = readFileSync(join('docs/guides', guide), 'utf8').split(/^##+ /m);
+  const sections = readFileSync(join('docs/guides', guide), 'utf8').split(/^##+ /m);
+  // The browser tests cover the console's section.
+  const [, section = ''] = sections.filter((one) => !one.startsWith(IN_CONSOLE));
   return [...section.matchAll(/(.*?)^ {3}```(\w+)\n(.*?)^ {3}```/gms)].map(
     ([, prose = '', language, text = '']) => ({
       file: prose.match(/(?<=`)[\w/]+\.(yaml|cedar)(?=`)/g)?.at(-1) ?? '',

@@ -1,4 +1,6 @@
 /** Replicas of this build and the last release agree on which sessions run their hook. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { FrequentRequests, writeServerFiles } from '#load/data/frequent-requests.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
@@ -13,7 +15,10 @@ testWithRelease(
   [LAST_RELEASE, RELEASE_1_3],
   'it shares the presence of hooks',
   async (t, program) => {
-    const options = writeServerFiles(newInstallation().directory);
+    const { directory } = newInstallation();
+    const options = writeServerFiles(directory);
+    // Earlier releases reject a new setup's `keepTargets`.
+    rmSync(join(directory, 'policy/audit-log.yaml'));
     const cluster = await startReplicas(2, options);
     t.teardown(() => cluster.stop());
     const [one, two] = cluster.servers as [HaloServer, HaloServer];
