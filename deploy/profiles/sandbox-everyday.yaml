@@ -8,7 +8,7 @@ versions:
       claude-code:
         permissions:
           # Asks before a command leaves the sandbox, even if another rule allows that command.
-          ask: ['Bash(dangerouslyDisableSandbox:true)']
+          ask: ["Bash(dangerouslyDisableSandbox:true)"]
         sandbox:
           enabled: true
           filesystem:
