@@ -17,7 +17,6 @@ import { backoffMs } from '../time/backoff.js';
 import { type Clock, delay, repeat } from '../time/clock.js';
 import { RESTART_BOUNDS, RestartIntensity } from './restart-policy.js';
 import type { PingedControl, ThreadControl, ThreadEvent, ThreadStart } from './thread-control.js';
-import { YOUNG_GENERATION } from './young-generation.js';
 
 export interface ThreadSpec {
   readonly name: string;
@@ -108,7 +107,9 @@ export class SupervisedThread<Control extends ThreadControl> {
       workerData: start,
       transferList: [port2, ...transferList],
       name,
-      resourceLimits: { ...YOUNG_GENERATION, maxOldGenerationSizeMb: heapMaxMib },
+      ...(heapMaxMib === undefined
+        ? {}
+        : { resourceLimits: { maxOldGenerationSizeMb: heapMaxMib } }),
     });
     this.worker = worker;
     this.alive = true;

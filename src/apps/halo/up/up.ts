@@ -29,7 +29,6 @@ import type { Log } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
 import { systemRandom } from '#runtime/random.js';
 import { proveFreePort } from '#runtime/threads/exclusive-port.js';
-import { YOUNG_GENERATION } from '#runtime/threads/young-generation.js';
 import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { type ReadyFacts, removeReadyFile, writeReadyFile } from '#startup/ready-file.js';
 import { runService } from '#startup/run-service.js';
@@ -41,6 +40,11 @@ import type { GatewayControl } from './gateway-thread.js';
 import { readUpOptions, setupPath, type UpOptions } from './options.js';
 
 const GATEWAY_NAME = 'local';
+/**
+ * Node 24's default of 192 MiB lets a busy gateway keep over 100 MB of garbage, and with it the
+ * buffers that this garbage refers to.
+ */
+const GATEWAY_YOUNG_GENERATION_MIB = 24;
 const DISK_FULL_WARNING =
   'halo: warning: The disk is full. Only kills, revocations and retention work.\n';
 
@@ -147,7 +151,7 @@ class UpServer extends Server {
     const workerData = { ...up.gateway, serverUrls: [facts.url] };
     const worker = new Worker(programFile('apps/halo/up/gateway-thread.js'), {
       workerData,
-      resourceLimits: YOUNG_GENERATION,
+      resourceLimits: { maxYoungGenerationSizeMb: GATEWAY_YOUNG_GENERATION_MIB },
     });
     worker.on('error', (error) => this.reportFatal(`the gateway failed: ${describe(error)}`));
     worker.on('exit', () => this.reportFatal('the gateway’s thread ended'));

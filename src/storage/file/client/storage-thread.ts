@@ -13,7 +13,6 @@ import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type { LeaseStore } from '#runtime/leases/lease.js';
 import { type Log, type LogFields, silentLog } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
-import { YOUNG_GENERATION } from '#runtime/threads/young-generation.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { DiskReserve } from '../../disk-reserve.js';
 import { type StoreCode, StoreError } from '../../store-error.js';
@@ -78,7 +77,6 @@ export async function startStorageThread(options: StorageThreadOptions): Promise
   const worker = new Worker(programFile('storage/file/writer/storage-worker.js'), {
     workerData: data,
     name: 'storage',
-    resourceLimits: YOUNG_GENERATION,
   });
   const exited = new Promise<void>((resolve) => worker.once('exit', () => resolve()));
   let cause: unknown;
