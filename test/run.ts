@@ -38,7 +38,7 @@ if (names.some((name) => suiteOf(name) !== 'basic' && !isBuilt(name))) {
  * The only limit on a whole process. It detects a hang (a leaked handle, a lost response), so it is
  * far above what the slowest file takes while it shares the machine.
  */
-const TIMEOUT_SECONDS = { basic: 1_200, system: 1_200, long: 3_600, machine: 7_200 };
+const TIMEOUT_SECONDS = { basic: 1_200, system: 1_200, long: 2_700, machine: 7_200 };
 const FILE_TIMEOUT_SECONDS = Number(
   process.env['TAP_TIMEOUT'] ?? Math.max(...names.map((name) => TIMEOUT_SECONDS[suiteOf(name)])),
 );
