@@ -3,9 +3,11 @@
  * One fifth of the requests require human approval. The ref of each response is kept, because every
  * decision must appear in the audit log afterward.
  */
+
 import { type DecisionInput, type DecisionKind, DIALECTS } from '../data/decision-dialects.js';
 import { type KindSamples, KindTally } from '../report/kind-tally.js';
 import { seededFractions } from '../report/statistics.js';
+import { nowMs } from './open-loop.js';
 
 export interface DecisionsJob {
   readonly urls: readonly string[];
@@ -33,6 +35,8 @@ export interface DecisionsResult {
   readonly lateP99Ms: number;
   readonly generatorCpuMs: number;
   readonly elapsedMs: number;
+  /** On the monotonic clock, which all processes share. */
+  readonly endedMs: number;
 }
 
 /** A request kind: its expected decision and its cumulative share of all requests. */
@@ -101,6 +105,7 @@ export class DecisionTraffic {
       lateP99Ms,
       generatorCpuMs: (user + system) / 1000,
       elapsedMs,
+      endedMs: nowMs(),
     };
   }
 }

@@ -1,6 +1,7 @@
 /** Samples PostgreSQL's wait events during a measurement, to attribute its longest pause. */
 import { setTimeout as wait } from 'node:timers/promises';
 import type pg from 'pg';
+import { nowMs } from '../generators/open-loop.js';
 
 const PERIOD_MS = 25;
 /** Anything shorter is ordinary contention for two cores. */
@@ -18,6 +19,7 @@ const RUNNING_STATEMENTS = {
 };
 
 export interface WaitSample {
+  readonly dueMs: number;
   /** How late the sample was. Its query needs neither the disk nor a row's lock. */
   readonly lateMs: number;
   readonly statements: ReadonlyArray<{ readonly event: string; readonly ageMs: number }>;
@@ -31,10 +33,10 @@ export async function sampleWaits<Result>(
   const sample = async (): Promise<WaitSample[]> => {
     const samples: WaitSample[] = [];
     while (!isDone) {
-      const dueMs = performance.now() + PERIOD_MS;
+      const dueMs = nowMs() + PERIOD_MS;
       await wait(PERIOD_MS);
       const { rows } = await client.query(RUNNING_STATEMENTS);
-      samples.push({ lateMs: performance.now() - dueMs, statements: rows });
+      samples.push({ dueMs, lateMs: nowMs() - dueMs, statements: rows });
     }
     return samples;
   };
@@ -44,11 +46,18 @@ export async function sampleWaits<Result>(
   return Promise.all([done, sample()]);
 }
 
-/** One sentence for the report. */
-export function describePauses(samples: readonly WaitSample[]): string {
-  const longest = samples.reduce<WaitSample>(
+/** One sentence for the report, about the period in which latencies were recorded. */
+export function describePauses(
+  samples: readonly WaitSample[],
+  { elapsedMs, endedMs }: { readonly elapsedMs: number; readonly endedMs: number },
+): string {
+  // Before and after that period, this process's own work delays the sampler.
+  const measured = samples.filter(
+    ({ dueMs, lateMs }) => dueMs >= endedMs - elapsedMs && dueMs + lateMs <= endedMs,
+  );
+  const longest = measured.reduce<WaitSample>(
     (best, one) => (pauseMs(one) > pauseMs(best) ? one : best),
-    { lateMs: 0, statements: [] },
+    { dueMs: 0, lateMs: 0, statements: [] },
   );
   const ms = Math.round(pauseMs(longest));
   if (ms < PAUSE_MIN_MS) return `No sample showed a pause of ${PAUSE_MIN_MS} ms in PostgreSQL.`;

@@ -125,7 +125,7 @@ export class DecidingServers {
     const [measured, samples] = await this.connected((client) =>
       sampleWaits(client, this.measure(differs)),
     );
-    return [measured, describePauses(samples)];
+    return [measured, describePauses(samples, measured.result)];
   }
 
   drained(): Promise<void> {
