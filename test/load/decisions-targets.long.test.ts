@@ -13,7 +13,15 @@ function resultOf(slow: number, changes: Partial<DecisionsResult> = {}): Decisio
   const tally = new KindTally();
   for (let at = 0; at < 100; at += 1) tally.record('allow', at < slow ? 60 : 5);
   const counts = { answered: 100, wrong: 0, broken: 0, lateP99Ms: 0, generatorCpuMs: 0 };
-  return { ...counts, kinds: tally.samples(), refs: [], firstWrong: '', elapsedMs: 1, ...changes };
+  return {
+    ...counts,
+    kinds: tally.samples(),
+    refs: [],
+    firstWrong: '',
+    endedMs: 0,
+    elapsedMs: 1,
+    ...changes,
+  };
 }
 
 function passes(paced: DecisionsResult, autocannon: DecisionsResult): boolean {
