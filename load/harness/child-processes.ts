@@ -65,12 +65,14 @@ export async function endChild(child: ChildProcess, graceMs: number): Promise<nu
   return code;
 }
 
+export function killChildren(): void {
+  for (const child of running) child.kill('SIGKILL');
+}
+
 function guardExit(): void {
   if (guarded) return;
   guarded = true;
-  process.on('exit', () => {
-    for (const child of running) child.kill('SIGKILL');
-  });
+  process.on('exit', killChildren);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     // Not `once`: a second signal would interrupt cleanup.
     process.on(signal, () => process.exit(EXIT_SIGNALLED + 2));

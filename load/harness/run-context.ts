@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Generator } from '../generators/generator.js';
 import { AutocannonGenerator } from '../generators/generator-autocannon.js';
 import { WrkGenerator } from '../generators/generator-wrk.js';
+import { killChildren } from './child-processes.js';
 import type { LoadOptions } from './options.js';
 
 export interface RunContext {
@@ -68,6 +69,8 @@ export async function withRunContext<Result>(
     errors.push(error);
   }
   for (const end of ends.reverse()) await end().catch((error: unknown) => errors.push(error));
+  // If one replica failed to start, the others have no cleanup step and would prevent the exit.
+  killChildren();
   clearTimeout(bound);
   removeDirectory();
   process.off('exit', removeDirectory);

@@ -8,6 +8,7 @@ import { auditExport } from '#actors/audit-export/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { devices } from '#actors/devices/contract.js';
 import { DevicesState } from '#actors/devices/views/state.js';
+import { edits } from '#actors/edits/contract.js';
 import { leader } from '#actors/leader/contract.js';
 import { releases } from '#actors/releases/contract.js';
 import { reports } from '#actors/reports/contract.js';
@@ -29,13 +30,14 @@ import type { World } from './world.js';
 /**
  * Actors that the simulation does not run. The chainer signs on real threads and has its own
  * multi-process tests, so audit events stay in the model's outbox, and nothing is exported. There
- * is no leader election, which access requests need to call their webhook.
+ * is no leader election, which access requests and edits need to deliver their changes.
  */
 const LEFT_OUT: readonly string[] = [
   auditChainer.name,
   auditExport.name,
   leader.name,
   budgets.name,
+  edits.name,
   requests.name,
   releases.name,
   reports.name,
