@@ -2,7 +2,7 @@
 import t from 'tap';
 import { simulate } from './simulator.js';
 
-/** Enough to hit every kind of fault a few times within a few seconds. */
+/** Enough to hit every kind of fault a few times. */
 const SEEDS = Number(process.env['ROUNDS'] ?? 40);
 const FIRST_SEED = Number(process.env['SEED'] ?? 1);
 

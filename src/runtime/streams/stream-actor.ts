@@ -190,8 +190,8 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
 
   /** Keeps an idle view current, and detects a changed history without traffic. */
   async background(): Promise<void> {
-    // An actor that follows no streams has nothing to catch up on.
-    if (Object.keys(this.currentPosition().cursors).length > 0) await this.refresh();
+    // Also without streams, or the first call after a restore would fail, however much later.
+    await this.refresh();
     this.offerDue();
     await this.behavior.background?.(this.state);
     this.publishChanges(true);
