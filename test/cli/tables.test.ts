@@ -1,6 +1,13 @@
 /** The shared table, in a pipe and on terminals of several widths. */
 import t from 'tap';
-import { below, type Column, minor, tableText, wrappedLines } from '#cli/program/console.js';
+import {
+  below,
+  type Column,
+  hangingLines,
+  minor,
+  tableText,
+  wrappedLines,
+} from '#cli/program/console.js';
 import { setTerminalWidth } from '#cli/program/terminal-width.js';
 
 const column = (heading: string, value: string): Column<number> => ({
@@ -59,4 +66,12 @@ t.test('a long host name moves below its row', async (t) => {
 
 t.test('wrapping counts terminal cells, and replaces control characters', async (t) => {
   t.strictSame(wrappedLines('日本語 日本語 a\nb', 10), ['日本語', '日本語 a\uFFFDb']);
+});
+
+t.test('a long line continues below its indentation, but only on a terminal', async (t) => {
+  const line = '  Reason: the unit cannot write';
+  t.strictSame(hangingLines(line), [line]);
+  t.teardown(() => setTerminalWidth(undefined));
+  setTerminalWidth(20);
+  t.strictSame(hangingLines(line), ['  Reason: the unit', '    cannot write']);
 });

@@ -17,6 +17,11 @@ const COLUMNS: ReadonlyArray<Column<Received<typeof teamSummary>>> = [
   { heading: 'AGENTS', value: ({ agents }) => agents.join(', ') },
 ];
 
+const MODELS: Column<Received<typeof teamSummary>> = {
+  heading: 'MODELS',
+  value: ({ models }) => (models === undefined ? 'any' : models.join(', ') || 'none'),
+};
+
 export const TEAMS_COMMAND: CommandSpec = {
   usage: 'teams',
   description: 'List the teams of teams.yaml',
@@ -28,7 +33,8 @@ export const TEAMS_COMMAND: CommandSpec = {
       const value = await api.get(`/api/v1/teams${query}`);
       const { items } = readAs(fields({ items: array(teamSummary) }), value);
       const none = user === undefined ? 'No teams.\n' : 'That user is in no team.\n';
-      return { value, text: items.length === 0 ? none : tableText(COLUMNS, items) };
+      const columns = items.some(({ models }) => models) ? [...COLUMNS, MODELS] : COLUMNS;
+      return { value, text: items.length === 0 ? none : tableText(columns, items) };
     };
   },
 };

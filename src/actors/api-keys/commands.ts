@@ -7,7 +7,7 @@ import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { type Column, printable, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
-import { roundedText } from '#runtime/text/dollars.js';
+import { dollarsText, roundedText } from '#runtime/text/dollars.js';
 import {
   apiKey,
   createdApiKey,
@@ -41,7 +41,7 @@ const COLUMNS: readonly Column<Listed>[] = [
   {
     heading: 'BUDGET',
     value: ({ budget }) =>
-      budget ? `${dollars(budget.used)} of ${dollars(budget.limit)} (${budget.period})` : '',
+      budget ? `${dollars(budget.used)} of ${dollarsText(budget.limit)} (${budget.period})` : '',
   },
 ];
 

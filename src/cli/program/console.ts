@@ -212,6 +212,16 @@ export function paragraphText(text: string): string {
   return `${wrappedLines(text, terminalWidth() ?? Number.POSITIVE_INFINITY).join('\n')}\n`;
 }
 
+/** On a terminal, a long line continues below, indented further. Not for text that users copy. */
+export function hangingLines(line: string): string[] {
+  const most = terminalWidth();
+  if (most === undefined || width(line) <= most) return [line];
+  const indent = ' '.repeat(line.length - line.trimStart().length);
+  return wrappedLines(line, most - indent.length - GAP.length).map(
+    (part, at) => indent + (at === 0 ? '' : GAP) + part,
+  );
+}
+
 /**
  * A table that fits a terminal without cutting a value. Columns that do not fit continue in a
  * further table, which repeats the `keys`. If even those are too wide, each row becomes a list.

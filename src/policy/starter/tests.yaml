@@ -83,5 +83,5 @@ tests:
   - {shell: "claude mcp list", expect: confirm} # It shows tokens in the servers' arguments
   - {shell: "KEY=$(grep API_KEY .env | cut -d= -f2) ./deploy", expect: confirm}
   - {shell: "grep -q API_KEY .env", expect: allow}
-  # gateway.cedar
-  - {action: "model:call", resource: "Model::claude-opus-4-1", expect: allow}
+  # gateway.cedar, for a caller whose models no team limits
+  - {action: "model:call", resource: "Model::claude-opus-4-1", teams: [], expect: allow}

@@ -24,6 +24,15 @@ t.test('the examples of halo init pass, also as Windows saves them', async (t) =
   t.strictSame(await run(saved), { exitCode: 0, out: '74 passed, 0 failed\n', err: '' });
 });
 
+t.test('the examples of halo init pass if everyone’s team has a list of models', async (t) => {
+  const limited = writeFiles(t.testdir(), {
+    ...STARTER,
+    'teams.yaml': 'teams: [{name: engineering, users: [ann], models: [claude-haiku-*]}]',
+    'tests.yaml': readStarterFile('tests.yaml'),
+  });
+  matches(t, await runInProcess(runHalo, ['policy', 'test', limited]), { exitCode: 0 });
+});
+
 t.test('an example can name its user, teams, directory and arguments', async (t) => {
   const { out } = await run(`user: Bob
 tests:

@@ -2,16 +2,18 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
+import { terminalWidth } from '#cli/program/terminal-width.js';
 import { fixedDollars } from '#runtime/text/dollars.js';
 import { fleetProfiles, userProfiles } from './schemas.js';
 
 type Summary = Received<typeof fleetProfiles>;
 type OfUser = Received<typeof userProfiles>;
+type Value = OfUser['items'][number]['values'][number];
 type Fact = readonly [name: string, value: string];
 
 const NO_FILE = 'There is no profiles.yaml.\n';
 
-const VALUES: ReadonlyArray<Column<OfUser['items'][number]['values'][number]>> = [
+const VALUES: ReadonlyArray<Column<Value>> = [
   { heading: 'CLIENT', value: ({ client }) => client },
   { heading: 'KEY', value: ({ key }) => key },
   {
@@ -34,6 +36,18 @@ const DEVICES: ReadonlyArray<Column<Summary['items'][number]>> = [
   },
 ];
 
+/** On a terminal, the items of a list that have the same origin share a row. */
+function valuesText(values: readonly Value[]): string {
+  if (terminalWidth() === undefined) return tableText(VALUES, values);
+  const rows = new Map<string, Value>();
+  for (const one of values) {
+    const id = JSON.stringify([one.client, one.key, one.from, one.needsConsent]);
+    const earlier = rows.get(id);
+    rows.set(id, earlier ? { ...one, value: `${earlier.value}, ${one.value}` } : one);
+  }
+  return tableText(VALUES, [...rows.values()]);
+}
+
 function userText({ user, teams, items }: OfUser): string {
   if (items.length === 0) return 'No profile applies. `halo profile status` shows why.\n';
   const texts = items.map(({ version, devices, values, problems }) => {
@@ -44,7 +58,7 @@ function userText({ user, teams, items }: OfUser): string {
       ['devices', devices.join(', ') || '-'],
       ...problems.map((problem): Fact => ['problem', problem]),
     ]);
-    return `${facts}\n${values.length === 0 ? 'No settings.\n' : tableText(VALUES, values)}`;
+    return `${facts}\n${values.length === 0 ? 'No settings.\n' : valuesText(values)}`;
   });
   return texts.join('\n');
 }

@@ -6,7 +6,7 @@
 import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parsePath } from '#cli/options/option-values.js';
-import { type Console, printable } from '#cli/program/console.js';
+import { type Console, hangingLines, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
 import { shellWord } from '#cli/program/shell-word.js';
 import { systemRandom } from '#runtime/random.js';
@@ -178,7 +178,7 @@ function* report(missing: readonly Missing[]): Generator<string> {
     const next = missing[index + 1];
     if (next?.file === file && next.reason === reason) continue;
     const [first, ...rest] = reason.split('\n');
-    yield `    Reason: ${first}`;
-    yield* rest.map((more) => `            ${more}`);
+    yield* hangingLines(`    Reason: ${first}`);
+    yield* rest.flatMap((more) => hangingLines(`            ${more}`));
   }
 }

@@ -1,7 +1,8 @@
 /** `halod profile`, and the profile's part in `halod setup` and `halod status`. */
 import { existsSync } from 'node:fs';
-import { type Console, factsText, printable } from '#cli/program/console.js';
+import { blockText, type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
+import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type Finding, note } from '#coding-agents/finding.js';
 import { type CodingAgent, isProfileAgent, PROFILE_AGENTS } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
@@ -35,13 +36,19 @@ function profileText(cache: Cache | undefined): string {
   if (cache?.report.version === undefined) return 'This device has no profile.\n';
   const values = PROFILE_AGENTS.flatMap((client) =>
     entriesOf(client, cache.settings[client]).entries.map(
-      ({ path, value }): Row => [client, `${path.join('.')}: ${JSON.stringify(value)}`],
+      ({ path, value }): Row => [client, `${path.join('.')}: ${valueText(value)}`],
     ),
   );
   const notes = [...profileFindings(cache), ...exclusionsOf(cache)].map(
     ({ text, fix }): Row => ['note', `${text} ${fix}`],
   );
-  return factsText([['profile', cache.report.version], ...notes, ...values]);
+  return blockText([['profile', cache.report.version], ...notes, ...values]);
+}
+
+/** A terminal gets spaces between the items, so that a long list can wrap. */
+function valueText(value: unknown): string {
+  if (terminalWidth() === undefined) return JSON.stringify(value);
+  return JSON.stringify(value, undefined, 1).replaceAll(/\n */g, ' ');
 }
 
 export function profileFindings(cache: Cache | undefined): Finding[] {

@@ -103,8 +103,9 @@ async function testsOf(
     const errors = failures
       .filter(({ test }) => !earlier.some((one) => one.test === test))
       .map(
-        ({ test, request, expected, result }) =>
-          `tests.yaml, test ${test} (${request}): expected ${expected}, got ${result}`,
+        ({ test, request, expected, result, reasons }) =>
+          `tests.yaml, test ${test} (${request}): expected ${expected}, got ${result}` +
+          (reasons.length === 0 ? '' : ` (${reasons.join(', ')})`),
       );
     return { errors, notes: [] };
   } catch (error) {
