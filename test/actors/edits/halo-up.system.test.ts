@@ -70,6 +70,7 @@ t.test('a new team is in effect with the response, and its file keeps its form',
     const sent = { path: PATHS.messages, body: requestFor('messages', { model }) };
     t.equal((await call(setup.ready.gatewayUrl, key, sent)).status, status);
   }
+  t.match(await setup.must('halo', 'teams'), /MODELS\n.* any\noutside .* claude-sonnet-\*\n/);
   t.equal(setup.read(TEAMS), (before + line).replaceAll('\n', '\r\n'));
   t.equal(statSync(join(setup.home, TEAMS)).mode & 0o777, 0o664);
   const data = {
@@ -129,7 +130,7 @@ t.test('removing a team with a limit of its own says what to do first', async (t
 t.test('an invalid policy and a newly failing test block a change', async (t) => {
   const before = setup.read(TEAMS);
   for (const [change, detail] of [
-    [team('update', 'engineering', { models: ['claude-haiku-*'] }), /test 1.*expected allow/],
+    [team('update', 'engineering', { models: ['claude-haiku-*'] }), /test 1.*allow.*may not use/],
     [team('create', 'OUTSIDE'), /duplicate team name/],
   ] as const) {
     matches(t, await apply(change), { code: 'policy_edit_rejected', detail });

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t from 'tap';
+import { runHalo } from '#apps/halo/program.js';
 import { runHalod } from '#apps/halod/program.js';
 import { packageVersion } from '#cli/program/version.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
@@ -23,7 +24,8 @@ import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 const denying = (rule: string, more: object = {}) => ({
   'claude-code': { permissions: { deny: [rule] }, ...more },
 });
-const teams = { payments: denying('Edit') };
+const RULES = ['Edit', ...Array.from({ length: 8 }, (_, at) => `Read(./secret-${at})`)];
+const teams = { payments: { 'claude-code': { permissions: { deny: RULES } } } };
 const profiles = {
   release: RELEASE,
   pilot: ['platform'],
@@ -58,9 +60,9 @@ async function laptopOf(user: string) {
     input: () => Readable.from([token]),
   };
   const environment = { HOME: home, CLAUDE_CODE_VERSION: '2.1.5' };
-  const halod = (line: string) =>
+  const halod = (line: string, terminal = {}) =>
     runInProcess(
-      (words, console) => runHalod(words, { ...console, environment }, host),
+      (words, console) => runHalod(words, { ...console, ...terminal, environment }, host),
       [...line.split(' '), '--state-dir', join(home, '.halod')],
     );
   const settings = () => JSON.parse(readFileSync(join(home, '.claude/settings.json'), 'utf8'));
@@ -111,7 +113,7 @@ t.test('a user gets the base and the team’s additions, and sees their sources'
   t.match(bob.out, /profile v1 applies/);
   matches(t, bob.settings(), {
     apiKeyHelper: /halod/,
-    permissions: { deny: ['WebSearch', 'Edit'] },
+    permissions: { deny: ['WebSearch', ...RULES] },
   });
   const shown = await site.must('halo', 'profile', 'show', 'bob');
   t.match(shown, /version +v1\ndevices +bob-laptop\n/);
@@ -124,6 +126,19 @@ t.test('a user gets the base and the team’s additions, and sees their sources'
   t.match(status, /bob-laptop +bob +current .*2.1.5 is newer than the maximum version, 2.1.4/);
 });
 
+t.test('on a terminal, a list of a profile is one value that wraps', async (t) => {
+  const terminal = { columns: 80 };
+  const server = ['--url', site.ready.url, '--token-file', site.ready.adminTokenFile];
+  const shown = await runInProcess(
+    (words, console) => runHalo(words, { ...console, ...terminal }),
+    ['profile', 'show', 'bob', ...server],
+  );
+  for (const { out } of [shown, await bob.halod('profile', terminal)]) {
+    t.match(out, '"Edit", "Read(./secret-0)",');
+    t.notMatch(out, /.{81}/);
+  }
+});
+
 t.test(
   'a candidate reaches the pilot, gateways can apply its bound, and it is rolled back',
   async (t) => {
@@ -134,7 +149,7 @@ t.test(
       items: [{ user: 'pia', state: 'behind', version: 'v1', assigned: 'v2' }],
     });
     for (const laptop of [bob, pia]) await laptop.halod('profile');
-    matches(t, bob.settings().permissions.deny, ['WebSearch', 'Edit']);
+    matches(t, bob.settings().permissions.deny, ['WebSearch', ...RULES]);
     matches(t, pia.settings().permissions.deny, ['WebFetch']);
     t.equal(await modelCall(pia, '2.1.5'), '200 ');
     const { stage } = await untilProfiles(site, ({ stage }) => stage.candidate.prompts === 1);

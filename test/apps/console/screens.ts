@@ -10,6 +10,7 @@ export const MARKUP = '<img src=x onerror=alert(1)>/?#%\u202egpj';
 export const OTHER_SCREENS = [
   '/system',
   '/policy',
+  '/roles',
   '/me',
   '/me/connections',
   '/waiting',
@@ -69,7 +70,6 @@ export async function seedMarkup(server: HaloServer): Promise<string[]> {
     '/people',
     '/devices',
     '/api-keys',
-    '/roles',
     '/gateways',
     '/audit',
     `/kill-list/agent/${name}`,
