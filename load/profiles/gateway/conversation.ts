@@ -107,9 +107,13 @@ export async function runConversation(
   };
   context.progress('warming up the proxies that compile their code');
   const stepMs = preparationMs(WARM_UP_MS, options.durationSeconds);
-  for (const target of targetsOf('short', [bare])) {
-    await warmUp(WARM_UP_CALLS, options.durationSeconds, () => send(target, stepMs));
-  }
+  // All at once: a server that waited for another would shrink its heaps meanwhile, and then
+  // measure as smaller and slower.
+  await Promise.all(
+    targetsOf('short', [bare]).map((target) =>
+      warmUp(WARM_UP_CALLS, options.durationSeconds, () => send(target, stepMs)),
+    ),
+  );
   const roundMs = (options.durationSeconds * 1000) / options.rounds;
   const measured = await measureTurns(targets, send, {
     roundMs,
