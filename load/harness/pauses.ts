@@ -52,9 +52,11 @@ export function describePauses(
   { elapsedMs, endedMs }: { readonly elapsedMs: number; readonly endedMs: number },
 ): string {
   // Before and after that period, this process's own work delays the sampler.
-  const measured = samples.filter(
-    ({ dueMs, lateMs }) => dueMs >= endedMs - elapsedMs && dueMs + lateMs <= endedMs,
-  );
+  const measured = samples.flatMap((one) => {
+    const fromMs = Math.max(one.dueMs, endedMs - elapsedMs);
+    const untilMs = Math.min(one.dueMs + one.lateMs, endedMs);
+    return untilMs < fromMs ? [] : { ...one, lateMs: untilMs - fromMs };
+  });
   const longest = measured.reduce<WaitSample>(
     (best, one) => (pauseMs(one) > pauseMs(best) ? one : best),
     { dueMs: 0, lateMs: 0, statements: [] },

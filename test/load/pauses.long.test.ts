@@ -23,4 +23,5 @@ t.test('the longest pause is attributed to the disk, another wait or the machine
 t.test('a delay while the generator starts or reports is not a pause', async (t) => {
   const late = [900, 3_990].map((dueMs) => ({ dueMs, lateMs: 130, statements: [] }));
   t.match(describe(late), /^No sample/);
+  t.match(describe([{ dueMs: 900, lateMs: 400, statements: [] }]), /paused for 300 ms/);
 });

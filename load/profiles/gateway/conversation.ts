@@ -107,7 +107,7 @@ export async function runConversation(
   };
   context.progress('warming up the proxies that compile their code');
   const stepMs = preparationMs(WARM_UP_MS, options.durationSeconds);
-  // All at once: a server that waited for another would shrink its heaps meanwhile, and then
+  // Concurrently: a server that waited for another would shrink its heaps meanwhile, and then
   // measure as smaller and slower.
   await Promise.all(
     targetsOf('short', [bare]).map((target) =>

@@ -190,7 +190,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
 
   /** Keeps an idle view current, and detects a changed history without traffic. */
   async background(): Promise<void> {
-    // Also without streams, or the first call after a restore would fail, however much later.
+    // An actor without streams must also detect a restore, or its next call would fail.
     await this.refresh();
     this.offerDue();
     await this.behavior.background?.(this.state);

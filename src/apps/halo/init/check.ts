@@ -179,6 +179,7 @@ function* report(missing: readonly Missing[]): Generator<string> {
     if (next?.file === file && next.reason === reason) continue;
     const [first, ...rest] = reason.split('\n');
     yield* hangingLines(`    Reason: ${first}`);
-    yield* rest.flatMap((more) => hangingLines(`            ${more}`));
+    // These can be commands, which must stay on one line.
+    yield* rest.map((more) => `            ${more}`);
   }
 }

@@ -1,6 +1,6 @@
 /** `halod profile`, and the profile's part in `halod setup` and `halod status`. */
 import { existsSync } from 'node:fs';
-import { blockText, type Console, printable } from '#cli/program/console.js';
+import { blockText, type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type Finding, note } from '#coding-agents/finding.js';
@@ -42,7 +42,10 @@ function profileText(cache: Cache | undefined): string {
   const notes = [...profileFindings(cache), ...exclusionsOf(cache)].map(
     ({ text, fix }): Row => ['note', `${text} ${fix}`],
   );
-  return blockText([['profile', cache.report.version], ...notes, ...values]);
+  const heading: Row[] = [['profile', cache.report.version], ...notes];
+  if (terminalWidth() === undefined) return factsText([...heading, ...values]);
+  // A note can have a command, which must stay on one line.
+  return `${factsText(heading)}\n${blockText(values)}`;
 }
 
 /** A terminal gets spaces between the items, so that a long list can wrap. */
