@@ -134,7 +134,7 @@ t.test('on a terminal, a list of a profile is one value that wraps', async (t) =
     ['profile', 'show', 'bob', ...server],
   );
   for (const { out } of [shown, await bob.halod('profile', terminal)]) {
-    t.match(out, '"Edit", "Read(./secret-0)",');
+    t.match(out, /"Edit", "Read\(\.\/secret-0\)",/);
     t.notMatch(out, /.{81}/);
   }
 });
