@@ -29,6 +29,7 @@ export const SLOWEST = [
 export const OWN_PROCESS = [
   'actors/sessions/memory',
   'runtime/supervisor',
+  'simulation/simulator',
   'storage/postgres-connection',
   'storage/postgres-listener-memory',
 ].map((name) => `${name}.test.js`);

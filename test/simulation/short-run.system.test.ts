@@ -12,13 +12,3 @@ t.test(`every invariant holds in ${SEEDS} simulated runs from seed ${FIRST_SEED}
     if (failure !== undefined) t.fail(`seed ${seed}: ${failure}`);
   }
 });
-
-t.test('a simulated run is determined by its seed', async (t) => {
-  const first = await simulate(7);
-  const again = await simulate(7);
-  const other = await simulate(8);
-  t.ok(first.calls > 100);
-  t.strictSame(again.trace, first.trace);
-  t.equal(again.hash, first.hash);
-  t.not(other.hash, first.hash);
-});
