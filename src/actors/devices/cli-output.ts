@@ -49,7 +49,9 @@ export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
 
 /** Permanent and idempotent. */
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
-  return deviceOutput(await api.post(`${devicePath(id)}/revoke`, { reason }));
+  const revoked = await api.post(`${devicePath(id)}/revoke`, { reason });
+  // This response has no time of last use, even for a device that was in use.
+  return deviceOutput(revoked, '`halo devices show` has the time');
 }
 
 /** The old credential stays valid for `overlapSeconds`. */
@@ -81,7 +83,7 @@ export async function mintEnrollmentToken(
   };
 }
 
-function deviceOutput(value: unknown): CommandOutput {
+function deviceOutput(value: unknown, withoutLastSeen = 'never'): CommandOutput {
   const device = readAs(deviceSchema, value);
   const reason = device.revokedReason;
   return {
@@ -92,7 +94,7 @@ function deviceOutput(value: unknown): CommandOutput {
       ['name', device.name],
       ['platform', device.platform],
       ['enrolled', device.enrolledAt],
-      ['last seen', device.lastSeenAt ?? 'never'],
+      ['last seen', device.lastSeenAt ?? withoutLastSeen],
       ['revoked', device.revokedAt ?? 'no'],
       ...(device.killed ? [['killed', '`halo kill list` shows the reason'] as const] : []),
       ...(reason === undefined ? [] : ([['reason', reason]] as const)),

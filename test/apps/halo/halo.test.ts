@@ -161,6 +161,7 @@ t.test('a device is shown, revoked and rotated by its id', async (t) => {
   t.match((await halo('devices', 'show', 'dev_1')).out, /^id {9}dev_1\nuser {7}ann\n/);
   const { out } = await halo('devices', 'revoke', 'dev/1', '--reason', 'lost');
   t.match(out, /revoked {4}2026-10-22T00:00:00.000Z\nreason {5}lost\n$/);
+  t.notMatch(out, /never/, 'the response does not say when the device was last used');
   t.equal((await halo('devices', 'rotate', 'dev_1', '--overlap', '2m')).out, 'halo_device_new\n');
   t.strictSame(
     calls.map(({ method, path, body }) => [method, path, body]),
