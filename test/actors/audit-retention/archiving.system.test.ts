@@ -128,7 +128,7 @@ t.test('on PostgreSQL, retention waits for a directory and for format 3', async 
   await other.stop();
 
   const server = await site.start([...site.archiving, '--checkpoint-file', `${site.keyFile}.own`]);
-  t.match(await site.untilObstacle(server), /release 1\.0 can use/);
+  t.match(await site.untilObstacle(server), /older releases can use/);
   t.strictSame(site.archives(), []);
   await finish({ url: site.database?.ownerUrl ?? '' });
   await site.untilArchived(server, ref);
