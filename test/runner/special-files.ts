@@ -5,10 +5,6 @@ export const SLOWEST = [
   'actors/releases/company-small.long',
   'actors/releases/company-large.long',
   'simulation/short-run.system',
-  'load/run.long',
-  'load/profiles-run.long',
-  'load/profiles-scale.long',
-  'load/profiles-calls.long',
   'actors/audit-export/server.system',
   'storage/file-crash.system',
   'apps/server/evidence-rounds.system',
@@ -34,7 +30,7 @@ export const OWN_PROCESS = [
   'storage/postgres-listener-memory',
 ].map((name) => `${name}.test.js`);
 
-/** These assert on real time, so they run last, with no other file. */
+/** These assert on real time or put load on the shipped timeouts, so they run last, and alone. */
 export const ALONE = [
   'actors/audit-export/hanging-sink',
   'actors/gateways/hints',
@@ -65,6 +61,10 @@ export const ALONE = [
     [
       'actors/releases/servers',
       'load/open-loop',
+      'load/run',
+      'load/profiles-run',
+      'load/profiles-scale',
+      'load/profiles-calls',
       'apps/server/burst',
       'apps/gateway/denials',
       'faults/distant-database',
