@@ -123,7 +123,10 @@ t.test('a kill that matches nothing is marked, and one in advance raises no aler
   t.equal(await alerts(), undefined);
   await putKill('device/ann-laptop');
   await eventually(async () => (await alerts()) === '1', WITHIN_MS, 'an alert for a device name');
+  // A killed user cannot enroll.
+  await halo('lift', 'user', 'newcomer');
   await enroll('newcomer', 'new');
+  await putKill('user/newcomer');
   t.strictSame((await get('/names/kills?kind=user&id=newcomer')).items, [], 'it has appeared');
   await liftAll();
 });

@@ -126,7 +126,8 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.sees('$100.00', tab.row('per day'));
     t.strictSame(await layoutFindings(), []);
     await fact('Paying team').getByRole('link', { name: 'research' }).click();
-    await tab.sees('$150.00', tab.row('per month'));
+    await tab.sees('$2,000.00 per month for the whole team');
+    await tab.sees('per month', tab.row('$150.00'));
     t.strictSame(await layoutFindings(), []);
   });
 
