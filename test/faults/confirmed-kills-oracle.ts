@@ -41,6 +41,8 @@ export class ConfirmedKillsOracle implements Oracle {
   private provider: StandIn | undefined;
   private running: Promise<void> | undefined;
   private confirmedAtMs = performance.now();
+  /** What the current turn waits for, to explain a failure. */
+  private awaited = '';
 
   async begin(world: World): Promise<void> {
     const { site } = world;
@@ -63,7 +65,8 @@ export class ConfirmedKillsOracle implements Oracle {
   /** Kills span the rounds, so that faults strike in every phase. */
   async settled(world: World): Promise<void> {
     if (performance.now() - this.confirmedAtMs < CONFIRMED_WITHIN_MS) return;
-    world.fail('kills are no longer confirmed', 'every request gets a response', true);
+    const failure = `kills are no longer confirmed; waiting for ${this.awaited}`;
+    world.fail(failure, 'every request gets a response', true);
   }
 
   async end(): Promise<void> {
@@ -78,6 +81,7 @@ export class ConfirmedKillsOracle implements Oracle {
   ): Promise<void> {
     const path = `/api/v1/kill-list/device/${id}`;
     for (let turn = 0; !world.hasEnded; turn += 1) {
+      this.awaited = 'both gateways to admit a call';
       while ((await this.admitting(credential)) < this.pods.length) await pause(RETRY_MS);
       const { link } = this.pods[turn % this.pods.length]!;
       link.refuse();
@@ -85,6 +89,7 @@ export class ConfirmedKillsOracle implements Oracle {
       for (;;) {
         const status = await this.ackStatus(world, kill);
         if (world.hasEnded) return;
+        this.awaited = `kill ${kill.version}: ${JSON.stringify(status)}`;
         if (status !== undefined && isFullyAcknowledged(status, false)) break;
         // It stays cut off until nothing else delays the confirmation.
         if (status?.laggards.length === 0 && status.notConnected.length === 0) {
@@ -121,6 +126,7 @@ export class ConfirmedKillsOracle implements Oracle {
     path: string,
     body?: object,
   ): Promise<ListPosition> {
+    this.awaited = `${method} ${path}`;
     for (;;) {
       const response = await world.admin(world.any(this.dice), method, path, body);
       if (response?.status === 200) return response.json;
