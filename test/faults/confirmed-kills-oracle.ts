@@ -85,12 +85,15 @@ export class ConfirmedKillsOracle implements Oracle {
       while ((await this.admitting(credential)) < this.pods.length) await pause(RETRY_MS);
       const { link } = this.pods[turn % this.pods.length]!;
       link.refuse();
-      const kill = await this.change(world, 'PUT', path, { reason: 'r' });
+      const putKill = () => this.change(world, 'PUT', path, { reason: 'r' });
+      let kill = await putKill();
       for (;;) {
         const status = await this.ackStatus(world, kill);
         if (world.hasEnded) return;
         this.awaited = `kill ${kill.version}: ${JSON.stringify(status)}`;
         if (status !== undefined && isFullyAcknowledged(status, false)) break;
+        // After a crash of the database, only a repeated kill has a position in the new epoch.
+        if (status === undefined) kill = await putKill();
         // It stays cut off until nothing else delays the confirmation.
         if (status?.laggards.length === 0 && status.notConnected.length === 0) {
           world.count('kills awaiting a process');
@@ -134,7 +137,7 @@ export class ConfirmedKillsOracle implements Oracle {
     }
   }
 
-  /** Undefined if the replica fails. */
+  /** Undefined if the replica fails or the epoch has changed. */
   private async ackStatus(world: World, kill: ListPosition): Promise<AckStatus | undefined> {
     const { url } = world.any(this.dice).server;
     const api = await Api.open({ url, tokenFile: '', token: ADMIN_TOKEN });
