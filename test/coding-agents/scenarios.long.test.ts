@@ -86,7 +86,7 @@ async function testParallelWork(t: Test, desk: Desk): Promise<void> {
   await pause(100);
   desk.write('shop/user.txt', 'The user’s work');
   const helper = desk.model.task([shell('rm user.txt'), shell('rm own.txt')]);
-  await desk.runIn(
+  const results = await desk.runIn(
     'shop',
     [shell('rm user.txt'), shell('rm late.txt'), ...delegate(helper.prompt)],
     true,
@@ -94,6 +94,8 @@ async function testParallelWork(t: Test, desk: Desk): Promise<void> {
   t.strictSame(
     ['own.txt', 'late.txt', 'user.txt'].filter((file) => desk.has(`shop/${file}`)),
     ['user.txt'],
+    'only the user’s file remains',
+    { results, ended: desk.ended },
   );
 }
 
