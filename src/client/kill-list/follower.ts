@@ -9,7 +9,6 @@
 
 import type { Socket } from 'node:net';
 import { type ClientOptions, type RawData, WebSocket } from 'ws';
-import { fromJson } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
@@ -17,6 +16,7 @@ import type { GatewayProcess } from '../process/gateway-process.js';
 import { GatewayToken } from '../transport/gateway-token.js';
 import { agentFor, withProxyHint } from '../transport/http-agent.js';
 import type { HttpAgent } from '../transport/server-access.js';
+import { type Disconnect, disconnectFromClose, disconnectFromStatus } from './disconnect.js';
 import { type Frame, parseFrame } from './frames.js';
 import { KillListCopy } from './kill-list-copy.js';
 import type { KillListEvent } from './kill-list-events.js';
@@ -40,7 +40,6 @@ const TICK_PERIOD_MS = 1_000;
 const SLEPT_MIN_MS = 2_000;
 /** Close code that the client sends after a missed or unparsable frame. */
 const CLOSE_GAP = 4000;
-const CLOSE_TOKEN_REVOKED = 4403;
 
 export interface FollowerOptions {
   /** `http://` or `https://` server URLs, tried in turn. */
@@ -71,15 +70,6 @@ interface Connection {
   probeSentAt: Moment;
   isAnswered: boolean;
   pings: number;
-}
-
-interface Disconnect {
-  readonly code: number;
-  readonly reason: string;
-  readonly isRejected?: boolean;
-  /** A different token might be accepted immediately. */
-  readonly byToken?: boolean;
-  readonly serverDelayMs?: number;
 }
 
 /** Call `start` once. `close` is idempotent. */
@@ -370,36 +360,6 @@ export class Follower {
       if (isDue) void this.connect();
       else this.wait(leftMs, Math.min(leftMs, TICK_PERIOD_MS));
     }, checkInMs);
-  }
-}
-
-/** For a failed upgrade: a rejected token or a transient error. */
-function disconnectFromStatus(status: number, serverDelayMs: number | undefined): Disconnect {
-  return {
-    code: status,
-    reason: `the server returned ${status}`,
-    isRejected: status === 401 || status === 403,
-    // 429 follows too many rejected attempts, but does not apply to a valid token.
-    byToken: status === 401 || status === 403 || status === 429,
-    ...(serverDelayMs === undefined ? {} : { serverDelayMs }),
-  };
-}
-
-/** For a close by the server. With 1012 and 1013, the reason may specify a retry delay. */
-function disconnectFromClose(code: number, reason: string): Disconnect {
-  const disconnect = {
-    code,
-    reason,
-    isRejected: code === CLOSE_TOKEN_REVOKED,
-    byToken: code === CLOSE_TOKEN_REVOKED,
-  };
-  try {
-    const { retryAfterMs } = fromJson(reason) as { retryAfterMs?: unknown };
-    return typeof retryAfterMs === 'number'
-      ? { ...disconnect, serverDelayMs: retryAfterMs }
-      : disconnect;
-  } catch {
-    return disconnect;
   }
 }
 
