@@ -90,12 +90,15 @@ export class ConfirmedKillsOracle implements Oracle {
       for (;;) {
         const status = await this.ackStatus(world, kill);
         if (world.hasEnded) return;
-        this.awaited = `kill ${kill.version}: ${JSON.stringify(status)}`;
-        if (status !== undefined && isFullyAcknowledged(status, false)) break;
-        // After a crash of the database, only a repeated kill has a position in the new epoch.
-        if (status === undefined) kill = await putKill();
-        // It stays cut off until nothing else delays the confirmation.
-        if (status?.laggards.length === 0 && status.notConnected.length === 0) {
+        const detail = status instanceof ApiError ? status.message : JSON.stringify(status);
+        this.awaited = `kill ${kill.version}: ${detail}`;
+        if (status instanceof ApiError) {
+          // After a crash of the database, only a repeated kill has a position in the new epoch.
+          if (status.message.includes('repeat the kill')) kill = await putKill();
+        } else if (isFullyAcknowledged(status, false)) {
+          break;
+        } else if (status.laggards.length === 0 && status.notConnected.length === 0) {
+          // It stays cut off until nothing else delays the confirmation.
           world.count('kills awaiting a process');
           link.heal();
         }
@@ -137,8 +140,8 @@ export class ConfirmedKillsOracle implements Oracle {
     }
   }
 
-  /** Undefined if the replica fails or the epoch has changed. */
-  private async ackStatus(world: World, kill: ListPosition): Promise<AckStatus | undefined> {
+  /** An error if the replica fails or the epoch has changed. */
+  private async ackStatus(world: World, kill: ListPosition): Promise<AckStatus | ApiError> {
     const { url } = world.any(this.dice).server;
     const api = await Api.open({ url, tokenFile: '', token: ADMIN_TOKEN });
     try {
@@ -152,7 +155,7 @@ export class ConfirmedKillsOracle implements Oracle {
         awaitedProcesses: status.awaitedProcesses?.filter(isOurs) ?? [],
       };
     } catch (error) {
-      if (error instanceof ApiError) return undefined;
+      if (error instanceof ApiError) return error;
       throw error;
     }
   }
