@@ -2,7 +2,7 @@
  * The same scenarios with every real coding agent, in a network namespace that has only loopback.
  * `AGENT` and `SCENARIO` select some of them, with regular expressions.
  */
-import { readdirSync, readlinkSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readlinkSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
@@ -97,6 +97,18 @@ async function testParallelWork(t: Test, desk: Desk): Promise<void> {
     'only the user’s file remains',
     { results, ended: desk.ended },
   );
+}
+
+async function testDotfiles(t: Test, desk: Desk): Promise<void> {
+  const { shell } = desk.client;
+  matches(t, await desk.setup.spawn('git', ['init', desk.setup.home]), { code: 0 });
+  t.teardown(() => rmSync(desk.path('.git'), { recursive: true }));
+  desk.write('notes/README', 'Notes');
+  const steps = [shell('date > ~/notes/draft.txt'), shell('rm ~/notes/draft.txt && touch done')];
+  const results = await desk.runIn('notes', steps, false);
+  t.ok(desk.has('notes/done'), 'the first directory is the project', { results });
+  const [, , deletion] = await desk.run([shell('cd notes'), ...steps]);
+  t.ok(desk.has('notes/draft.txt'), 'cd does not create a project', { deletion });
 }
 
 /** The keys at every depth, with the types of the values. */
@@ -453,6 +465,7 @@ const SCENARIOS = {
   'a model call and its cost': testCost,
   'its status': testStatus,
   'the work of others, after a resume and for a sub-agent': testParallelWork,
+  'a home directory that is a repository of dotfiles': testDotfiles,
   'its events are like the recorded ones': testRecording,
   'a denial': testDenial,
   'two terminals with different targets': testTwoTerminals,

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isRecord } from '#runtime/json.js';
 import { mcpNames } from '../hooks/mcp-names.js';
 import { FLAT_OUTPUT } from '../hooks/output.js';
+import { isWithin } from '../hooks/places.js';
 import type { HookPart, HookProcess, Tool } from '../parts/hook.js';
 import { readJsonFile } from '../settings/json-file.js';
 import { callOf, isTranslated } from './events.js';
@@ -35,9 +36,9 @@ export const hook: HookPart = {
   files: FILES,
   toolEventOf(event, process) {
     const { tool, input, session, atMs } = callOf(event);
-    const start = process.environment[PROJECT_VARIABLE];
+    const project = process.environment[PROJECT_VARIABLE];
     // An MCP tool is `SERVER-TOOL`, and no built-in tool has a hyphen.
-    const names = tool.includes('-') ? mcpNames(tool, '-', serversOf(process, start)) : [];
+    const names = tool.includes('-') ? mcpNames(tool, '-', serversOf(process, project)) : [];
     const [name = tool, ...otherNames] = names;
     return {
       fields: {
@@ -46,7 +47,8 @@ export const hook: HookPart = {
         session_id: session,
         cwd: event['cwd'],
       },
-      start,
+      // It is the top of the repository, even one of dotfiles. `cwd` does not follow `cd`.
+      start: project && isWithin(process.home, project) ? undefined : project,
       canConfirm: isInteractive(process.environment),
       mayUseGateway: false,
       otherNames,
