@@ -108,7 +108,7 @@ async function testDotfiles(t: Test, desk: Desk): Promise<void> {
   const results = await desk.runIn('notes', steps, false);
   t.ok(desk.has('notes/done'), 'the first directory is the project', { results });
   const [, , deletion] = await desk.run([shell('cd notes'), ...steps]);
-  t.ok(desk.has('notes/draft.txt'), 'cd does not create a project', { deletion });
+  t.match(deletion, /outside the project/, 'cd does not create a project');
 }
 
 /** The keys at every depth, with the types of the values. */

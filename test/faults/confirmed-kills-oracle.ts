@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { waitForGateways } from '#actors/gateways/kill-wait.js';
+import { HISTORY_CHANGED, waitForGateways } from '#actors/gateways/kill-wait.js';
 import {
   type AckStatus,
   isFullyAcknowledged,
@@ -94,7 +94,7 @@ export class ConfirmedKillsOracle implements Oracle {
         this.awaited = `kill ${kill.version}: ${detail}`;
         if (status instanceof ApiError) {
           // After a crash of the database, only a repeated kill has a position in the new epoch.
-          if (status.message.includes('repeat the kill')) kill = await putKill();
+          if (status.message === HISTORY_CHANGED) kill = await putKill();
         } else if (isFullyAcknowledged(status, false)) {
           break;
         } else if (status.laggards.length === 0 && status.notConnected.length === 0) {

@@ -30,7 +30,7 @@ export const OWN_PROCESS = [
   'storage/postgres-listener-memory',
 ].map((name) => `${name}.test.js`);
 
-/** These assert on real time or put load on the shipped timeouts, so they run last, and alone. */
+/** These assert on real time or load-test servers with default timeouts. They run last, alone. */
 export const ALONE = [
   'actors/audit-export/hanging-sink',
   'actors/gateways/hints',

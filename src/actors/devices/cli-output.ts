@@ -51,7 +51,7 @@ export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
   const revoked = await api.post(`${devicePath(id)}/revoke`, { reason });
   // This response has no time of last use, even for a device that was in use.
-  return deviceOutput(revoked, '`halo devices show` has the time');
+  return deviceOutput(revoked, 'see `halo devices show`');
 }
 
 /** The old credential stays valid for `overlapSeconds`. */

@@ -18,6 +18,7 @@ const WAIT_PERIOD_MS = 500;
  * HTTP thread to report, a second for its replica to store that, and a margin.
  */
 const SETTLE_MS = 2_500;
+export const HISTORY_CHANGED = 'the storage history changed: repeat the kill to be sure';
 
 /** Resolves when all gateways have acknowledged, or on timeout. Rejects with `ApiError`. */
 export async function waitForGateways(
@@ -44,9 +45,7 @@ export async function waitForGateways(
 
 async function ackStatus(api: Api, { epoch, version }: ListPosition): Promise<AckStatus> {
   const list = await allGateways(api, false);
-  if (list.epoch !== epoch) {
-    throw new ApiError('the storage history changed: repeat the kill to be sure');
-  }
+  if (list.epoch !== epoch) throw new ApiError(HISTORY_CHANGED);
   const named = list.items.map(({ id, name, ackVersion }) => ({ gateway: id, name, ackVersion }));
   const awaitedProcesses = list.items.flatMap(({ id, name, processes = [] }) =>
     processes

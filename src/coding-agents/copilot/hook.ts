@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { isRecord } from '#runtime/json.js';
 import { mcpNames } from '../hooks/mcp-names.js';
 import { FLAT_OUTPUT } from '../hooks/output.js';
-import { isWithin } from '../hooks/places.js';
 import type { HookPart, HookProcess, Tool } from '../parts/hook.js';
+import { containsHome } from '../settings/dotfiles.js';
 import { readJsonFile } from '../settings/json-file.js';
 import { callOf, isTranslated } from './events.js';
 import { FILES } from './files.js';
@@ -47,8 +47,9 @@ export const hook: HookPart = {
         session_id: session,
         cwd: event['cwd'],
       },
-      // It is the top of the repository, even one of dotfiles. `cwd` does not follow `cd`.
-      start: project && isWithin(process.home, project) ? undefined : project,
+      // Copilot CLI reports the repository's root. If that contains the home directory, the project
+      // is `cwd`, which does not follow `cd`.
+      start: project && containsHome(project, process.home) ? undefined : project,
       canConfirm: isInteractive(process.environment),
       mayUseGateway: false,
       otherNames,

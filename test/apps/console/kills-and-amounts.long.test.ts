@@ -126,7 +126,7 @@ t.test('a kill that matches nothing is marked, and one in advance raises no aler
   // A killed user cannot enroll.
   await halo('lift', 'user', 'newcomer');
   await enroll('newcomer', 'new');
-  await putKill('user/newcomer');
+  t.equal((await putKill('user/newcomer')).status, 200);
   t.strictSame((await get('/names/kills?kind=user&id=newcomer')).items, [], 'it has appeared');
   await liftAll();
 });

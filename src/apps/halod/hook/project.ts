@@ -1,7 +1,7 @@
 /** Finds the project of a session: the repository, or else the directory, in which it began. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
-import { isWithin } from '#coding-agents/hooks/places.js';
+import { containsHome } from '#coding-agents/settings/dotfiles.js';
 import { look } from './denied-reads.js';
 import { exists, realPathOf } from './disk.js';
 
@@ -22,7 +22,7 @@ export function projectsOf({ cwd, start: given }: Position, home: string): strin
   const start = resolve(given && isAbsolute(given) ? given : cwd);
   const repository = repositoryOf(start);
   // A repository of dotfiles does not turn the home directory into the project.
-  if (repository === undefined || isWithin(home, repository)) return [start];
+  if (repository === undefined || containsHome(repository, home)) return [start];
   const main = realPathOf(mainGitDirectory(repository));
   if (!isWorktreeOf(repository, main)) return [repository];
   const listed = look(() => readdirSync(join(main, 'worktrees'))) ?? [];
@@ -33,7 +33,7 @@ export function projectsOf({ cwd, start: given }: Position, home: string): strin
   ]);
   const others = [...candidates]
     .filter((one) => one !== undefined)
-    .filter((one) => one !== repository && !isWithin(home, one) && isWorktreeOf(one, main));
+    .filter((one) => one !== repository && !containsHome(one, home) && isWorktreeOf(one, main));
   return [repository, ...others];
 }
 

@@ -1,7 +1,7 @@
 /** Names a directory's repository by its remote. Reads Git's files, and starts no program. */
 import { join } from 'node:path';
-import { isWithin } from '#coding-agents/hooks/places.js';
 import { remoteName } from '#coding-agents/hooks/remote-name.js';
+import { containsHome } from '#coding-agents/settings/dotfiles.js';
 import { mainGitDirectory, repositoryOf, textOf } from './project.js';
 
 /** A configuration grows by about 100 bytes for each tracked branch. */
@@ -17,7 +17,7 @@ const URL_SETTING = /^\s*url\s*=\s*(?:"([^"]*)"|([^\s#;]+))/i;
  */
 export function repositoryName(directory: string, home: string): string | undefined {
   const root = repositoryOf(directory);
-  if (root === undefined || isWithin(home, root)) return undefined;
+  if (root === undefined || containsHome(root, home)) return undefined;
   const urls = remoteUrls(textOf(join(mainGitDirectory(root), 'config'), CONFIG_BYTES_MAX) ?? '');
   const [first] = urls.values();
   const url = urls.get('origin') ?? first;
