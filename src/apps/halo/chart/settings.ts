@@ -38,6 +38,7 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   'database-url-file': elsewhere,
   dev: elsewhere,
   'sign-in-links': elsewhere,
+  // A pod cannot write its policy.
   'policy-edits': elsewhere,
   listen: elsewhere,
   'metrics-listen': elsewhere,
