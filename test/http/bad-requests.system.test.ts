@@ -214,6 +214,8 @@ const MAY_BE_EMPTY: Readonly<Record<string, readonly string[]>> = {
   addRunObservations: ['worked', 'failed', 'gaps'],
   publishCatalog: ['models', 'mcp'],
   decideHookCall: ['actions'],
+  reportGatewayProcess: ['ended'],
+  reportGatewayStatus: ['rejected'],
 };
 
 t.test('JSON of the wrong shape gets 422, naming the field but not the value', async (t) => {

@@ -39,10 +39,13 @@ const PLAN_PROBLEMS = [
   leaderProblems.replica_outdated,
 ];
 
-async function planOf(change: PolicyChange, ask: Ask): Promise<EditPlan & EditMethod> {
+function requireOneKind(change: PolicyChange): void {
   if (Object.values(change).filter(Boolean).length !== 1) {
     throw fieldProblem('body', '/change', 'must have one of team, role, budget and hooks');
   }
+}
+
+async function planOf(change: PolicyChange, ask: Ask): Promise<EditPlan & EditMethod> {
   if (change.team?.models?.length) await requireUpgradedReplicas(ask, 'a list of models');
   const plan = await ask(edits).plan(change);
   return { ...plan, errors: await errorsOf(plan, ask) };
@@ -66,6 +69,7 @@ const previewEdit = defineRoute({
   problems: PLAN_PROBLEMS,
   handle: async ({ caller, body }, context) => {
     requirePermanentAdmin(caller);
+    requireOneKind(body.change);
     const plan = await planOf(body.change, context.ask);
     const { file, summary, before: digest } = plan.checked;
     const consequences = await consequencesOf(plan, context);
@@ -98,6 +102,7 @@ const applyEdit = defineRoute({
   handle: async (call, { ask, random }) => {
     requirePermanentAdmin(call.caller);
     const { change, digest, reason } = call.body;
+    requireOneKind(change);
     const admin = asAdmin(call);
     // A repeated request finds its edit, which it could not plan again on the changed file.
     const seed = admin.idempotency ? JSON.stringify(admin.idempotency) : random.bytes(16);
