@@ -3,6 +3,7 @@ import { GATEWAY_AUDIENCE } from '#apps/gateway/admission/credentials.js';
 import {
   CLUSTER,
   CLUSTER_KEYS,
+  publishClusterKey,
   serviceAccountOf,
   startAgentTraffic,
   YOUR_AGENT,
@@ -35,6 +36,7 @@ ${[...AGENTS, RUNAWAY_AGENT, YOUR_AGENT].map(workloadEntry).join('')}personal:
   - { agent: ${PERSONAL_AGENT}, scope: [read], audiences: [${TOOLS}], groups: [engineering] }
 `,
   },
+  prepareFiles: publishClusterKey,
   async seed(demo) {
     const body = { agent: PERSONAL_AGENT };
     const [device] = demo.deviceCredentials;

@@ -37,6 +37,7 @@ export async function runDemo(options: DemoOptions): Promise<number> {
   }));
   const files = (await Promise.all(prepared)).flatMap((policy) => Object.entries(policy));
   const serveOptions = prepareServer(directory, options.listen, files);
+  for (const one of SAMPLES) one.prepareFiles?.(directory);
   return runService(
     serveOptions,
     (log) => new DemoServer(serveOptions, log, directory, options.readyFile),

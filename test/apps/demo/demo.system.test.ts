@@ -102,7 +102,7 @@ async function testSamples(t: Test, get: Get, getAsEmployee: Get): Promise<void>
   });
   await t.test('the overview knows the killed model, and names one outdated halod', async (t) => {
     const problems = JSON.stringify((await get('/overview')).problems);
-    t.notMatch(problems, /unknown model/);
+    t.notMatch(problems, /unknown model|file_rejected/);
     t.match(problems, /"1 device runs a halod older/);
   });
 }

@@ -115,11 +115,12 @@ function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {
     };
   }
   for (const { file, reason } of replica.rejectedFiles ?? []) {
+    const cause = reason.includes(file) ? reason : `${file}: ${reason}`;
     yield {
       code: 'file_rejected',
       severity: 'warning',
       title: `Replica ${replicaName(replica)} cannot reload ${basename(file)}`,
-      detail: reason.includes(file) ? reason : `${file}: ${reason}`,
+      detail: cause.endsWith('.') ? cause : `${cause}.`,
       nextStep: 'Fix the file. Its change has no effect until then, and a restart can fail.',
     };
   }
