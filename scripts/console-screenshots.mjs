@@ -27,6 +27,11 @@ const showPolicyCard = (name) => async (page) => {
   await page.evaluate((top) => window.scrollBy(0, top), y - 85);
 };
 
+/** The demo's last kill is so recent that its healthy gateways can still be listed. */
+async function awaitAcknowledgments(page) {
+  await page.getByText('of 3, 1 lagging').waitFor();
+}
+
 async function fillKillDialog(page) {
   await page.getByRole('button', { name: 'Kill…' }).click();
   await page.getByLabel('Name or ID').fill('runaway-refactor');
@@ -50,7 +55,7 @@ async function search(page) {
 
 /** `docs` is the variant that the documentation shows. */
 const SHOTS = {
-  overview: { path: '', docs: 'light' },
+  overview: { path: '', prepare: awaitAcknowledgments, docs: 'light' },
   spend: { path: '/spend?by=model', docs: 'light' },
   'spend-without-user': { path: '/spend?without=user&by=agent' },
   activity: { path: '/activity' },

@@ -149,6 +149,18 @@ export function Named(props: Parent & { readonly sub?: ComponentChildren }): VNo
   );
 }
 
+/** In a narrow column, an address breaks before its domain instead of at any letter. */
+export function UserName({ user }: { readonly user: string }): VNode {
+  const at = Math.max(user.lastIndexOf('@'), 0);
+  return (
+    <>
+      {user.slice(0, at)}
+      <wbr />
+      {user.slice(at)}
+    </>
+  );
+}
+
 const COPIED_MS = 2_000;
 
 /** Text to copy, such as a command or a secret. */

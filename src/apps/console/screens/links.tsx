@@ -2,19 +2,11 @@
 import type { VNode } from 'preact';
 import { path, type Query, withQuery } from '../api/client.js';
 import { useSession } from '../api/session.js';
-import type { Parent } from '../components/layout.js';
+import { type Parent, UserName } from '../components/layout.js';
 
 /** A user's name; a link for callers who may open it. */
 export function UserLink({ user }: { readonly user: string }): VNode {
-  // In a narrow column, an address breaks before its domain instead of at any letter.
-  const at = Math.max(user.lastIndexOf('@'), 0);
-  const name = (
-    <>
-      {user.slice(0, at)}
-      <wbr />
-      {user.slice(at)}
-    </>
-  );
+  const name = <UserName user={user} />;
   return useSession().may('viewer') ? (
     <a class="user" href={path`/console/people/${user}`}>
       {name}
