@@ -27,7 +27,7 @@ const showPolicyCard = (name) => async (page) => {
   await page.evaluate((top) => window.scrollBy(0, top), y - 85);
 };
 
-/** The demo's last kill is so recent that its healthy gateways can still be listed. */
+/** Waits until the healthy gateways have acknowledged the demo's last kill. */
 async function awaitAcknowledgments(page) {
   await page.getByText('of 3, 1 lagging').waitFor();
 }

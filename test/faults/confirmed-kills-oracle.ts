@@ -98,7 +98,7 @@ export class ConfirmedKillsOracle implements Oracle {
         } else if (isFullyAcknowledged(status, false)) {
           break;
         } else if (status.laggards.length === 0 && status.notConnected.length === 0) {
-          // It stays cut off until nothing else delays the confirmation.
+          // The gateway stays cut off until nothing else delays the confirmation.
           world.count('kills awaiting a process');
           link.heal();
         }

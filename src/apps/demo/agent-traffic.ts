@@ -45,7 +45,7 @@ export function publishClusterKey(directory: string): void {
   writeFileSync(join(directory, WORKLOAD_FILES, CLUSTER_KEYS), JSON.stringify({ keys }));
 }
 
-/** Exchanges a workload token for the agent's token for the gateway. */
+/** Exchanges the agent's workload token for an access token. */
 async function agentToken(demo: Demo, agent: string): Promise<string> {
   const iat = Math.floor(systemClock.wallMs() / 1000);
   const jti = uuidV7(systemRandom, systemClock.wallMs());

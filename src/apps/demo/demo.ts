@@ -16,8 +16,8 @@ export interface Sample {
   readonly policy?: Readonly<Record<string, string>>;
   /** Additional policy files that refer to a service which must be started first. */
   preparePolicy?(): Promise<Readonly<Record<string, string>>>;
-  /** Writes the files that the policy names, which the server checks from its start. */
-  prepareFiles?(directory: string): void;
+  /** Writes the files that the policy names, which the server checks at startup. */
+  prepareFiles?(demoDirectory: string): void;
   /** Creates the data and starts any traffic. It can use the results of earlier samples. */
   seed(demo: Demo): Promise<void>;
 }

@@ -48,7 +48,7 @@ export const hook: HookPart = {
         cwd: event['cwd'],
       },
       // Copilot CLI reports the repository's root. If that contains the home directory, the project
-      // is `cwd`, which does not follow `cd`.
+      // is its `cwd`, which stays where the session began.
       start: project && containsHome(project, process.home) ? undefined : project,
       canConfirm: isInteractive(process.environment),
       mayUseGateway: false,

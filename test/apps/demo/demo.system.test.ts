@@ -102,7 +102,7 @@ async function testSamples(t: Test, get: Get, getAsEmployee: Get): Promise<void>
   });
   await t.test('the overview knows the killed model, and names one outdated halod', async (t) => {
     const problems = JSON.stringify((await get('/overview')).problems);
-    t.notMatch(problems, /unknown model|file_rejected/);
+    t.notMatch(problems, /unknown model/);
     t.match(problems, /"1 device runs a halod older/);
   });
 }
@@ -116,6 +116,9 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   t.teardown(() => demo.stop('SIGKILL'));
   await demo.ready(180_000);
   const { links } = JSON.parse(readFileSync(file, 'utf8'));
+  const admin = await openLink(demo, links.admin);
+  const get = async (path: string): Promise<any> => (await admin('GET', path)).json;
+  t.notMatch(JSON.stringify(await get('/overview')), /file_rejected/, 'no file is missing');
   const sessions = new Map<string, Awaited<ReturnType<typeof openLink>>>();
   for (const role of ['approver', 'auditor', 'viewer', 'employee']) {
     const session = await openLink(demo, links[role]);
@@ -123,8 +126,6 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
     const { json } = await session('GET', '/me');
     t.strictSame([json.roles, json.demo], [role === 'employee' ? [] : [role], true]);
   }
-  const admin = await openLink(demo, links.admin);
-  const get = async (path: string): Promise<any> => (await admin('GET', path)).json;
   // Connections and acknowledgments are stored periodically, so each may appear later.
   await eventually(async () => {
     const { connectedGateways, laggingGateways } = (await get('/overview')).counts;

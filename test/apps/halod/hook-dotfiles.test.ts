@@ -28,3 +28,9 @@ for (const spelling of ['ann', 'link']) {
     t.equal(repositoryName(path('shop/src'), home), 'host.example/ann/files');
   });
 }
+
+t.test('an account without a home directory still has a project', async (t) => {
+  const shop = join(t.testdir({ shop: { '.git': GIT, src: {} } }), 'shop');
+  const position = { cwd: join(shop, 'src'), start: undefined };
+  t.strictSame(projectsOf(position, join(shop, '../missing')), [shop]);
+});

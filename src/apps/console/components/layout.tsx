@@ -149,7 +149,7 @@ export function Named(props: Parent & { readonly sub?: ComponentChildren }): VNo
   );
 }
 
-/** In a narrow column, an address breaks before its domain instead of at any letter. */
+/** In a narrow column, an email address breaks before its domain instead of at any letter. */
 export function UserName({ user }: { readonly user: string }): VNode {
   const at = Math.max(user.lastIndexOf('@'), 0);
   return (
