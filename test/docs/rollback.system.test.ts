@@ -69,6 +69,7 @@ testWithRelease(
     const checked = await released('halo-gateway', 'check', '--config-file', 'halos/gateway.yaml');
     matches(t, checked, { code: 0 });
     const tested = await released('halo', 'policy', 'test', 'halos/policy');
-    t.equal(notes.includes('`tests.yaml`'), tested.code !== 0, 'the starter tests, if they fail');
+    const isWarned = notes.includes('remove the examples that fail');
+    t.equal(isWarned, tested.code !== 0, 'the starter tests, if they fail');
   },
 );
