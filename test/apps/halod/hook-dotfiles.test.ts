@@ -27,6 +27,22 @@ for (const spelling of ['ann', 'link']) {
     t.equal(repositoryName(path('notes'), home), undefined);
     t.equal(repositoryName(path('shop/src'), home), 'host.example/ann/files');
   });
+
+  t.test(`a worktree of dotfiles does not add the home, with HOME=${spelling}`, async (t) => {
+    const entry = (name: string) => ({ commondir: '../..', gitdir: `../../../../${name}/.git` });
+    const worktree = (name: string) => ({ '.git': `gitdir: ../ann/.git/worktrees/${name}` });
+    const root = realpathSync(
+      t.testdir({
+        ann: { '.git': { worktrees: { draft: entry('draft'), review: entry('review') } } },
+        link: t.fixture('symlink', 'ann'),
+        draft: worktree('draft'),
+        review: worktree('review'),
+      }),
+    );
+    const cwd = join(root, 'draft');
+    const projects = projectsOf({ cwd, start: undefined }, join(root, spelling));
+    t.strictSame(projects, [cwd, join(root, 'review')]);
+  });
 }
 
 t.test('an account without a home directory still has a project', async (t) => {
