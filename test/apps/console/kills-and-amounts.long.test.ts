@@ -123,10 +123,11 @@ t.test('a kill that matches nothing is marked, and one in advance raises no aler
   t.equal(await alerts(), undefined);
   await putKill('device/ann-laptop');
   await eventually(async () => (await alerts()) === '1', WITHIN_MS, 'an alert for a device name');
-  // A killed user cannot enroll.
-  await halo('lift', 'user', 'newcomer');
-  await enroll('newcomer', 'new');
-  t.equal((await putKill('user/newcomer')).status, 200);
+  // A killed user cannot enroll, but a gateway can still report their earlier usage.
+  const { items: budgets } = await get('/budgets');
+  const { name: budget } = budgets.find(({ subjects }: any) => subjects === 'user');
+  const records = [{ budget, subject: 'newcomer', amount: 1, at: new Date().toISOString() }];
+  t.equal((await server.admin('POST', '/api/v1/usage', { batchId: 'late', records })).status, 200);
   t.strictSame((await get('/names/kills?kind=user&id=newcomer')).items, [], 'it has appeared');
   await liftAll();
 });
