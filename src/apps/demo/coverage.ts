@@ -20,9 +20,14 @@ export function agentsOn(deviceIndex: number): (typeof INSTALLED)[number][] {
 /** Includes the idle devices, because this report does not expire. */
 export const coverageSample: Sample = {
   async seed(demo) {
-    const reports = [...demo.deviceCredentials, ...demo.idleCredentials].map((credential, at) =>
-      report(demo, credential, COVERAGE_REPORT_KIND, coverageFacts(agentsOn(at))),
-    );
+    const reports = [...demo.deviceCredentials, ...demo.idleCredentials].map((credential, at) => {
+      const isWindows = demo.platforms.get(credential) === 'windows';
+      // Claude Code has no sandbox on Windows.
+      const agents = agentsOn(at).map((one) =>
+        isWindows && one.agent === 'claude-code' ? { ...one, sandbox: 'off' as const } : one,
+      );
+      return report(demo, credential, COVERAGE_REPORT_KIND, coverageFacts(agents));
+    });
     await Promise.all(reports);
   },
 };

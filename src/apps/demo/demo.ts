@@ -36,6 +36,8 @@ export class Demo {
   readonly deviceCredentials: string[] = [];
   /** Credentials of the other unrevoked devices. */
   readonly idleCredentials: string[] = [];
+  /** The platform of each device, by its credential. */
+  readonly platforms = new Map<string, string>();
   /** Variables for the user's shell. */
   readonly environment: Record<string, string> = {};
   private readonly cleanups: (() => unknown)[] = [];

@@ -89,11 +89,13 @@ export async function enroll(
   const { token } = await demo.call<{ token: string }>('POST', '/api/v1/enrollment-tokens', {
     user,
   });
-  return demo.call('POST', '/api/v1/enroll', {
+  const enrolled = await demo.call<Enrolled>('POST', '/api/v1/enroll', {
     token,
     name: `${user.split('.')[0]}-${model}`,
     platform,
   });
+  demo.platforms.set(enrolled.credential, platform);
+  return enrolled;
 }
 
 /** Three devices per user. One was lost, and most others authenticate now and then. */

@@ -63,6 +63,13 @@ async function testSamples(t: Test, get: Get, getAsEmployee: Get): Promise<void>
         state,
       );
   });
+  await t.test('Claude Code has no sandbox on the Windows devices', async (t) => {
+    const { items } = await get('/fleet/devices?platform=windows');
+    const sandboxes = items.map(
+      ({ agents }: any) => agents.find(({ agent }: any) => agent === 'claude-code').sandbox,
+    );
+    t.strictSame([...new Set(sandboxes)], ['off']);
+  });
   await t.test('the devices in use have the current profile', async (t) => {
     matches(t, await get('/fleet/profiles'), { states: { current: 100 } });
   });
