@@ -16,8 +16,8 @@ export async function checkFindings({ ask }: OverviewContext): Promise<{ problem
     code: 'secret_findings_open',
     severity: 'warning',
     title: `${length === 1 ? 'A secret has' : `${count} secrets have`} reached a model provider`,
-    detail: 'No one has closed the findings yet.',
-    nextStep: 'Have each one rotated, then close its finding. `halo finding` lists them.',
+    detail: `No one has closed ${length === 1 ? 'the finding' : 'the findings'} yet.`,
+    nextStep: 'Run `halo finding` for details. Have each secret rotated, then close its finding.',
     // Its user gets a message, and it is no reason to wake an operator.
     silent: true,
   };

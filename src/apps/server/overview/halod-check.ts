@@ -20,9 +20,9 @@ export async function checkHalodVersions({
     title: `${who} a halod older than ${current}`,
     detail: `Newer guards may not apply on ${names.join(', ')}${more}.`,
     nextStep:
-      'Ask their users to run `halod update`, or to download halod again if it lacks that ' +
-      'command. On managed machines, run a new installation script. Revoke devices that are no ' +
-      'longer in use.',
+      `Ask ${count === 1 ? 'its user' : 'their users'} to run \`halod update\`, or to download ` +
+      'halod again if it lacks that command. On managed machines, run a new installation ' +
+      'script. Revoke devices that are no longer in use.',
   };
   return { problems: [problem] };
 }

@@ -50,7 +50,8 @@ function Agents({ of: { agents = [] } }: { readonly of: FleetDevice }): VNode {
       {agents.length === 0 && 'None reported'}
       {agents.map(({ agent, state, version, sandbox }) => (
         <span key={agent}>
-          <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge> {titleOf(agent)} {version}
+          <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge>{' '}
+          <span class="nowrap">{titleOf(agent)}</span> {version}
           {sandbox && ' '}
           {sandbox && <Badge tone={SANDBOXES[sandbox].tone}>{SANDBOXES[sandbox].label}</Badge>}
         </span>
