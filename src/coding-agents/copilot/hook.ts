@@ -47,8 +47,8 @@ export const hook: HookPart = {
         session_id: session,
         cwd: event['cwd'],
       },
-      // Copilot CLI reports the repository's root. If that contains the home directory, the project
-      // is its `cwd`, which stays where the session began.
+      // Copilot CLI reports the repository's root, which is no project if it contains the home
+      // directory. Without `start`, the event's `cwd` applies: it stays where the session began.
       start: project && containsHome(project, process.home) ? undefined : project,
       canConfirm: isInteractive(process.environment),
       mayUseGateway: false,

@@ -2,7 +2,10 @@
 import { realpathSync } from 'node:fs';
 import { isWithin } from '../hooks/places.js';
 
-/** Agents report directories with their links resolved, while `HOME` can contain a link. */
+/**
+ * Whether `directory` is the home directory or one above it. Agents report directories with their
+ * links resolved, while `HOME` can contain a link, so both spellings count.
+ */
 export function containsHome(directory: string, home: string): boolean {
   if (isWithin(home, directory)) return true;
   try {
