@@ -27,8 +27,9 @@ const showPolicyCard = (name) => async (page) => {
   await page.evaluate((top) => window.scrollBy(0, top), y - 85);
 };
 
-/** Waits until the healthy gateways have acknowledged the demo's last kill. */
-async function awaitAcknowledgments(page) {
+/** The demo's rollback adds a second kill, which the healthy gateways then acknowledge. */
+async function awaitRollback(page) {
+  await page.getByRole('link', { name: /^Active kills\s*2/ }).waitFor({ timeout: 120_000 });
   await page.getByText('of 3, 1 lagging').waitFor();
 }
 
@@ -53,9 +54,9 @@ async function search(page) {
     .waitFor();
 }
 
-/** `docs` is the variant that the documentation shows. */
+/** `docs` is the variant that the documentation shows, and `height` replaces that variant's. */
 const SHOTS = {
-  overview: { path: '', prepare: awaitAcknowledgments, docs: 'light' },
+  overview: { path: '', prepare: awaitRollback, docs: 'light', height: 1160 },
   spend: { path: '/spend?by=model', docs: 'light' },
   'spend-without-user': { path: '/spend?without=user&by=agent' },
   activity: { path: '/activity' },
@@ -84,7 +85,7 @@ const SHOTS = {
   devices: { path: '/devices', docs: 'light' },
   findings: { path: '/findings' },
   device: { path: '/devices', prepare: openFirstRow },
-  fleet: { path: '/fleet', docs: 'light' },
+  fleet: { path: '/fleet', docs: 'light', height: 920 },
   'failing-device': { path: '/fleet', prepare: openFirstRow },
   gateways: { path: '/gateways' },
   audit: { path: '/audit' },
@@ -102,7 +103,8 @@ mkdirSync(folder, { recursive: true });
 
 async function capture(page, name, variant) {
   const { viewport, colorScheme } = VARIANTS[variant];
-  await page.setViewportSize(viewport);
+  const height = (!reviewFolder && SHOTS[name].height) || viewport.height;
+  await page.setViewportSize({ ...viewport, height });
   await page.emulateMedia({ colorScheme });
   await page.mouse.move(0, 0);
   await page.waitForFunction(() => !document.querySelector('#boot, .loading, .chart:empty'));
