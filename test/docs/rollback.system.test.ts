@@ -5,6 +5,7 @@ import {
   LAST_RELEASE,
   RELEASE_1_2,
   RELEASE_1_3,
+  RELEASE_1_4,
   testWithRelease,
 } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
@@ -22,7 +23,7 @@ function notesSince(version: string): string {
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_3, RELEASE_1_2],
+  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2],
   'the notes name what that release rejects',
   async (t, server, release) => {
     const cloud = ['--provider', 'bedrock', '--aws-region', 'us-east-1'];

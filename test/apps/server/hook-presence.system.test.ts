@@ -6,13 +6,18 @@ import { FrequentRequests, writeServerFiles } from '#load/data/frequent-requests
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { allChained, startReplicas } from '../../fixtures/programs/halo-cluster.js';
 import { ADMIN_TOKEN, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
-import { LAST_RELEASE, RELEASE_1_3, testWithRelease } from './fixtures/released-build.js';
+import {
+  LAST_RELEASE,
+  RELEASE_1_3,
+  RELEASE_1_4,
+  testWithRelease,
+} from './fixtures/released-build.js';
 
 keepAlive(t);
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_3],
+  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3],
   'it shares the presence of hooks',
   async (t, program) => {
     const { directory } = newInstallation();

@@ -12,6 +12,7 @@ import {
   RELEASE_0_1,
   RELEASE_1_2,
   RELEASE_1_3,
+  RELEASE_1_4,
   RELEASE_BEFORE_BINDINGS,
   testWithRelease,
 } from '#test/apps/server/fixtures/released-build.js';
@@ -233,7 +234,7 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'both versions share the uses of a mandate',
   async (t, program) => {
     const both = [await start(onDatabase, program), replicas[0]!];

@@ -1,7 +1,7 @@
 /** Price updates under `halo up`, and a return to the last release afterward. */
 import { dirname, join } from 'node:path';
 import t from 'tap';
-import { LAST_RELEASE, testWithRelease } from '#test/apps/server/fixtures/released-build.js';
+import { RELEASE_1_4, testWithRelease } from '#test/apps/server/fixtures/released-build.js';
 import { call, PATHS, requestFor } from '#test/fixtures/gateway/client.js';
 import { listedModel, priceData } from '#test/fixtures/gateway/price-data.js';
 import { WITHIN_MS } from '#test/fixtures/gateway/site.js';
@@ -10,7 +10,7 @@ import { NewSetup } from '#test/fixtures/programs/new-setup.js';
 
 const MODEL = 'claude-opus-4-8';
 
-testWithRelease(t, [LAST_RELEASE], 'it ignores downloads and status reports', async (t, server) => {
+testWithRelease(t, RELEASE_1_4, 'it ignores downloads and status reports', async (t, server) => {
   const released = (name: string): string => join(dirname(server), `${name}.js`);
   const setup = await NewSetup.open(t);
   const current = setup.pathOf;

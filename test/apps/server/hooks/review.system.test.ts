@@ -13,7 +13,12 @@ import {
 } from '#test/fixtures/programs/halo-server.js';
 import { runInProcess } from '#test/fixtures/programs/run-in-process.js';
 import { signIn, startPortal } from '../fixtures/portal.js';
-import { LAST_RELEASE, RELEASE_1_3, testWithRelease } from '../fixtures/released-build.js';
+import {
+  LAST_RELEASE,
+  RELEASE_1_3,
+  RELEASE_1_4,
+  testWithRelease,
+} from '../fixtures/released-build.js';
 import {
   REVIEWED_RULES,
   sendCommand,
@@ -200,7 +205,7 @@ for (const backend of ['files', 'postgres']) {
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_3],
+  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3],
   'its archives are searched, and exports recorded',
   async (t, program) => {
     const installation = newInstallation();
