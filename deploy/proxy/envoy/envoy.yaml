@@ -45,12 +45,17 @@ static_resources:
                   # Delete identity headers that the client sent, in any spelling: many applications
                   # read X.Halo.User as X-Halo-User. Envoy has already removed the headers that
                   # Connection lists, and does not forward that list.
-                  - name: envoy.filters.http.header_mutation
+                  - name: delete-identity-headers
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
                       mutations:
                         request_mutations:
                           - remove_on_match: { key_matcher: { contains: halo } }
+                  - name: envoy.filters.http.header_mutation
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                      mutations:
+                        request_mutations:
                           # Halos' HTTP library hangs on names with characters other than letters,
                           # digits and hyphens. The pattern leaves pseudo-headers such as :path.
                           - remove_on_match:
@@ -130,6 +135,10 @@ static_resources:
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
                               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            # The hook sends X-Halo-Client, which this filter would delete.
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
                               disabled: true
                         - match: { prefix: / }
                           route: { cluster: application }

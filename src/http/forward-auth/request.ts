@@ -1,3 +1,4 @@
+import type { RequestHeader } from '../request/header-names.js';
 import type { HttpRequest } from '../front/http-server.js';
 
 /** The current request's headers, filled by `readHeaders`. Valid only until its handler returns. */
@@ -16,7 +17,7 @@ export const currentHeaders = {
 };
 
 /** One pass costs less than a lookup per header, and detects a repeated `Authorization`. */
-function noteHeader(name: string, value: string): void {
+function noteHeader(name: RequestHeader, value: string): void {
   switch (name.length) {
     case 13:
       if (name === 'authorization') {
@@ -60,6 +61,6 @@ export function readHeaders({ headers }: HttpRequest): void {
   currentHeaders.forwarded = '';
   currentHeaders.xForwardedFor = '';
   for (let at = 0; at < headers.length; at += 2) {
-    noteHeader(headers[at] as string, headers[at + 1] as string);
+    noteHeader(headers[at] as RequestHeader, headers[at + 1] as string);
   }
 }

@@ -1,5 +1,6 @@
 /** What both front ends' requests share: one response, one outcome, and the timing of the body. */
 
+import type { RequestHeader } from '../request/header-names.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
 import type { HttpRequest, HttpServerHost, StreamedResponse } from './http-server.js';
@@ -52,10 +53,10 @@ export abstract class BaseRequest implements HttpRequest {
     return this.body !== undefined;
   }
 
-  header(lowerCaseName: string): string | undefined {
+  header(name: RequestHeader): string | undefined {
     const { headers } = this;
     for (let at = 0; at < headers.length; at += 2) {
-      if (headers[at] === lowerCaseName) return headers[at + 1];
+      if (headers[at] === name) return headers[at + 1];
     }
     return undefined;
   }

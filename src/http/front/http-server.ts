@@ -3,6 +3,7 @@
  * `native/` implements it on uWebSockets.js, and `portable/` on `node:http` and `ws`.
  */
 
+import type { RequestHeader } from '../request/header-names.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
 
 /**
@@ -16,7 +17,7 @@ export interface HttpRequest {
   readonly headers: readonly string[];
   readonly hasBody: boolean;
   /** The first header of that name. */
-  header(lowerCaseName: string): string | undefined;
+  header(name: RequestHeader): string | undefined;
   /** Still percent-encoded, without the query. Call it before the handler returns. */
   path(): string;
   /** Without the `?`. Call it before the handler returns. */

@@ -1,4 +1,5 @@
 /** Which requests may become a WebSocket connection (RFC 6455 §4.2.1), on either front end. */
+import type { RequestHeader } from '../request/header-names.js';
 import type { HttpRequest } from './http-server.js';
 
 const KEY = /^[+/0-9A-Za-z]{22}==$/;
@@ -32,7 +33,7 @@ export function isValidHandshake(request: HttpRequest): boolean {
 }
 
 /** The comma-separated values of all headers with this name, in lower case. */
-function tokensOf({ headers }: HttpRequest, name: string): string[] {
+function tokensOf({ headers }: HttpRequest, name: RequestHeader): string[] {
   return headers
     .filter((_value, at) => at % 2 === 1 && headers[at - 1] === name)
     .flatMap((value) => value.toLowerCase().split(','))

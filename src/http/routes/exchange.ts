@@ -3,6 +3,7 @@
  * client disconnects, responds exactly once, and records metrics and the access log.
  */
 
+import type { RequestHeader } from '../request/header-names.js';
 import { CodedError, describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat } from '#runtime/time/clock.js';
@@ -113,12 +114,12 @@ export class Exchange {
     });
   }
 
-  header(name: string): string | undefined {
+  header(name: RequestHeader): string | undefined {
     return this.request.header(name);
   }
 
   /** The values of all headers with this name. */
-  headers(name: string): string[] {
+  headers(name: RequestHeader): string[] {
     return this.request.headers.filter((_value, at, all) => at % 2 === 1 && all[at - 1] === name);
   }
 
@@ -274,7 +275,7 @@ export class Exchange {
     log.info(fields, 'Request completed.');
   }
 
-  private joinedHeader(name: string): string {
+  private joinedHeader(name: RequestHeader): string {
     return this.host.addresses.trustsHeaders ? this.headers(name).join(', ') : '';
   }
 }

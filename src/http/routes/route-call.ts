@@ -1,5 +1,6 @@
 /** The validated request that a handler receives, and the serialization of its result. */
 
+import type { RequestHeader } from '../request/header-names.js';
 import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
@@ -91,7 +92,7 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
     this.body = validated('body', this.received === undefined ? {} : this.received, body.struct);
   }
 
-  header(name: string): string | undefined {
+  header(name: RequestHeader): string | undefined {
     return this.exchange.header(name);
   }
 

@@ -3,6 +3,7 @@
  * receive validated values and never a socket.
  */
 
+import type { RequestHeader } from '../request/header-names.js';
 import type { Struct } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
 import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
@@ -59,8 +60,8 @@ export interface RouteInput<Path, Query, Body> {
   readonly caller: RouteCaller;
   /** The `Idempotency-Key` in the form that actors take; undefined if there is none. */
   idempotency(principal: string): Idempotency | undefined;
-  /** The first value of a header. `name` must be lowercase. */
-  header(name: string): string | undefined;
+  /** The first value of a header. */
+  header(name: RequestHeader): string | undefined;
   cookies(): ReadonlyMap<string, string>;
   /** Overrides `Route.problemLink` with a local path. `text` defaults to the route's. */
   setProblemLink(href: string, text?: string): void;

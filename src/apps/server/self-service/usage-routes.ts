@@ -92,7 +92,8 @@ const exportLogs = defineRoute({
     if (killed) throw problemError(deviceProblems.device_killed);
     const found = readExport(body);
     if (found === undefined) throw problemError(callProblems.seat_export_invalid);
-    const baseUrl = request.header(BASE_URL_HEADER);
+    // A proxy with a fixed list of headers can send an empty one for a header that was absent.
+    const baseUrl = request.header(BASE_URL_HEADER) || undefined;
     const isDirect = baseUrl !== undefined && (await bypassesGateways(baseUrl, ask));
     // A call can reach a gateway only through a base URL of its own.
     const own = found.calls.filter((call) => isDirect || !(call.hasBaseUrl ?? baseUrl));
