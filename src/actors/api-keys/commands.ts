@@ -151,7 +151,7 @@ const CREATE: CommandSpec = {
     return async (api, { isJson, err }) => {
       // The key makes its user known, so a mistyped name shows only beforehand.
       const isUnknown = await isUnknownUser(api, user);
-      const value = readAs(createdApiKey, await api.post(PATH, body));
+      const value = readAs(createdApiKey, await api.postIdempotent(PATH, body));
       const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;
       if (!isJson) err(`${printable(note)}\n`);
       if (isUnknown) warnOfUnknownUser({ err }, user);
@@ -181,7 +181,7 @@ const ROTATE: CommandSpec = {
       models: given.text('model')?.split('\n'),
     };
     return async (api, { isJson, err }) => {
-      const value = readAs(createdApiKey, await api.post(path, body));
+      const value = readAs(createdApiKey, await api.postIdempotent(path, body));
       const { name, user, oldSecret, expiresAt } = value;
       const old = oldSecret ? `works until ${minuteOf(oldSecret.expiresAt)}` : 'no longer works';
       const lines = [

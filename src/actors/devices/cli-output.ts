@@ -49,7 +49,7 @@ export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
 
 /** Permanent and idempotent. */
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
-  const revoked = await api.post(`${devicePath(id)}/revoke`, { reason });
+  const revoked = await api.postIdempotent(`${devicePath(id)}/revoke`, { reason });
   // This response has no time of last use, even for a device that was in use.
   return deviceOutput(revoked, 'see `halo devices show`');
 }
@@ -61,7 +61,7 @@ export async function rotateDevice(
   overlapSeconds: number | undefined,
 ): Promise<CommandOutput> {
   const body = overlapSeconds === undefined ? {} : { overlapSeconds };
-  const value = await api.post(`${devicePath(id)}/rotate`, body);
+  const value = await api.postIdempotent(`${devicePath(id)}/rotate`, body);
   const { credential } = readAs(rotatedDevice, value);
   return { value, text: `${credential}\n` };
 }
@@ -72,7 +72,7 @@ export async function mintEnrollmentToken(
   ttlSeconds: number | undefined,
 ): Promise<CommandOutput> {
   const body = ttlSeconds === undefined ? { user } : { user, ttlSeconds };
-  const value = await api.post('/api/v1/enrollment-tokens', body);
+  const value = await api.postIdempotent('/api/v1/enrollment-tokens', body);
   const { token, expiresAt } = readAs(enrollmentToken, value);
   return {
     value,

@@ -5,23 +5,11 @@ import { firstToken } from '#runtime/text/secret-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { readText, whyUnreadable } from '../files/private-file.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
+import { ApiError, outageOfConnection, outageOfResponse } from './api-error.js';
+import { type RetryOptions, withRetries } from './retry.js';
 import { outboundTo } from './server-route.js';
 
-/** A problem (RFC 9457), a missing or malformed response, or an unusable token file. */
-export class ApiError extends Error {
-  constructor(
-    message: string,
-    readonly problem: {
-      readonly status?: number;
-      readonly code?: string;
-      readonly requestId?: string;
-      readonly retryable?: boolean;
-    } = {},
-  ) {
-    super(message);
-    this.name = 'ApiError';
-  }
-}
+export { ApiError };
 
 export interface ApiOptions {
   readonly url: string;
@@ -36,14 +24,34 @@ export interface ApiOptions {
   readonly unusedProxy?: string;
 }
 
-/** Longer than the server's own deadlines, so the response must be lost by then. */
-const RESPONSE_TIMEOUT_MS = 15_000;
+interface TimeLimits {
+  /** How long one attempt waits for its response. */
+  readonly responseMs: number;
+  /** How long after its first attempt a request can still be repeated. */
+  readonly retriesMs: number;
+}
 
-interface RequestParts {
+/**
+ * The wait for a response is longer than the server's own deadlines, so the response must be lost
+ * by then. A request that a frozen replica has swallowed still gets a second attempt.
+ */
+const DEFAULT_LIMITS: TimeLimits = { responseMs: 15_000, retriesMs: 20_000 };
+
+type Body = Readonly<Record<string, unknown>>;
+
+interface ApiRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly effect: RetryOptions['effect'];
   readonly body?: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+/**
+ * A command's client of the HTTP API. Its methods reject with `ApiError`. They repeat a request that
+ * an unready replica has failed, as far as that is safe (`retry.ts`). Each write has a new
+ * `Idempotency-Key`, which its repetitions share.
+ */
 export class Api {
   private constructor(
     /** Without a trailing slash. */
@@ -54,6 +62,7 @@ export class Api {
     private readonly unusedProxy: string,
     /** The option that selects another token file, for messages. */
     readonly tokenOption: string,
+    private readonly limits = DEFAULT_LIMITS,
   ) {}
 
   static async open(options: ApiOptions): Promise<Api> {
@@ -84,31 +93,43 @@ export class Api {
     return Api.open({ url, tokenFile, unusedProxy, tokenOption });
   }
 
+  /** The same client with less patience, for a caller that has a deadline of its own. */
+  limitedTo(ms: number): Api {
+    const { url, token, tokenFile, unusedProxy, tokenOption } = this;
+    const limits = { responseMs: ms, retriesMs: ms };
+    return new Api(url, token, tokenFile, unusedProxy, tokenOption, limits);
+  }
+
   postForm(path: string, form: URLSearchParams): Promise<unknown> {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
-    return this.call('POST', path, { body: form.toString(), headers });
+    return this.call({ method: 'POST', path, effect: 'write', body: form.toString(), headers });
   }
 
   get(path: string): Promise<unknown> {
-    return this.call('GET', path, {});
+    return this.call({ method: 'GET', path, effect: 'read' });
   }
 
-  /** Like `put` and `delete`, sends a new `Idempotency-Key`. Throws `ApiError`. */
-  post(path: string, body: Readonly<Record<string, unknown>>): Promise<unknown> {
-    return this.mutate('POST', path, body);
+  /** The request is repeated only if the server is known not to have applied it. */
+  post(path: string, body: Body): Promise<unknown> {
+    return this.mutate('POST', path, 'write', body);
   }
 
-  put(path: string, body: Readonly<Record<string, unknown>>): Promise<unknown> {
-    return this.mutate('PUT', path, body);
+  /** For a route that honors the `Idempotency-Key`, so that a lost response is requested again. */
+  postIdempotent(path: string, body: Body): Promise<unknown> {
+    return this.mutate('POST', path, 'idempotent write', body);
+  }
+
+  put(path: string, body: Body): Promise<unknown> {
+    return this.mutate('PUT', path, 'idempotent write', body);
   }
 
   delete(path: string): Promise<unknown> {
-    return this.mutate('DELETE', path);
+    return this.mutate('DELETE', path, 'idempotent write');
   }
 
   /** Yields a large response in chunks. Throws `ApiError`, also partway through. */
   async *stream(path: string): AsyncGenerator<Buffer> {
-    const response = await this.request('GET', path, {}, async (response) => {
+    const response = await this.send({ method: 'GET', path, effect: 'read' }, async (response) => {
       if (!response.ok) parseResponse(response, await response.text(), this);
       return response;
     });
@@ -125,49 +146,61 @@ export class Api {
   private mutate(
     method: string,
     path: string,
-    body?: Readonly<Record<string, unknown>>,
+    effect: ApiRequest['effect'],
+    body?: Body,
   ): Promise<unknown> {
     const key = { 'idempotency-key': uuidV7(systemRandom, systemClock.wallMs()) };
-    if (body === undefined) return this.call(method, path, { headers: key });
-    return this.call(method, path, {
-      body: JSON.stringify(body),
-      headers: { ...key, 'content-type': 'application/json' },
-    });
+    if (body === undefined) return this.call({ method, path, effect, headers: key });
+    const headers = { ...key, 'content-type': 'application/json' };
+    return this.call({ method, path, effect, headers, body: JSON.stringify(body) });
   }
 
-  private call(method: string, path: string, extra: RequestParts): Promise<unknown> {
-    return this.request(method, path, extra, async (response) =>
+  private call(request: ApiRequest): Promise<unknown> {
+    return this.send(request, async (response) =>
       parseResponse(response, await response.text(), this),
     );
   }
 
+  private send<T>(request: ApiRequest, read: (response: Response) => Promise<T>): Promise<T> {
+    // Each repetition closes its connection, so that no pooled one leads back to the same replica.
+    const repetition = { ...request, headers: { ...request.headers, connection: 'close' } };
+    return withRetries((isRepetition) => this.sendOnce(isRepetition ? repetition : request, read), {
+      effect: request.effect,
+      withinMs: this.limits.retriesMs,
+      clock: systemClock,
+    });
+  }
+
   /** The timeout covers both the request and `read`. */
-  private async request<T>(
-    method: string,
-    path: string,
-    extra: RequestParts,
+  private async sendOnce<T>(
+    { method, path, headers, body }: ApiRequest,
     read: (response: Response) => Promise<T>,
   ): Promise<T> {
     const outbound = await outboundTo(this.url);
     const send = outbound ? (await import('#http/outbound/fetch.js')).fetchWith(outbound) : fetch;
+    const { responseMs } = this.limits;
     const abort = new AbortController();
-    const timer = systemClock.schedule(() => abort.abort(), RESPONSE_TIMEOUT_MS);
+    const timer = systemClock.schedule(() => abort.abort(), responseMs);
     try {
       const options = {
         method,
         redirect: 'error',
         signal: abort.signal,
-        headers: { ...extra.headers, ...(this.token && { authorization: `Bearer ${this.token}` }) },
-        ...(extra.body === undefined ? {} : { body: extra.body }),
+        headers: { ...headers, ...(this.token && { authorization: `Bearer ${this.token}` }) },
+        ...(body === undefined ? {} : { body }),
       } as const;
       return await read(await send(this.url + path, options));
     } catch (error) {
       if (error instanceof ApiError) throw error;
-      const reason = reasonOf(error);
+      const reason = abort.signal.aborted
+        ? `timed out after ${responseMs / 1000} s`
+        : reasonOf(error);
       const isUnused = this.unusedProxy !== '' && outbound === undefined;
       const proxy = isUnused ? `; ${this.unusedProxy} unless HALO_OUTBOUND_PROXY is set` : '';
       const why = `${reason}${connectionAdvice(reason)}${proxy}`;
-      throw new ApiError(`no response from ${this.url}: ${why}`);
+      throw new ApiError(`no response from ${this.url}: ${why}`, {
+        outage: outageOfConnection(reason),
+      });
     } finally {
       timer.cancel();
     }
@@ -182,13 +215,19 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
   }
   const problem = isRecord(value) ? value : {};
   const title = textOf(problem['title'] ?? problem['error_description']);
-  if (title === undefined) throw notHalos(from, `status ${response.status}`);
+  const outage = outageOfResponse(response.status, problem);
+  if (title === undefined) {
+    const status = `status ${response.status}`;
+    if (outage === undefined) throw notHalos(from, status);
+    throw new ApiError(`${status} from ${from.url}: its proxy reaches no Halos server`, { outage });
+  }
   const code = textOf(problem['code']);
   const more = problemAdvice(code, textOf(problem['detail']), from);
   const requestId = textOf(problem['requestId']);
   throw new ApiError(more === undefined || more === title ? title : `${title}: ${more}`, {
     status: response.status,
     retryable: problem['retryable'] === true,
+    outage,
     ...(code === undefined ? {} : { code }),
     ...(requestId === undefined ? {} : { requestId }),
   });
@@ -207,7 +246,6 @@ export function textOf(value: unknown): string | undefined {
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   if (error instanceof OutboundError) return error.message;
-  if (error.name === 'AbortError') return `timed out after ${RESPONSE_TIMEOUT_MS / 1000} s`;
   const { cause } = error;
   if (cause instanceof Error) return 'code' in cause ? String(cause.code) : cause.message;
   return error.message;

@@ -1,0 +1,115 @@
+/** `halo` repeats what an unready replica has failed, but never applies a write twice. */
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import t, { type Test } from 'tap';
+import { Api, ApiError } from '#cli/api/api.js';
+import type { Outage } from '#cli/api/api-error.js';
+import { withRetries } from '#cli/api/retry.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
+
+type Reply = (response: ServerResponse) => void;
+
+const problem =
+  (code: string, status = 503, retryable = true): Reply =>
+  (response) =>
+    response.writeHead(status).end(JSON.stringify({ title: code, code, retryable }));
+const OK: Reply = (response) => response.end('{"ok":true}');
+const CUT: Reply = (response) => response.destroy();
+const SILENT: Reply = () => undefined;
+const PROXY_PAGE: Reply = (response) => response.writeHead(502).end('<!doctype html>');
+const UNKNOWN = /^the outcome is unknown/;
+
+/** `reply` gets the numbers of the request and of its connection, both from 0. */
+async function serve(t: Test, reply: (request: number, connection: number) => Reply) {
+  const keys: unknown[] = [];
+  const sockets: unknown[] = [];
+  const server = createServer((request, response) => {
+    keys.push(request.headers['idempotency-key']);
+    if (!sockets.includes(request.socket)) sockets.push(request.socket);
+    const respond = reply(keys.length - 1, sockets.indexOf(request.socket));
+    request.resume().on('end', () => respond(response));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.teardown(() => {
+    server.close();
+    server.closeAllConnections();
+  });
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { keys, api: await Api.open({ url, tokenFile: '', token: 'token' }) };
+}
+
+const inTurn = (t: Test, ...replies: Reply[]) => serve(t, (request) => replies[request] ?? OK);
+
+t.test('reads and idempotent writes outlast every kind of outage, with one key', async (t) => {
+  const failures = [problem('store_unavailable'), CUT, PROXY_PAGE, problem('outcome_unknown')];
+  const calls = [
+    (api: Api) => api.get('/'),
+    (api: Api) => api.put('/', {}),
+    (api: Api) => api.delete('/'),
+    (api: Api) => api.postIdempotent('/', {}),
+  ];
+  for (const call of calls) {
+    const { api, keys } = await inTurn(t, ...failures);
+    t.strictSame(await call(api), { ok: true });
+    t.strictSame([keys.length, new Set(keys).size], [5, 1]);
+  }
+});
+
+t.test('another write is repeated only if it was not applied', async (t) => {
+  const { api } = await inTurn(t, problem('store_unavailable'), problem('overloaded'));
+  t.strictSame(await api.post('/', {}), { ok: true });
+  for (const failure of [CUT, PROXY_PAGE, problem('outcome_unknown'), problem('stale')]) {
+    const { api, keys } = await inTurn(t, failure);
+    await t.rejects(api.post('/', {}), { message: UNKNOWN });
+    t.equal(keys.length, 1);
+  }
+});
+
+t.test('a rejection is final, and leaves an earlier attempt in doubt', async (t) => {
+  for (const rejection of [problem('role_missing', 403, false), problem('too_many', 429)]) {
+    const { api, keys } = await inTurn(t, rejection);
+    await t.rejects(api.put('/', {}), { message: /^(role_missing|too_many)$/ });
+    t.equal(keys.length, 1);
+  }
+  const { api } = await inTurn(t, CUT, problem('token_holder_killed', 401, false));
+  await t.rejects(api.put('/', {}), { message: UNKNOWN });
+});
+
+t.test('a repetition leaves the connection of a replica that keeps it open', async (t) => {
+  let isUnready = false;
+  const { api } = await serve(t, (_request, connection) =>
+    isUnready && connection < 2 ? problem('overloaded') : OK,
+  );
+  await Promise.all([api.get('/'), api.get('/')]);
+  isUnready = true;
+  t.strictSame(await api.get('/'), { ok: true });
+});
+
+t.test('a write that gets no response in time has an unknown outcome', async (t) => {
+  const { api } = await serve(t, () => SILENT);
+  await t.rejects(api.limitedTo(50).put('/', {}), {
+    message: /^the outcome is unknown.*timed out/,
+  });
+});
+
+t.test('repetitions end after a number of attempts, or at the deadline', async (t) => {
+  async function attemptsWith(outage: Outage, attemptMs: number): Promise<number> {
+    let attempts = 0;
+    const clock: Clock = {
+      ...systemClock,
+      monotonicMs: () => attempts * attemptMs,
+      schedule: (callback) => systemClock.schedule(callback, 0),
+    };
+    const attempt = async (): Promise<never> => {
+      attempts += 1;
+      throw new ApiError('failed', { outage });
+    };
+    await t.rejects(withRetries(attempt, { effect: 'read', withinMs: 20_000, clock }), {
+      message: /^failed$/,
+    });
+    return attempts;
+  }
+  t.equal(await attemptsWith('not applied', 1), 12);
+  t.equal(await attemptsWith('refused', 1), 3);
+  t.equal(await attemptsWith('in doubt', 15_000), 2);
+});
