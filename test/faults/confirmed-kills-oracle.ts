@@ -1,6 +1,7 @@
 /**
  * No gateway admits a call after `halo kill --wait` has confirmed its kill. Two gateways share a
- * token and one address for the replicas, and fail open. One of them is cut off before each kill.
+ * token, reach the replicas through the shipped nginx site, and fail open. One of them is cut off
+ * before each kill.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,10 +16,12 @@ import { systemClock } from '#runtime/time/clock.js';
 import { call } from '../fixtures/gateway/client.js';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
-import type { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import type { Nginx } from '../fixtures/http/nginx.js';
+import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { ADMIN_TOKEN, type HaloServer, pause } from '../fixtures/programs/halo-server.js';
 import { newGateway } from '../fixtures/programs/push-cluster.js';
 import { Dice } from '../simulation/dice.js';
+import { startOperatorsSite } from './operators-site.js';
 import type { Oracle, World } from './oracle.js';
 
 const CONFIG = { budgets: [], onOutage: { credentials: '1h', budgets: 'allow' } };
@@ -38,11 +41,15 @@ export class ConfirmedKillsOracle implements Oracle {
   private readonly pods: Pod[] = [];
   private readonly dice = new Dice(1);
   private gateway = '';
+  private nginx: Nginx | undefined;
   private provider: StandIn | undefined;
   private running: Promise<void> | undefined;
   private confirmedAtMs = performance.now();
   /** What the current turn waits for, to explain a failure. */
   private awaited = '';
+
+  /** `editSite` plants a fault in the nginx site, for the test of this oracle. */
+  constructor(private readonly editSite?: (site: string) => string) {}
 
   async begin(world: World): Promise<void> {
     const { site } = world;
@@ -50,7 +57,9 @@ export class ConfirmedKillsOracle implements Oracle {
     this.provider = await StandIn.start();
     const { id, token } = await newGateway(server);
     this.gateway = id;
-    for (const link of [await site.service.link(), await site.service.link()]) {
+    this.nginx = await startOperatorsSite(site, this.editSite);
+    const address = { host: '127.0.0.1', port: this.nginx.port };
+    for (const link of [await TcpProxy.start(address), await TcpProxy.start(address)]) {
       const files = writeGatewayFiles(site.halo.installation.directory, this.provider.url, CONFIG);
       writeFileSync(join(files, 'token'), token);
       this.pods.push({ link, process: spawnGateway(files, link.url) });
@@ -72,6 +81,8 @@ export class ConfirmedKillsOracle implements Oracle {
   async end(): Promise<void> {
     await Promise.all(this.pods.map(({ process }) => process.stop('SIGKILL')));
     await this.running;
+    await Promise.all(this.pods.map(({ link }) => link.stop()));
+    await this.nginx?.stop();
     this.provider?.close();
   }
 
@@ -88,7 +99,7 @@ export class ConfirmedKillsOracle implements Oracle {
       const putKill = () => this.change(world, 'PUT', path, { reason: 'r' });
       let kill = await putKill();
       for (;;) {
-        const status = await this.ackStatus(world, kill);
+        const status = await this.ackStatus(kill);
         if (world.hasEnded) return;
         const detail = status instanceof ApiError ? status.message : JSON.stringify(status);
         this.awaited = `kill ${kill.version}: ${detail}`;
@@ -140,9 +151,9 @@ export class ConfirmedKillsOracle implements Oracle {
     }
   }
 
-  /** An error if the replica fails or the epoch has changed. */
-  private async ackStatus(world: World, kill: ListPosition): Promise<AckStatus | ApiError> {
-    const { url } = world.any(this.dice).server;
+  /** Returns an error if no replica responds or the epoch has changed. */
+  private async ackStatus(kill: ListPosition): Promise<AckStatus | ApiError> {
+    const url = `http://127.0.0.1:${this.nginx!.port}`;
     const api = await Api.open({ url, tokenFile: '', token: ADMIN_TOKEN });
     try {
       const status = await waitForGateways(api, kill, WAIT, systemClock);

@@ -1,5 +1,6 @@
 /** A short fault injection run. Use `npm run faults` for long ones (docs/internals/testing.md). */
 import t from 'tap';
+import { hasNginx } from '../fixtures/http/nginx.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { hasPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { FAULTS } from './faults.js';
@@ -15,6 +16,7 @@ const PAUSE_MAX_MS = 100;
 
 t.test(`every guarantee holds through ${ROUNDS} rounds of faults, seed ${SEED}`, async (t) => {
   if (!requireInstalled(t, 'pgbouncer', hasPgbouncer())) return;
+  if (!requireInstalled(t, 'nginx', hasNginx())) return;
   t.comment(`SEED=${SEED}`);
   const played = await play({
     seed: SEED,

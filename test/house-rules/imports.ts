@@ -150,6 +150,7 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
     'src/actors/decisions/approval-lines.ts',
     'src/actors/devices/windows-enrollment.ts',
+    'src/actors/kill-list/ack-status.ts',
     'src/audit/summaries/sentences.ts',
     'src/coding-agents/coverage.ts',
     'src/coding-agents/hooks/sender.ts',

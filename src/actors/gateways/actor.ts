@@ -111,7 +111,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   async background(): Promise<void> {
     if (this.epoch === '') return;
     await this.connections.flushIfDue(this.epoch);
-    this.rosters.writeIfDue(this.epoch);
+    void this.rosters.writeIfDue(this.epoch);
   }
 
   broadcast(
@@ -185,7 +185,12 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
       const own = parseProcessLines(lines.get(gateway.id) ?? '');
       roster.setConnected(this.connections.start, epoch, own);
       const processes = processViews(roster, epoch, summary?.replicas ?? []);
-      return { ...viewOf(gateway, summary), ...(processes.length > 0 && { processes }) };
+      const { sharedAtMs } = roster;
+      return {
+        ...viewOf(gateway, summary),
+        ...(processes.length > 0 && { processes }),
+        ...(sharedAtMs !== undefined && { sharedWithoutIdentityAtMs: sharedAtMs }),
+      };
     });
     return {
       items,

@@ -5,14 +5,16 @@ import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import {
   type AckStatus,
+  ackStatusOf,
   isFullyAcknowledged,
   type ListPosition,
-  type WaitFor,
 } from '../kill-list/ack-status.js';
 import { allGateways } from './cli-output.js';
 
 /** The poll interval. HTTP threads report acknowledgments about once a second. */
 const WAIT_PERIOD_MS = 500;
+/** A poll that a frozen replica has swallowed must leave time for others. */
+const POLL_MAX_MS = 4_000;
 /**
  * The time until every replica knows of a connection opened just before the kill: a second for its
  * HTTP thread to report, a second for its replica to store that, and a margin.
@@ -20,47 +22,55 @@ const WAIT_PERIOD_MS = 500;
 const SETTLE_MS = 2_500;
 export const HISTORY_CHANGED = 'the storage history changed: repeat the kill to be sure';
 
-/** Resolves when all gateways have acknowledged, or on timeout. Rejects with `ApiError`. */
+/**
+ * Resolves when all gateways have acknowledged, or on timeout. Rejects with `ApiError` if the last
+ * poll failed, or if the storage history has changed.
+ */
 export async function waitForGateways(
   api: Api,
   position: ListPosition,
-  { forMs, connectedOnly }: WaitFor,
+  { forMs, connectedOnly }: { readonly forMs: number; readonly connectedOnly: boolean },
   clock: Clock,
 ): Promise<AckStatus> {
   const startMs = clock.monotonicMs();
+  let settledAtMs = startMs + SETTLE_MS;
+  let hasSeenSharing = false;
   const release = keepProcessAlive();
   try {
-    for (;;) {
-      const status = await ackStatus(api, position);
-      const waitedMs = clock.monotonicMs() - startMs;
+    for (; ; await delay(clock, WAIT_PERIOD_MS)) {
+      const status = await poll(api.limitedTo(POLL_MAX_MS), position);
+      const nowMs = clock.monotonicMs();
+      const isTimeUp = nowMs - startMs >= forMs;
+      if (status instanceof ApiError) {
+        if (isTimeUp || status.problem.outage === undefined) throw unconfirmed(status);
+        continue;
+      }
+      // A process that moves to another replica briefly counts twice, as if it shared its token.
+      if (status.sharedWithoutIdentity && !hasSeenSharing) {
+        hasSeenSharing = true;
+        settledAtMs = nowMs + SETTLE_MS;
+      }
       const hasNoGateways = status.connected === 0 && status.notConnected.length === 0;
-      const isSettled = hasNoGateways || isFullyAcknowledged(status, connectedOnly);
-      if (waitedMs >= forMs || (isSettled && waitedMs >= SETTLE_MS)) return status;
-      await delay(clock, WAIT_PERIOD_MS);
+      const isComplete = hasNoGateways || isFullyAcknowledged(status, connectedOnly);
+      if (isTimeUp || (isComplete && nowMs >= settledAtMs)) return status;
     }
   } finally {
     release();
   }
 }
 
-async function ackStatus(api: Api, { epoch, version }: ListPosition): Promise<AckStatus> {
-  const list = await allGateways(api, false);
+/** Resolves with the error of a failed request, which the next poll may not repeat. */
+async function poll(api: Api, { epoch, version }: ListPosition): Promise<AckStatus | ApiError> {
+  const list = await allGateways(api, false).catch((error: unknown) => {
+    if (error instanceof ApiError) return error;
+    throw error;
+  });
+  if (list instanceof ApiError) return list;
   if (list.epoch !== epoch) throw new ApiError(HISTORY_CHANGED);
-  const named = list.items.map(({ id, name, ackVersion }) => ({ gateway: id, name, ackVersion }));
-  const awaitedProcesses = list.items.flatMap(({ id, name, processes = [] }) =>
-    processes
-      .filter(({ ackVersion = 0 }) => ackVersion < version)
-      .map((one) => ({ gateway: id, name, ...one })),
-  );
-  return {
-    connected: named.filter(({ ackVersion }) => ackVersion !== undefined).length,
-    // Compare with this kill's version, not the newest: later kills do not matter here.
-    laggards: named.flatMap(({ ackVersion, ...one }) =>
-      ackVersion !== undefined && ackVersion < version ? [{ ...one, ackVersion }] : [],
-    ),
-    notConnected: named.flatMap(({ ackVersion, ...one }) =>
-      ackVersion === undefined ? [one] : [],
-    ),
-    ...(awaitedProcesses.length > 0 && { awaitedProcesses }),
-  };
+  return ackStatusOf(list.items, version);
+}
+
+function unconfirmed({ message, problem }: ApiError): ApiError {
+  const lead = 'the kill is stored, but it is unknown whether the gateways have it';
+  return new ApiError(`${lead}: ${message}`, problem);
 }

@@ -9,6 +9,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import type { Sql } from '#storage/sql.js';
 import { type GatewayAck, hasAcksWithout, listAcks, recordAcks, sweepAcks } from './ack-table.js';
 import type { GatewayReport } from './contract.js';
+import { countLines } from './processes/process-lines.js';
 
 /** How often reports are stored, and so roughly how stale other replicas' figures are. */
 const FLUSH_MS = 1_000;
@@ -110,6 +111,14 @@ export class OpenConnections {
       }
     }
     return lines;
+  }
+
+  /** The gateways that have a connection to this replica which sent no process identity. */
+  withoutIdentity(epoch: string): string[] {
+    const lines = this.processLines(epoch);
+    return this.acks()
+      .filter(({ gateway, connections }) => connections > countLines(lines.get(gateway) ?? ''))
+      .map(({ gateway }) => gateway);
   }
 
   /** Whether any gateway is connected to a replica of release 1.4. */

@@ -22,7 +22,9 @@ export const gateway = fields({
   name: name('The display name.'),
   createdAt: time('When it was created.'),
   rotatedAt: optional(time('When its token was last rotated.')),
-  createdBy: optional(name('The signed-in user who created its current token.')),
+  createdBy: optional(
+    name('The user who created its current token, signed in or with a named admin token.'),
+  ),
   tokenVoided: optional(boolean()),
   connections: count('Its open WebSocket connections across all replicas.'),
   ackVersion: optional(
@@ -30,6 +32,12 @@ export const gateway = fields({
   ),
   ackAt: optional(time('When that was last confirmed.')),
   processes: optional(array(gatewayProcess)),
+  sharedWithoutIdentityAt: optional(
+    time(
+      'When a connection without a process identity last shared the token with another, if that ' +
+        'was in the last two hours. Such a connection can be cut off without delaying a confirmation.',
+    ),
+  ),
 });
 
 const SECRET_LENGTH_MAX = 256;

@@ -1,48 +1,91 @@
-/** Acknowledgment status of a kill. A disconnected gateway counts as unconfirmed. */
-
-import type { Api } from '#cli/api/api.js';
-import type { Clock } from '#runtime/time/clock.js';
-
-/** `--json` lists all of them. */
-const PROCESSES_NAMED_MAX = 10;
+/**
+ * Decides from the list of gateways whether a kill is confirmed. `halo kill --wait` and the console
+ * both use this file, so it imports nothing. A disconnected gateway counts as unconfirmed.
+ */
 
 export interface ListPosition {
   readonly epoch: string;
   readonly version: number;
 }
 
+interface ListedProcess {
+  readonly id: string;
+  readonly host: string;
+  readonly connected: boolean;
+  readonly ackVersion?: number | undefined;
+}
+
+/** The fields of `GET /api/v1/gateways` that a confirmation rests on. */
+interface ListedGateway {
+  readonly id: string;
+  readonly name: string;
+  readonly connections: number;
+  /** Absent if the gateway has no connection. */
+  readonly ackVersion?: number | undefined;
+  readonly processes?: readonly ListedProcess[] | undefined;
+  readonly sharedWithoutIdentityAt?: string | undefined;
+}
+
+interface NamedGateway {
+  /** The gateway's ID. */
+  readonly gateway: string;
+  readonly name: string;
+}
+
+/** `halo kill --wait --json` prints these fields. */
 export interface AckStatus {
   readonly connected: number;
   /** Connected gateways that have not acknowledged the kill. */
-  readonly laggards: ReadonlyArray<{
-    readonly gateway: string;
-    readonly name: string;
-    readonly ackVersion: number;
-  }>;
-  /** These may still be allowing the killed target. */
-  readonly notConnected: ReadonlyArray<{ readonly gateway: string; readonly name: string }>;
+  readonly laggards: ReadonlyArray<NamedGateway & { readonly ackVersion: number }>;
+  /** Gateways without a connection, which may still be allowing the killed target. */
+  readonly notConnected: readonly NamedGateway[];
   /** Processes that have not acknowledged the kill, connected or not. Absent if there are none. */
-  readonly awaitedProcesses?: ReadonlyArray<{
-    readonly gateway: string;
-    readonly name: string;
-    readonly id: string;
-    readonly host: string;
-    readonly connected: boolean;
-  }>;
+  readonly awaitedProcesses?: ReadonlyArray<NamedGateway & ListedProcess>;
+  /**
+   * Gateways whose token is shared by connections without a process identity. One of those can be
+   * cut off unnoticed while another acknowledges the kill. Absent if there are none.
+   */
+  readonly sharedWithoutIdentity?: readonly NamedGateway[];
 }
 
-export interface WaitFor {
-  readonly forMs: number;
-  readonly connectedOnly: boolean;
+/** What to tell the user about the gateways in `AckStatus.sharedWithoutIdentity`. */
+export const SHARED_TOKEN_ADVICE = [
+  'If one of them is cut off, Halos cannot tell that it lacks the kill.',
+  'Likely causes: an older gateway, or a proxy that drops the Halo-Process header.',
+] as const;
+
+/** Compares with the kill's own `version`, because later changes of the list do not matter. */
+export function ackStatusOf(gateways: readonly ListedGateway[], version: number): AckStatus {
+  const laggards = gateways.flatMap(({ id, name, ackVersion }) =>
+    ackVersion !== undefined && ackVersion < version ? [{ gateway: id, name, ackVersion }] : [],
+  );
+  const notConnected = gateways.filter(({ ackVersion }) => ackVersion === undefined).map(named);
+  const awaitedProcesses = gateways.flatMap((gateway) =>
+    (gateway.processes ?? [])
+      .filter(({ ackVersion = 0 }) => ackVersion < version)
+      .map((one) => ({ ...named(gateway), ...one })),
+  );
+  const shared = gateways.filter((gateway) => isSharedWithoutIdentity(gateway, version)).map(named);
+  return {
+    connected: gateways.length - notConnected.length,
+    laggards,
+    notConnected,
+    ...(awaitedProcesses.length > 0 && { awaitedProcesses }),
+    ...(shared.length > 0 && { sharedWithoutIdentity: shared }),
+  };
 }
 
-/** Polls until all gateways have acknowledged, or until the timeout. */
-export type WaitForGateways = (
-  api: Api,
-  position: ListPosition,
-  wait: WaitFor,
-  clock: Clock,
-) => Promise<AckStatus>;
+function named({ id, name }: ListedGateway): NamedGateway {
+  return { gateway: id, name };
+}
+
+function isSharedWithoutIdentity(gateway: ListedGateway, version: number): boolean {
+  const { connections, ackVersion = 0, processes = [], sharedWithoutIdentityAt } = gateway;
+  if (sharedWithoutIdentityAt !== undefined) return true;
+  // A connection that is behind can be the broken one of a process that has already reconnected.
+  if (ackVersion < version) return false;
+  return connections > 1 && connections > processes.filter(({ connected }) => connected).length;
+}
 
 /** Unless `connectedOnly` is set, having no connected gateway does not count as success. */
 export function isFullyAcknowledged(
@@ -55,39 +98,7 @@ export function isFullyAcknowledged(
   );
 }
 
-/** Such as `0 connected; not connected: edge-1`. */
-function ackStatusText({ connected, laggards, notConnected, awaitedProcesses }: AckStatus): string {
-  const behind = laggards.map(({ name, gateway, ackVersion }) => {
-    return `${name} (${gateway}, at version ${ackVersion})`;
-  });
-  const summary =
-    behind.length > 0
-      ? `not by ${behind.join(', ')}`
-      : connected === 0
-        ? '0 connected'
-        : awaitedProcesses
-          ? 'not by every process'
-          : 'by every connected gateway';
-  const absent = notConnected.map(({ name }) => name).join(', ');
-  return absent === '' ? summary : `${summary}; not connected: ${absent}`;
-}
-
 /** The end of a process ID, whose start can be a time. */
 export function shortId(id: string): string {
   return id.slice(-8);
-}
-
-/** The lines that `halo kill --wait` adds to its output. */
-export function ackStatusFacts(status: AckStatus): Array<readonly [string, string]> {
-  const { awaitedProcesses: all = [] } = status;
-  const lines = all.slice(0, PROCESSES_NAMED_MAX).map(({ name, host, id, connected }) => {
-    return `${name} on ${host} (${shortId(id)}), ${connected ? 'behind' : 'not connected'}`;
-  });
-  if (all.length > lines.length) lines.push(`and ${all.length - lines.length} more`);
-  const vanished = all.find(({ connected }) => !connected);
-  if (vanished) lines.push(`If it has stopped: halo gateway forget ${shortId(vanished.id)}`);
-  return [
-    ['known', ackStatusText(status)],
-    ...lines.map((line, at) => [at === 0 ? 'awaited' : '', line] as const),
-  ];
 }

@@ -10,25 +10,22 @@ import {
   below,
   type Column,
   factsText,
+  paragraphText,
   printable,
   tableText,
   timeColumn,
 } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
-import { systemClock } from '#runtime/time/clock.js';
-import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
-import {
-  ackStatusFacts,
-  isFullyAcknowledged,
-  type ListPosition,
-  type WaitForGateways,
-} from './ack-status.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
+import { type AckStatus, isFullyAcknowledged, type ListPosition } from './ack-status.js';
 import { killChecked, type Target } from './kill-target.js';
 import { KILL_KINDS } from './kinds.js';
 import { ownKillWarning } from './own-kill.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 import { fetchMarks, type Marks } from './unmatched-marks.js';
+import { ackStatusFacts } from './wait-output.js';
 
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
@@ -36,10 +33,25 @@ const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
 const WAIT_BOUNDS = { minMs: 100, maxMs: HOUR_MS };
 const WAIT_DEFAULT = '30s';
 
+interface Wait {
+  readonly forMs: number;
+  readonly connectedOnly: boolean;
+}
+
+/** Polls until all gateways have acknowledged, or until the timeout. */
+type WaitForGateways = (
+  api: Api,
+  position: ListPosition,
+  wait: Wait,
+  clock: Clock,
+) => Promise<AckStatus>;
+
+type Facts = ReadonlyArray<readonly [label: string, text: string]>;
+
 interface KillRequest extends Target {
   readonly reason: string;
   readonly expiresAt?: string;
-  readonly wait?: { readonly forMs: number; readonly connectedOnly: boolean };
+  readonly wait?: Wait;
 }
 
 const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
@@ -103,26 +115,39 @@ async function killAndWait(
   output: Output,
   waitForGateways: WaitForGateways,
 ): Promise<CommandOutput> {
-  const { value, place, facts } = await kill(api, request);
+  const killed = await kill(api, request);
+  const { value, place, facts } = killed;
+  const { wait } = request;
+  if (wait !== undefined) await announceWait(killed, wait, output);
   const ownKill = await ownKillWarning(api, request);
   if (ownKill !== undefined) output.err(`halo: warning: ${printable(ownKill)}\n`);
-  if (request.wait === undefined) {
+  if (wait === undefined) {
     return { value, text: factsText(facts), sentence: killSentence(value.entry) };
   }
+  // These lines continue those of `announceWait`, so their labels get the same width.
+  const continued = (more: Facts) => factsText([...facts, ...more]).slice(factsText(facts).length);
   if (ownKill !== undefined) {
-    const unconfirmed = ['known', 'unconfirmed: repeat the command with another token'] as const;
-    return { value, text: factsText([...facts, unconfirmed]), hasFailed: true };
+    const text = continued([['known', 'unconfirmed: repeat the command with another token']]);
+    return { value, text, hasFailed: true };
   }
-  const acks = await waitForGateways(api, place, request.wait, systemClock);
+  const acks = await waitForGateways(api, place, wait, systemClock);
   const marks = await fetchMarks(api, value.entry);
   warnOfGap(marks, output);
   const unmatched = marks.of(value.entry);
   const mark = unmatched === undefined ? [] : [['matches', `nothing. ${unmatched}`] as const];
   return {
     value: { ...value, ...acks, unmatched },
-    text: factsText([...facts, ...ackStatusFacts(acks), ...mark]),
-    hasFailed: !isFullyAcknowledged(acks, request.wait.connectedOnly),
+    text: continued([...ackStatusFacts(acks), ...mark]),
+    hasFailed: !isFullyAcknowledged(acks, wait.connectedOnly),
   };
+}
+
+/** Reports the kill before the wait, which can be long, fail or be interrupted. */
+async function announceWait({ value, facts }: Killed, wait: Wait, output: Output): Promise<void> {
+  const waiting = `Waiting up to ${wait.forMs / SECOND_MS} s for the gateways to confirm it.`;
+  const sentences = `${killSentence(value.entry)} The kill is stored. ${waiting}`;
+  if (output.isJson) output.err(`halo: ${printable(sentences)}\n`);
+  else await output.write(terminalWidth() ? paragraphText(sentences) : factsText(facts));
 }
 
 function killSentence({ kind, id, expiresAt }: Received<typeof killEntry>): string {
@@ -217,7 +242,7 @@ function expiryOf(given: GivenOptions<string>): string | undefined {
   return new Date(Date.parse(at)).toISOString();
 }
 
-function waitOf(given: GivenOptions<string>): KillRequest['wait'] {
+function waitOf(given: GivenOptions<string>): Wait | undefined {
   const timeout = given.text('timeout');
   const connectedOnly = given.on('connected-only');
   if (given.on('wait')) {
@@ -232,7 +257,7 @@ function waitOf(given: GivenOptions<string>): KillRequest['wait'] {
 interface Killed {
   readonly value: Received<typeof killResult>;
   readonly place: ListPosition;
-  readonly facts: ReadonlyArray<readonly [string, string]>;
+  readonly facts: Facts;
 }
 
 async function kill(api: Api, request: KillRequest): Promise<Killed> {
@@ -240,7 +265,7 @@ async function kill(api: Api, request: KillRequest): Promise<Killed> {
   const body = expiresAt === undefined ? { reason } : { reason, expiresAt };
   const value = readAs(killResult, await api.put(pathOf(kind, id), body));
   const { entry, epoch, version } = value;
-  const facts: (readonly [string, string])[] = [
+  const facts: Facts = [
     ['killed', `${entry.kind} ${entry.id}`],
     ['reason', entry.reason],
     ['by', entry.by],

@@ -42,13 +42,14 @@ const list = (items: readonly object[], version = 8, epoch = EPOCH): object => (
   version,
 });
 
-function haloAt(t: Test, url: string, confirm?: Console['confirm']) {
+function haloAt(t: Test, url: string, confirm?: Console['confirm'], columns?: number) {
   const tokenFile = join(t.testdir({ token: `ops:${TOKEN}\n` }), 'token');
   chmodSync(tokenFile, 0o600);
   return async (...args: string[]) => {
     const output = { out: '', err: '' };
     const exitCode = await runHalo(args, {
       ...(confirm === undefined ? {} : { confirm }),
+      ...(columns === undefined ? {} : { columns }),
       environment: { HALO_URL: url, HALO_TOKEN_FILE: tokenFile },
       out: (text) => {
         output.out += text;
@@ -87,7 +88,7 @@ async function mockServer(t: Test, responses: readonly object[]) {
     server.closeAllConnections();
   });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { asked, bodies, halo: haloAt(t, url) };
+  return { asked, bodies, url, halo: haloAt(t, url) };
 }
 
 t.test('kill prints the active entry and its version', async (t) => {
@@ -191,6 +192,21 @@ t.test('--wait returns when every gateway has acknowledged that kill', async (t)
   t.match(out, /known {4}by every connected gateway\n$/, 'later kills need no ack');
   t.strictSame([...new Set(asked.slice(1))], ['GET /api/v1/gateways?limit=500']);
   t.ok(Date.now() - startMs >= 2_500, 'waits for new connections');
+});
+
+t.test('--wait reports the stored kill before it waits', async (t) => {
+  const kill = ['kill', 'agent', 'a/b', '--reason', 'r', '--wait', '--timeout', '300ms'];
+  const unreadable = () => mockServer(t, [killed, {}]);
+  const piped = await (await unreadable()).halo(...kill);
+  matches(t, piped, { exitCode: 1, out: /^killed +agent a\/b\n/, err: /the kill is stored, but/ });
+  const json = await (await unreadable()).halo(...kill, '--json');
+  matches(t, json, { out: /^$/, err: /^halo: Killed agent a\/b\..* The kill is stored\./ });
+  const { url } = await mockServer(t, [killed, list([gateway('east', 8)])]);
+  const { out } = await haloAt(t, url, undefined, 200)(...kill);
+  t.match(
+    out,
+    /^Killed agent a\/b\..* The kill is stored\. Waiting up to 0.3 s .*\nknown +by every/,
+  );
 });
 
 t.test('--wait names gateways that miss the timeout and exits with code 1', async (t) => {

@@ -9,6 +9,10 @@ export function processLine(ackVersion: number, header: string): string {
   return `${ackVersion} ${header}\n`;
 }
 
+export function countLines(lines: string): number {
+  return lines.split('\n').length - 1;
+}
+
 /** Skips invalid headers. */
 export function parseProcessLines(lines: string): ConnectedProcess[] {
   return lines.split('\n').flatMap((line) => {

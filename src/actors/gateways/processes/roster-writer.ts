@@ -6,7 +6,7 @@ import { describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { documentName, type Store } from '#storage/store.js';
-import type { OpenConnections } from '../open-connections.js';
+import { ACK_TTL_MS, type OpenConnections } from '../open-connections.js';
 import { parseProcessLines } from './process-lines.js';
 import { RENEW_MS, Roster, rosterKey } from './roster.js';
 
@@ -14,6 +14,11 @@ import { RENEW_MS, Roster, rosterKey } from './roster.js';
 const WRITE_MS = 1_000;
 /** How often to look for connections on replicas of release 1.4. */
 const OLDER_CHECK_MS = 5_000;
+/**
+ * How often to look for shared tokens. Two checks in a row must agree, and they are far enough apart
+ * that the connection which a client has left on a crashed replica counts in only one.
+ */
+const SHARING_CHECK_MS = ACK_TTL_MS + 5_000;
 /** The lines of about 500 processes: a few milliseconds on the thread of the kill list. */
 const BATCH_CHARACTERS_MAX = 50_000;
 /** Each needs a lock. */
@@ -24,10 +29,13 @@ export class RosterWriter {
   private readonly written = new Map<string, string | undefined>();
   /** The gateways that had connections on older replicas at the last check. */
   private onOlder: readonly string[] = [];
+  /** The gateways whose token was shared without an identity at the last check. */
+  private shared = new Set<string>();
   private writing: Promise<void> | undefined;
   private writeAtMs = 0;
   private renewAtMs = 0;
   private checkOlderAtMs = 0;
+  private checkSharingAtMs = 0;
   private isClosed = false;
   private isFailing = false;
 
@@ -38,13 +46,15 @@ export class RosterWriter {
     private readonly log: Log,
   ) {}
 
-  writeIfDue(epoch: string): void {
+  /** Resolves when the write that it began has ended, and never rejects. */
+  async writeIfDue(epoch: string): Promise<void> {
     const nowMs = this.clock.monotonicMs();
     if (this.isClosed || this.writing !== undefined || nowMs < this.writeAtMs) return;
     this.writeAtMs = nowMs + WRITE_MS;
     this.writing = this.write(epoch, nowMs).finally(() => {
       this.writing = undefined;
     });
+    await this.writing;
   }
 
   async close(): Promise<void> {
@@ -56,6 +66,7 @@ export class RosterWriter {
     try {
       await this.writeConnected(epoch, nowMs);
       await this.writeOlder(epoch, nowMs);
+      await this.writeSharing(epoch, nowMs);
       this.isFailing = false;
     } catch (error) {
       // Readiness already reports an outage, so a replica without processes adds no line.
@@ -105,6 +116,23 @@ export class RosterWriter {
       });
     }
     this.onOlder = onOlder;
+  }
+
+  /** Stores that a token is shared, which no longer shows once all but one connection are cut off. */
+  private async writeSharing(epoch: string, nowMs: number): Promise<void> {
+    if (nowMs < this.checkSharingAtMs) return;
+    const unidentified = this.connections.withoutIdentity(epoch);
+    const before = this.shared;
+    this.shared = new Set();
+    if (unidentified.length === 0) return;
+    this.checkSharingAtMs = nowMs + SHARING_CHECK_MS;
+    const open = await this.connections.open(epoch, 0);
+    const shared = unidentified.filter((gateway) => (open.get(gateway)?.connections ?? 0) > 1);
+    this.shared = new Set(shared);
+    const lasting = shared.filter((gateway) => before.has(gateway));
+    for (const batch of batches(lasting, () => 0)) {
+      await this.commit(batch, (roster) => roster.noteSharing());
+    }
   }
 
   private async commit(

@@ -4,6 +4,7 @@
  */
 import { PROCESSES_MAX, type ProcessIdentity } from '#client/process/process-header.js';
 import { fromJson } from '#runtime/json.js';
+import { HOUR_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 
@@ -11,6 +12,8 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 export const RENEW_MS = 60_000;
 /** Outlasts a half-open connection, whose replica would otherwise add an ended process again. */
 export const ENDED_KEPT_MS = 5 * 60_000;
+/** A connection without an identity declares no outage window, so it gets the starter setup's. */
+const SHARING_KEPT_MS = 2 * HOUR_MS;
 /** A process has one connection, but replicas that crashed or lost it may still claim it. */
 const REPLICAS_MAX = 3;
 
@@ -44,6 +47,7 @@ interface RosterDocument {
   readonly processes?: readonly StoredProcess[];
   /** When each process was reported to have ended. */
   readonly ended?: ReadonlyArray<readonly [id: string, atMs: number]>;
+  readonly sharedAtMs?: number | undefined;
 }
 
 export const rosterKey = (gateway: string): DocumentKey => ({
@@ -64,6 +68,8 @@ export function isConnected({ replicas }: StoredProcess, live: readonly string[]
 
 export class Roster {
   readonly processes = new Map<string, StoredProcess>();
+  /** When a connection without a process identity last shared the token with another. */
+  sharedAtMs: number | undefined;
   private readonly ended: Map<string, number>;
 
   /** Drops whatever has expired. */
@@ -71,7 +77,8 @@ export class Roster {
     body: string | undefined,
     private readonly nowMs: number,
   ) {
-    const { processes = [], ended = [] } = fromJson(body ?? '{}') as RosterDocument;
+    const { processes = [], ended = [], sharedAtMs } = fromJson(body ?? '{}') as RosterDocument;
+    if (nowMs < (sharedAtMs ?? -Infinity) + SHARING_KEPT_MS) this.sharedAtMs = sharedAtMs;
     for (const one of processes) if (nowMs < awaitedUntilMs(one)) this.processes.set(one.id, one);
     this.ended = new Map(ended.filter(([, atMs]) => nowMs < atMs + ENDED_KEPT_MS));
   }
@@ -81,12 +88,14 @@ export class Roster {
     return JSON.stringify({
       processes: [...this.processes.values()],
       ended,
+      sharedAtMs: this.sharedAtMs,
     } satisfies RosterDocument);
   }
 
   get expiresAtMs(): number {
     return Math.max(
       this.nowMs + ENDED_KEPT_MS,
+      (this.sharedAtMs ?? 0) + SHARING_KEPT_MS,
       ...[...this.processes.values()].map(awaitedUntilMs),
     );
   }
@@ -101,6 +110,10 @@ export class Roster {
     one.seenAtMs = this.nowMs;
     this.processes.set(id, one);
     return one;
+  }
+
+  noteSharing(): void {
+    this.sharedAtMs = this.nowMs;
   }
 
   end(id: string): void {

@@ -2,12 +2,16 @@
 import t from 'tap';
 import { catalogs } from '#actors/catalog/contract.js';
 import { gateways } from '#actors/gateways/contract.js';
+import { OpenConnections } from '#actors/gateways/open-connections.js';
 import { processLine } from '#actors/gateways/processes/process-lines.js';
 import { rosterKey } from '#actors/gateways/processes/roster.js';
+import { RosterWriter } from '#actors/gateways/processes/roster-writer.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { checkCatalogs } from '#apps/server/overview/catalog-check.js';
 import type { OverviewContext } from '#apps/server/overview/context.js';
 import { processHeader } from '#client/process/process-header.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '#test/fixtures/keep-alive.js';
 import { matches } from '#test/fixtures/match.js';
@@ -72,6 +76,40 @@ onPostgres('a hundred connections cause one write per replica', WANTED, async (a
     await eventually(async () => (await hosts(one, gateway)).length === 200, 20_000);
   matches(t, await a.store.documents([rosterKey(gateway)]), [{ version: 2 }]);
 });
+
+onEachBackend(
+  'a token that was shared without an identity is remembered',
+  WANTED,
+  async (a, b, t) => {
+    const ids = [await create(a), await create(a), await create(a)] as const;
+    const [shared, lone, identified] = ids;
+    const { epoch } = await a.ask(killList).version();
+    const processes = ['a', 'b'].map((host) => processLine(0, processHeader(pod(host)))).join('');
+    let nowMs = 0;
+    const clock = { ...systemClock, monotonicMs: () => nowMs };
+    const open = new OpenConnections(undefined, clock, silentLog, 'start');
+    const writer = new RosterWriter(a.store, open, clock, silentLog);
+    /** Returns the gateways that another replica lists as shared, after the next check. */
+    const afterCheck = async (connections: number): Promise<string[]> => {
+      nowMs += 30_000;
+      const reports = [
+        { gateway: shared, connections, ackVersion: 0 },
+        { gateway: lone, connections: 1, ackVersion: 0 },
+        { gateway: identified, connections: 2, ackVersion: 0, processes },
+      ];
+      open.report({ front: 'front', epoch, gateways: reports }, 0);
+      await writer.writeIfDue(epoch);
+      const { items } = await b.ask(gateways).list({ behind: false, limit: ids.length });
+      return items.filter((one) => one.sharedWithoutIdentityAtMs !== undefined).map(({ id }) => id);
+    };
+    for (const connections of [2, 1, 2])
+      t.strictSame(await afterCheck(connections), [], 'one check can count a reconnection twice');
+    t.strictSame(await afterCheck(2), [shared]);
+    t.strictSame(await afterCheck(1), [shared], 'also after one connection is cut off');
+    await a.pass(2 * HOUR_MS);
+    t.strictSame(await afterCheck(1), []);
+  },
+);
 
 onEachBackend('a healthy process hides no problem of another', WANTED, async (a, b, t) => {
   const gateway = await create(a);

@@ -1,6 +1,7 @@
 /** Gateways: connections, lag and tokens. */
 
 import type { VNode } from 'preact';
+import { ackStatusOf } from '#actors/kill-list/ack-status.js';
 import { path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import type { Gateway, ListVersion } from '../../api/types.js';
@@ -12,7 +13,6 @@ import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import type { Params } from '../../feature.js';
 import { counted } from '../../text/format.js';
-import { isBehind } from '../kill-list/acknowledgments.js';
 import { AuditLink } from '../links.js';
 import { hrefOf } from './feature.js';
 import { Processes } from './processes.js';
@@ -78,7 +78,8 @@ function status(gateway: Gateway, version: number): VNode {
         {missing} of {processes.length} not connected
       </Badge>
     );
-  if (!isBehind(gateway, version)) return <Badge tone="ok">Up to date</Badge>;
+  if (ackStatusOf([gateway], version).laggards.length === 0)
+    return <Badge tone="ok">Up to date</Badge>;
   const lag = counted(Math.max(version - (gateway.ackVersion ?? 0), 1), 'version');
   return <Badge tone="warning">{lag} behind</Badge>;
 }

@@ -1,6 +1,12 @@
 /** Acknowledgment status of a kill list version. A disconnected gateway counts as unconfirmed. */
 
 import type { VNode } from 'preact';
+import {
+  ackStatusOf,
+  isFullyAcknowledged,
+  SHARED_TOKEN_ADVICE,
+  shortId,
+} from '#actors/kill-list/ack-status.js';
 import { withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import type { Gateway, ListVersion } from '../../api/types.js';
@@ -21,14 +27,11 @@ type Gateways = Listed<Gateway> & ListVersion;
 export type GatewayProcess = NonNullable<Gateway['processes']>[number];
 
 /** Several processes can share a host. `halo gateway forget` accepts this end of the ID. */
-export const processName = ({ id, host }: GatewayProcess): string => `${host} (${id.slice(-8)})`;
+export const processName = ({ id, host }: Pick<GatewayProcess, 'id' | 'host'>): string =>
+  `${host} (${shortId(id)})`;
 
-/** Whether a connected gateway still lacks that version. */
-export function isBehind({ connections, ackVersion = -1 }: Gateway, version: number): boolean {
-  return connections > 0 && ackVersion < version;
-}
-
-const names = (gateways: readonly Gateway[]): string => gateways.map(({ name }) => name).join(', ');
+const names = (gateways: ReadonlyArray<{ readonly name: string }>): string =>
+  gateways.map(({ name }) => name).join(', ');
 
 function AcknowledgmentSummary({
   gateways,
@@ -37,14 +40,8 @@ function AcknowledgmentSummary({
   readonly gateways: readonly Gateway[];
   readonly version: number;
 }): VNode {
-  const disconnected = gateways.filter(({ connections }) => connections === 0);
-  const waiting = gateways.filter((gateway) => isBehind(gateway, version));
-  const connected = gateways.length - disconnected.length;
-  const awaited = gateways.flatMap((gateway) =>
-    (gateway.processes ?? [])
-      .filter(({ ackVersion = 0 }) => ackVersion < version)
-      .map((one) => ({ gateway, one })),
-  );
+  const status = ackStatusOf(gateways, version);
+  const { connected, laggards, notConnected, awaitedProcesses: awaited = [] } = status;
   const noun = awaited.length === 1 ? 'process' : 'processes';
   return (
     <div class="stack tight" role="status">
@@ -54,31 +51,40 @@ function AcknowledgmentSummary({
           is known to have the current kill list.
         </Notice>
       )}
-      {waiting.length > 0 && (
+      {laggards.length > 0 && (
         <Notice
           tone="warning"
-          title={`Acknowledged by ${connected - waiting.length} of ${connected} connected gateways`}
+          title={`Acknowledged by ${connected - laggards.length} of ${connected} connected gateways`}
         >
-          Waiting for {names(waiting)}.
+          Waiting for {names(laggards)}.
         </Notice>
       )}
       {awaited.length > 0 && (
         <Notice tone="warning" title={`Not acknowledged by ${awaited.length} gateway ${noun}`}>
-          {awaited.slice(0, PROCESSES_NAMED_MAX).map(({ gateway, one }) => (
-            <span key={gateway.id + one.id}>
-              <a href={hrefOf(gateway.id)}>{gateway.name}</a> on {processName(one)} is{' '}
+          {awaited.slice(0, PROCESSES_NAMED_MAX).map((one) => (
+            <span key={one.gateway + one.id}>
+              <a href={hrefOf(one.gateway)}>{one.name}</a> on {processName(one)} is{' '}
               {one.connected ? 'behind' : 'not connected'}.{' '}
             </span>
           ))}
         </Notice>
       )}
-      {connected > 0 && waiting.length === 0 && awaited.length === 0 && (
+      {/* The gateways that are not connected have their own notice below. */}
+      {isFullyAcknowledged({ ...status, notConnected: [] }, false) && (
         <Notice tone="ok" title="Confirmed by every connected gateway">
           {counted(connected, 'gateway')} acknowledged version {version} of the kill list.
         </Notice>
       )}
-      {disconnected.length > 0 && (
-        <Notice tone="warning" title={`Not connected: ${names(disconnected)}`}>
+      {status.sharedWithoutIdentity && (
+        <Notice
+          tone="warning"
+          title={`Connections without a process identity share the token of ${names(status.sharedWithoutIdentity)}`}
+        >
+          {SHARED_TOKEN_ADVICE.join(' ')}
+        </Notice>
+      )}
+      {notConnected.length > 0 && (
+        <Notice tone="warning" title={`Not connected: ${names(notConnected)}`}>
           A disconnected gateway uses its last kill list until it reconnects.
         </Notice>
       )}

@@ -1,0 +1,53 @@
+/** The lines that `halo kill --wait` adds to its output. */
+import { type AckStatus, SHARED_TOKEN_ADVICE, shortId } from './ack-status.js';
+
+/** `--json` lists all of them. */
+const NAMED_MAX = 10;
+
+type Fact = readonly [label: string, text: string];
+
+export function ackStatusFacts(status: AckStatus): Fact[] {
+  return [
+    ['known', summaryOf(status)],
+    ...labeled('awaited', awaitedLines(status)),
+    ...labeled('caution', sharedTokenLines(status)),
+  ];
+}
+
+function labeled(label: string, lines: readonly string[]): Fact[] {
+  return lines.map((line, at) => [at === 0 ? label : '', line]);
+}
+
+/** Summarizes the gateways, as in `0 connected; not connected: edge-1`. */
+function summaryOf(status: AckStatus): string {
+  const absent = status.notConnected.map(({ name }) => name).join(', ');
+  const summary = connectedSummary(status);
+  return absent === '' ? summary : `${summary}; not connected: ${absent}`;
+}
+
+function connectedSummary({ connected, laggards, awaitedProcesses }: AckStatus): string {
+  const behind = laggards.map(({ name, gateway, ackVersion }) => {
+    return `${name} (${gateway}, at version ${ackVersion})`;
+  });
+  if (behind.length > 0) return `not by ${behind.join(', ')}`;
+  if (connected === 0) return '0 connected';
+  return awaitedProcesses ? 'not by every process' : 'by every connected gateway';
+}
+
+function awaitedLines({ awaitedProcesses: all = [] }: AckStatus): string[] {
+  const lines = all.slice(0, NAMED_MAX).map(({ name, host, id, connected }) => {
+    return `${name} on ${host} (${shortId(id)}), ${connected ? 'behind' : 'not connected'}`;
+  });
+  if (all.length > lines.length) lines.push(`and ${all.length - lines.length} more`);
+  const vanished = all.find(({ connected }) => !connected);
+  if (vanished) lines.push(`If it has stopped: halo gateway forget ${shortId(vanished.id)}`);
+  return lines;
+}
+
+function sharedTokenLines({ sharedWithoutIdentity: all = [] }: AckStatus): string[] {
+  if (all.length === 0) return [];
+  const names = all.slice(0, NAMED_MAX).map(({ name }) => name);
+  if (all.length > names.length) names.push(`and ${all.length - names.length} more`);
+  const lead = `Connections without a process identity share the token of ${names.join(', ')}.`;
+  return [lead, ...SHARED_TOKEN_ADVICE];
+}
