@@ -57,7 +57,8 @@ const adjustAgain: RedoEvent = ({ data, text }) => {
   const target = `the usage of ${text('subject')} in ${text('budget')}`;
   const what = `adjust ${target} by ${amount}`;
   // A refund can be for spend that is lost too.
-  if (amount <= 0) return [{ target: what, what, advice: 'must be repeated if it still applies' }];
+  const advice = 'must be repeated if it still applies';
+  if (amount <= 0) return [{ target: what, what, advice, needsAcceptance: false }];
   const body = { subject: text('subject'), amount, reason: text('reason') };
   const calls = [apiCall('post', ['budgets', text('budget'), 'adjust'], body)];
   return [{ target, what, calls, isCumulative: true }];

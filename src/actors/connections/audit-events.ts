@@ -21,6 +21,7 @@ export const connectionAuditEvents = {
           what: `the connection of ${text('user')} to ${text('server')}`,
           advice: 'must be made again',
           grants: true,
+          needsAcceptance: false,
         },
       ],
     },

@@ -34,7 +34,7 @@ function deviceOf({ text }: LostEvent): Pick<Redo, 'target' | 'what'> {
 /** A token that the restored data has is unused there. */
 const undoEnrollment: RedoEvent = (event) => {
   const { text, by, ageMs, isLost } = event;
-  const report = { ...deviceOf(event), advice: ENROLL_AGAIN, grants: true };
+  const report = { ...deviceOf(event), advice: ENROLL_AGAIN, grants: true, needsAcceptance: false };
   const isTokenGone = isLost(by.id) || ageMs > TOKEN_TTL_SECONDS_MAX * 1_000;
   return isTokenGone ? [report] : [report, voidTokens(text('user'))];
 };

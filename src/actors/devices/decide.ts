@@ -124,6 +124,7 @@ function newTokenRow(draft: DevicesDraft, input: MintToken): TokenRow {
     ...(mintedBy ? { mintedBy } : {}),
     ...(by.type === 'user' && { creator: { user: by.id, generation: draft.generationOf(by.id) } }),
     holder,
+    holderGeneration: holder === undefined ? undefined : draft.generationOf(holder),
     mintedIn,
   };
 }

@@ -3,7 +3,13 @@
 import { optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { asAdmin, defineRoute, type Route, temporaryRoles } from '#http/routes/route.js';
+import {
+  asAdmin,
+  defineRoute,
+  type Route,
+  temporaryRoles,
+  tokenHolder,
+} from '#http/routes/route.js';
 import {
   base64urlBytes,
   fields,
@@ -51,11 +57,10 @@ const mintToken = defineRoute({
   ],
   problems: [idempotencyProblems.replay_superseded, directoryProblems.user_inactive],
   handle: async (call, { ask }) => {
-    const holder = call.caller.kind === 'admin' ? call.caller.holder : undefined;
     const minted = await ask(devices).mintToken({
       user: call.body.user,
       ttlSeconds: call.body.ttlSeconds ?? TOKEN_TTL_SECONDS_DEFAULT,
-      ...(holder !== undefined && { holder }),
+      ...tokenHolder(call.caller),
       ...asAdmin(call),
       ...temporaryRoles(call.caller),
     });

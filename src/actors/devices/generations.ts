@@ -14,7 +14,11 @@ import type { Followed } from '#runtime/streams/followed.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import type { DirectoryState } from '../directory/views/state.js';
-import { isDeprovisioned, isIdentityKilled } from '../directory/views/user-block.js';
+import {
+  isDeprovisioned,
+  isIdentityKilled,
+  wasDeprovisionedSince,
+} from '../directory/views/user-block.js';
 import type { Device, DevicesState, EndedTokens, Revocation } from './views/state.js';
 
 /** The state that determines generations: the view, or a write batch's overlay of it. */
@@ -34,6 +38,8 @@ export interface IssuedToken {
   readonly creator?: { readonly user: string; readonly generation: number };
   /** The user whose named admin token created it. Absent up to release 1.4. */
   readonly holder?: string | undefined;
+  /** The holder's generation, so that their deprovisioning voids it. Absent up to release 1.5. */
+  readonly holderGeneration?: number | undefined;
 }
 
 /**
@@ -60,9 +66,12 @@ export function tokenGeneration(known: Generations, token: IssuedToken): number 
 }
 
 export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
-  const { creator } = token;
+  const { creator, holder, holderGeneration = 0 } = token;
   if (creator && isDeprovisioned(known.directory.get(creator.user), creator.generation))
     return true;
+  // An admin token can have the name of a program or a user's former name, neither of which is
+  // active in the directory, so only a later deprovisioning counts.
+  if (holder && wasDeprovisionedSince(known.directory.get(holder), holderGeneration)) return true;
   return isDeprovisioned(known.directory.get(token.user), tokenGeneration(known, token));
 }
 

@@ -21,6 +21,8 @@ export const editAuditEvents = {
           target: text('edit'),
           what: text('summary'),
           advice: `must be repeated if ${text('file')} lacks it`,
+          // A restore keeps the policy's files. If they are lost, `policy.accepted` reports that.
+          needsAcceptance: false,
         },
       ],
     },

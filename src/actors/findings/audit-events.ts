@@ -25,6 +25,7 @@ export const findingAuditEvents = {
           target: text('finding'),
           what: `the secret (${text('secretKind')}) of finding ${text('finding')}`,
           advice: 'may still have to be rotated',
+          needsAcceptance: false,
         },
       ],
     },

@@ -29,6 +29,7 @@ export const gatewayAuditEvents = {
           what: `gateway ${text('gateway')}`,
           advice: 'must be created again',
           grants: true,
+          needsAcceptance: false,
         },
       ],
     },

@@ -12,6 +12,8 @@ import type { forgottenProcess, gateway, gatewayProcess } from './schemas.js';
 export interface CreateGateway extends ByAdmin {
   readonly name: string;
   readonly temporary?: TemporaryRoles;
+  /** The user after whom the caller's admin token is named. */
+  readonly holder?: string;
 }
 
 /** The plaintext token is not stored, so a retry gets a new one. */
@@ -29,6 +31,8 @@ export interface RotateGateway extends ByAdmin {
   readonly id: string;
   readonly overlapSeconds: number;
   readonly temporary?: TemporaryRoles;
+  /** The user after whom the caller's admin token is named. */
+  readonly holder?: string;
 }
 
 /** The plaintext token is not stored, so a retry gets a new one. */

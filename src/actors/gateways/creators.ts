@@ -1,7 +1,8 @@
 /**
- * Gateway tokens that signed-in users created. One that was never used is void once its creator is
- * deprovisioned or their temporary admin role expires. One in use keeps working, because voiding it
- * would stop a gateway; the deprovisioning receipt lists it.
+ * Gateway tokens that users created, in a session or with an admin token that is named after them.
+ * A token that was never used is void once its creator is deprovisioned or their temporary admin
+ * role expires. A token in use keeps working, because voiding it would stop a gateway; the
+ * deprovisioning receipt lists it.
  */
 
 import type { Followed } from '#runtime/streams/followed.js';
@@ -24,9 +25,7 @@ export class GatewaysWithCreators extends GatewaysState {
     this.directory = views.use(directoryView);
   }
 
-  /**
-   * Whether a signed-in user created the current token and it is not known to have authenticated.
-   */
+  /** Whether a user created the current token and it is not known to have authenticated. */
   isUnused({ creator, digest }: Gateway): boolean {
     return creator?.status === 'unused' && !this.firstUses.has(digest);
   }
@@ -69,10 +68,16 @@ export class GatewaysWithCreators extends GatewaysState {
       .map(({ id, name }) => ({ kind: 'gateway', id, name }));
   }
 
-  /** The creator to store with a new gateway token; undefined if the caller used an admin token. */
-  creatorOf({ by, temporary }: Pick<CreateGateway, 'by' | 'temporary'>): TokenCreator | undefined {
-    if (by.type !== 'user') return undefined;
-    const { generation } = userIn(this.directory, by.id);
-    return { user: by.id, generation, useByMs: temporary?.adminUntilMs ?? null, status: 'unused' };
+  /** The creator to store with a new gateway token; undefined for an unnamed admin token. */
+  creatorOf({ by, temporary, holder }: Omit<CreateGateway, 'name'>): TokenCreator | undefined {
+    const user = by.type === 'user' ? by.id : holder;
+    if (user === undefined) return undefined;
+    return {
+      user,
+      generation: userIn(this.directory, user).generation,
+      useByMs: temporary?.adminUntilMs ?? null,
+      status: 'unused',
+      ...(holder !== undefined && { isTokenHolder: true }),
+    };
   }
 }

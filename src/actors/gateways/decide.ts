@@ -187,8 +187,10 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   const gateway = before ? draft.unchangedSince(before) : draft.known(id);
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
-  // An unused token gets no overlap, because it could not be voided during one.
-  const overlap = draft.state.isUnused(gateway) ? 0 : overlapSeconds;
+  // An unused token from a session gets no overlap, because it could not be voided during one. A
+  // script keeps its overlap: it can rotate before another replica has stored the first use.
+  const isWithheld = draft.state.isUnused(gateway) && !gateway.creator?.isTokenHolder;
+  const overlap = isWithheld ? 0 : overlapSeconds;
   // A retry replaces only the token from the lost first response.
   const replaced = before ? {} : overlapOf(gateway.digest, overlap, nowMs);
   const rotated = {

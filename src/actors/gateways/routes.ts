@@ -1,7 +1,13 @@
 import { optional } from 'superstruct';
 import type { Cursor } from '#http/routes/page-cursor.js';
 import { cursorInvalid } from '#http/routes/paging.js';
-import { asAdmin, defineRoute, type Route, temporaryRoles } from '#http/routes/route.js';
+import {
+  asAdmin,
+  defineRoute,
+  type Route,
+  temporaryRoles,
+  tokenHolder,
+} from '#http/routes/route.js';
 import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '#http/routes/stale.js';
 import { fields, integerBetween, name, textLike } from '#http/schema/schema.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
@@ -52,6 +58,7 @@ const createGateway = defineRoute({
       ...call.body,
       ...asAdmin(call),
       ...temporaryRoles(call.caller),
+      ...tokenHolder(call.caller),
     });
     return { status: 201, view: created };
   },
@@ -126,6 +133,7 @@ const rotateGateway = defineRoute({
       overlapSeconds,
       ...asAdmin(call),
       ...temporaryRoles(call.caller),
+      ...tokenHolder(call.caller),
     });
     return { status: 200, view: rotated };
   },

@@ -30,10 +30,11 @@ const reportUsedLink: RedoEvent<Report> = ({ text, ageMs, isLost }) => {
   return [{ target: text('link'), what, advice, needsAcceptance: true }];
 };
 
+/** Nearly every restore loses a sign-in, so an acceptance of this would accept every other loss. */
 const reportSignIn: RedoEvent<Report> = ({ text }) => {
   const what = `the sign-in of ${text('user')}`;
   const advice = 'is lost, and the groups of the one before it apply until the next';
-  return [{ target: what, what, advice, grants: true }];
+  return [{ target: what, what, advice, grants: true, needsAcceptance: false }];
 };
 
 export const sessionAuditEvents = {

@@ -1,5 +1,5 @@
-import type { RequestHeader } from '../request/header-names.js';
 import type { HttpRequest } from '../front/http-server.js';
+import type { RequestHeader } from '../request/header-names.js';
 
 /** The current request's headers, filled by `readHeaders`. Valid only until its handler returns. */
 export const currentHeaders = {

@@ -1,7 +1,7 @@
 /** What both front ends' requests share: one response, one outcome, and the timing of the body. */
 
-import type { RequestHeader } from '../request/header-names.js';
 import { systemClock } from '#runtime/time/clock.js';
+import type { RequestHeader } from '../request/header-names.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
 import type { HttpRequest, HttpServerHost, StreamedResponse } from './http-server.js';
 import { IncomingBody } from './incoming-body.js';

@@ -3,7 +3,6 @@
  * client disconnects, responds exactly once, and records metrics and the access log.
  */
 
-import type { RequestHeader } from '../request/header-names.js';
 import { CodedError, describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat } from '#runtime/time/clock.js';
@@ -21,6 +20,7 @@ import {
 import { isNavigation, type PageLink, prefersPage, problemPage } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { ClientAddresses } from '../request/client-address.js';
+import type { RequestHeader } from '../request/header-names.js';
 import type { RequestIds } from '../request/request-id.js';
 import { traceIdOf } from '../request/trace-context.js';
 import { ResponseHead, type ResponseHeaders } from '../response/response.js';

@@ -1,11 +1,11 @@
 /** The validated request that a handler receives, and the serialization of its result. */
 
-import type { RequestHeader } from '../request/header-names.js';
 import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { decodedBody } from '../request/content-encoding.js';
 import { cookiesIn } from '../request/cookies.js';
+import type { RequestHeader } from '../request/header-names.js';
 import { checkedIdempotencyKey, idempotencyOf } from '../request/idempotency-key.js';
 import { parseJsonBody } from '../request/json-body.js';
 import { decodedQuery, decodedSegment, parseFormBody } from '../request/url.js';

@@ -3,7 +3,6 @@
  * receive validated values and never a socket.
  */
 
-import type { RequestHeader } from '../request/header-names.js';
 import type { Struct } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
 import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
@@ -23,6 +22,7 @@ import {
 } from '../callers/caller-kinds.js';
 import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
+import type { RequestHeader } from '../request/header-names.js';
 import type { ResponseHeaders } from '../response/response.js';
 import type { Dialect } from './dialect.js';
 
@@ -263,6 +263,11 @@ export function administrator(caller: RouteCaller): Party {
 /** Set for a caller who holds some role through an access request. */
 export function temporaryRoles(caller: RouteCaller): { readonly temporary?: TemporaryRoles } {
   return caller.kind === 'person' && caller.temporary ? { temporary: caller.temporary } : {};
+}
+
+/** Set for a caller whose admin token is named after a user. */
+export function tokenHolder(caller: RouteCaller): { readonly holder?: string } {
+  return caller.kind === 'admin' && caller.holder !== undefined ? { holder: caller.holder } : {};
 }
 
 /** Throws `permanent_role_needed` if the caller's admin role comes from an access request. */

@@ -9,7 +9,7 @@ type Body = Readonly<Record<string, unknown>>;
 export interface RedoCall {
   readonly method: 'post' | 'put' | 'delete';
   readonly path: string;
-  /** A function if the body depends on when the call is made. */
+  /** A function if the body depends on when the call is made. Such calls are never merged. */
   readonly body: Body | ((nowMs: number) => Body);
 }
 
@@ -36,8 +36,11 @@ export interface Repeat extends Change {
 export interface Report extends Change {
   /** Empty if the event only cancels the earlier reports on its target. */
   readonly advice: string;
-  /** Losing the change gives access back. */
-  readonly needsAcceptance?: boolean;
+  /**
+   * Whether losing the change gives access back, so that a restore stops until the operator accepts
+   * that. Use it only if no API call can repeat the change: a `Repeat` needs nobody's attention.
+   */
+  readonly needsAcceptance: boolean;
 }
 
 export type Redo = Repeat | Report;

@@ -55,6 +55,25 @@ t.test('a change that was undone is repeated too, because its effects last', asy
   );
 });
 
+t.test('every rotation of a key is repeated, because each ends a secret', async (t) => {
+  const rotation = (oldSecretExpiresAt: string | null): Event => [
+    'api-key.rotated',
+    { key: 'k', user: 'bob', expiresAt: '2999-01-01T00:00:00.000Z', oldSecretExpiresAt },
+  ];
+  const overlapping = rotation('2998-01-01T00:00:00.000Z');
+  const leak = rotation(null);
+  t.equal((await afterBackup([overlapping, overlapping])).repeated.length, 2);
+  const lost = source('named', continued(BACKUP, [leak, ...FINAL]));
+  const redoAfter = async (event: Event) =>
+    (await redoing(continued(BACKUP, [event]), [lost])).repeated;
+  t.strictSame(await redoAfter(leak), [], 'a second redo leaves the key alone');
+  t.strictSame(
+    await redoAfter(overlapping),
+    ['k of bob'],
+    'a new overlap revives no leaked secret',
+  );
+});
+
 t.test('what was used up after the backup cannot be used again', async (t) => {
   const allowed = (data: object): Event => ['decision.made', { decision: 'allow', ...data }];
   const enrolled: Event = ['device.enrolled', { device: 'd', user: 'bob' }];

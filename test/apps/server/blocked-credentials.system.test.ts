@@ -1,69 +1,111 @@
-/** Every kind of credential against kills and deprovisioning, on two replicas and in an outage. */
-import { randomUUID } from 'node:crypto';
-import { appendFileSync, writeFileSync } from 'node:fs';
+/**
+ * Every kind of credential against every way to end it, on two replicas, in an outage and after a
+ * restore. Each cell is a promise of the manual: see "Kill a user" in incident-response.md, "Effects
+ * of deprovisioning" in sso.md, the secrets in service.md, and "What a restore repeats" in backup.md.
+ */
+import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { runHalo } from '#apps/halo/program.js';
+import { runHaloServer } from '#apps/server/commands/program.js';
 import { agentSite, PUBLIC_URL } from '../../fixtures/agents/site.js';
-import { Browser } from '../../fixtures/http/browser.js';
 import { IdentityProvider } from '../../fixtures/http/identity-provider.js';
 import { scimAt } from '../../fixtures/http/scim-client.js';
-import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
-import { startReplicas } from '../../fixtures/programs/halo-cluster.js';
+import { TcpProxy, targetOf } from '../../fixtures/http/tcp-proxy.js';
+import { matches } from '../../fixtures/match.js';
+import { PostgresArchive } from '../../fixtures/postgres/archive.js';
+import type { PostgresServer } from '../../fixtures/postgres/server.js';
+import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
+import { eventually, type HaloServer } from '../../fixtures/programs/halo-server.js';
+import { runInProcess, urlFileOf } from '../../fixtures/programs/run-in-process.js';
 import {
-  eventually,
-  type HaloResponse,
-  type HaloServer,
-} from '../../fixtures/programs/halo-server.js';
+  AUDIENCE,
+  type Credential,
+  credentialsOf,
+  HOME,
+  tokenOf,
+  WHY,
+  WITHIN_MS,
+  writeTokens,
+} from './fixtures/credentials.js';
 
-/** Rejected after a block, and again allowed after its end, or not. */
-const SUSPENDED = ['rejected', 'allowed'];
-const ENDED = ['rejected', 'rejected'];
-const UNAFFECTED = ['allowed', 'allowed'];
+type Credentials = Awaited<ReturnType<typeof credentialsOf>>;
+type Kind = keyof Credentials;
+type Outcome = 'allowed' | 'rejected';
+/** The outcome while the block lasts, and after it has been lifted. */
+type Effect = readonly [Outcome, Outcome];
 
-/** A kind of credential, and the effect on it of a user's kill and of their deprovisioning. */
-const TABLE = [
-  ['named admin token', SUSPENDED, SUSPENDED],
-  ['named viewer token', SUSPENDED, SUSPENDED],
-  ['unnamed admin token', UNAFFECTED, UNAFFECTED],
-  ['session', SUSPENDED, ENDED],
-  ['device', SUSPENDED, ENDED],
-  ['enrollment token', SUSPENDED, ENDED],
-  ['enrollment token for another user', SUSPENDED, UNAFFECTED],
-  ['API key', SUSPENDED, ENDED],
-  ['agent token', SUSPENDED, ENDED],
-  ['usage token', SUSPENDED, ENDED],
-  ['gateway token in use', UNAFFECTED, UNAFFECTED],
-  ['named SCIM token', UNAFFECTED, UNAFFECTED],
-] as const;
+const SUSPENDED: Effect = ['rejected', 'allowed'];
+const ENDED: Effect = ['rejected', 'rejected'];
+const UNAFFECTED: Effect = ['allowed', 'allowed'];
 
-type Kind = (typeof TABLE)[number][0];
-type Use = (server: HaloServer) => Promise<Pick<HaloResponse, 'status'>>;
+interface Row {
+  /** Its name in `SecretKinds` or `BearerKind`. */
+  readonly declared: string;
+  readonly kill: Effect;
+  readonly deprovisioning: Effect;
+  /** What a restore does to the old secret of a rotation whose overlap still lasts. */
+  readonly rotation: 'none' | 'overlap continues' | 'overlap ends';
+}
 
-/** Each user is named after what happens to them. */
-const USERS = ['killed', 'deprovisioned', 'teammate'] as const;
+const row = (
+  declared: string,
+  kill: Effect,
+  deprovisioning: Effect,
+  rotation: Row['rotation'],
+): Row => ({
+  declared,
+  kill,
+  deprovisioning,
+  rotation,
+});
+
+/** A revocation ends every kind, and so does a rotation without an overlap. */
+const TABLE: Readonly<Record<Kind, Row>> = {
+  'named admin token': row('admin', SUSPENDED, SUSPENDED, 'overlap continues'),
+  'named viewer token': row('admin', SUSPENDED, SUSPENDED, 'overlap continues'),
+  'unnamed admin token': row('admin', UNAFFECTED, UNAFFECTED, 'overlap continues'),
+  session: row('session', SUSPENDED, ENDED, 'none'),
+  'session on a sibling host': row('access', SUSPENDED, ENDED, 'none'),
+  device: row('device', SUSPENDED, ENDED, 'overlap ends'),
+  'enrollment token': row('enroll', SUSPENDED, ENDED, 'none'),
+  'enrollment token for another user': row('enroll', SUSPENDED, ENDED, 'none'),
+  'API key': row('key', SUSPENDED, ENDED, 'overlap continues'),
+  'agent token': row('agent', SUSPENDED, ENDED, 'none'),
+  'usage token': row('usage', SUSPENDED, ENDED, 'none'),
+  'gateway token in use': row('gateway', UNAFFECTED, UNAFFECTED, 'overlap ends'),
+  'unused gateway token': row('gateway', UNAFFECTED, ENDED, 'overlap ends'),
+  'named SCIM token': row('scim', UNAFFECTED, UNAFFECTED, 'overlap continues'),
+};
+const KINDS = Object.keys(TABLE) as Kind[];
+
+/** The kinds that no replica on PostgreSQL accepts, so that they cannot have a row. */
+const NOT_ACCEPTED_HERE = {
+  job: 'Only halo-shadow accepts it, from a file.',
+  login: 'Sign-in links exist only on a single server without an identity provider.',
+};
+
+/** Each user is named after what happens to them, or to their credentials. */
+const USERS = ['killed', 'deprovisioned', 'teammate', 'revoked', 'rotated', 'overlapping'] as const;
 type User = (typeof USERS)[number];
+const OVERLAP_SECONDS = 3_600;
 
-const WHY = { reason: 'A test.' };
-const HOME = 'https://halo.example.com';
-const AUDIENCE = 'halo:gateway';
-const WITHIN_MS = 30_000;
-/** An enrollment token works only once, so each use gets its own. */
-const USES = 6;
-const tokenOf = (name: string): string => `the-token-of-${name}`.padEnd(48, '0');
-
-const site = await startReplicas(0);
-const { hostname: host, port } = new URL(site.database.url);
-const proxy = await TcpProxy.start({ host, port: Number(port) });
+let restoredServer: PostgresServer | undefined;
+const archive = new PostgresArchive();
+const site = await startHaloCluster(0, { settings: archive.settings });
+const proxy = await TcpProxy.start(targetOf(site.database.url));
 const claims = (email: string) => ({ email, email_verified: true });
 const provider = await IdentityProvider.start({ origin: HOME, claims });
-t.teardown(() => Promise.all([proxy.stop(), provider.stop(), site.stop()]));
-const { directory, tokenFile } = site.installation;
-const scimFile = join(directory, 'scim-tokens');
-writeFileSync(scimFile, USERS.map((user) => `${user}:${tokenOf(`scim-${user}`)}\n`).join(''));
-appendFileSync(tokenFile, `${tokenOf('nobody')}\n`);
-for (const user of USERS) {
-  appendFileSync(tokenFile, `${user}:${tokenOf(user)}\n${user}:viewer:${tokenOf(`v-${user}`)}\n`);
-}
+t.teardown(async () => {
+  await Promise.all([proxy.stop(), provider.stop(), site.stop()]);
+  await restoredServer?.stop();
+  archive.remove();
+});
+await archive.takeBase(site.cluster.server);
+const { directory, tokenFile, keyFile } = site.installation;
+chmodSync(tokenFile, 0o600);
+const scimTokenFile = join(directory, 'scim-tokens');
+for (const user of USERS) writeTokens(user, tokenFile, scimTokenFile);
 const personal = [
   { agent: 'assistant', scope: ['read'], audiences: [AUDIENCE], groups: ['staff'] },
 ];
@@ -75,136 +117,115 @@ const agents = agentSite(directory, {
 const options = [
   ...agents.options.filter((word) => word !== '--public-url' && word !== PUBLIC_URL),
   ...provider.serverOptions(directory),
-  '--scim-token-file',
-  scimFile,
+  ...['--scim-token-file', scimTokenFile],
+  ...['--cookie-domain', 'example.com'],
 ];
-const [a, b] = await Promise.all([
+let [a, b] = await Promise.all([
   site.add(options),
   site.add(options, proxy.urlOf(site.database.url)),
 ]);
 
-async function post(path: string, token: string, body: object): Promise<any> {
-  const { status, json, text } = await a.call('POST', `/api/v1${path}`, { token, body });
-  if (status >= 300) throw new Error(`${path}: ${text}`);
-  return json;
-}
-
-/** Returns the session cookie. */
-async function signIn(user: string): Promise<string> {
-  provider.account = user;
-  const browser = new Browser({ [HOME]: () => a.url });
-  await browser.open(`${HOME}/auth/login`);
-  return browser.cookiesFor(HOME);
-}
-
-async function admit(server: HaloServer, token: string, credential: string) {
-  const admission = { id: randomUUID(), credential, audience: AUDIENCE, clientAddress: '::1' };
-  const body = { admissions: [admission] };
-  const { status, json } = await server.call('POST', '/api/v1/admissions', { token, body });
-  const [result] = json.admissions ?? [];
-  if (result === undefined || result.admitted) return { status };
-  return { status: result.retryable ? 503 : 403 };
-}
-
-/** A token is replaced only after a success, which shows that a rejection does not use it up. */
-async function enrollmentOf(user: string, adminToken: string): Promise<Use> {
-  const issue = () => post('/enrollment-tokens', adminToken, { user });
-  const tokens = await Promise.all(Array.from({ length: USES }, issue));
-  return async (server) => {
-    const body = { token: tokens[0].token, name: 'laptop', platform: 'linux' };
-    const response = await server.call('POST', '/api/v1/enroll', { body });
-    if (response.status === 201) tokens.shift();
-    return response;
-  };
-}
-
-/** Issues one credential of each kind with the user's own admin token. */
-async function credentialsOf(user: User): Promise<Record<Kind, Use>> {
-  const own = tokenOf(user);
-  const get =
-    (path: string, token: string): Use =>
-    (server) =>
-      server.call('GET', path, { token });
-  const cookie = await signIn(user);
-  const device = (await a.enroll(user)).credential;
-  const { key } = await post('/api-keys', own, { user, name: 'script' });
-  const agent = await post('/agent-credentials', device, { agent: 'assistant' });
-  const usage = (await a.call('GET', '/api/v1/seat-usage/token', { token: device })).json;
-  const gateway = (await post('/gateways', own, { name: user })).token;
-  return {
-    'named admin token': get('/api/v1/devices?stale=allow', own),
-    'named viewer token': get('/v1/status', tokenOf(`v-${user}`)),
-    'unnamed admin token': get('/v1/status', tokenOf('nobody')),
-    session: (server) => server.call('GET', '/api/v1/auth/session', { headers: { cookie } }),
-    device: get('/api/v1/auth/device', device),
-    'enrollment token': await enrollmentOf(user, tokenOf('nobody')),
-    'enrollment token for another user': await enrollmentOf('newcomer', own),
-    'API key': (server) => admit(server, gateway, key),
-    'agent token': get(`/api/v1/auth/agent?audience=${AUDIENCE}`, agent.access_token),
-    'usage token': (server) =>
-      server.call('POST', '/api/v1/otlp/v1/logs', {
-        token: usage.token,
-        body: { resourceLogs: [] },
-      }),
-    'gateway token in use': get('/api/v1/kill-list', gateway),
-    'named SCIM token': get('/scim/v2/Users', tokenOf(`scim-${user}`)),
-  };
-}
-
-function outcomeOf(status: number): string {
-  if (status < 400) return 'allowed';
-  if (status === 503) return 'unavailable';
-  return [400, 401, 403].includes(status) ? 'rejected' : `status ${status}`;
-}
-
-const scim = scimAt(a.url, tokenOf('scim-teammate'));
+const scim = (...call: Parameters<ReturnType<typeof scimAt>>) =>
+  scimAt(a.url, tokenOf('scim-teammate'))(...call);
 const members: { value: string }[] = [];
 for (const userName of USERS) {
   members.push({ value: (await scim('POST', '/Users', { userName })).json.id });
 }
 await scim('POST', '/Groups', { displayName: 'staff', members });
-const issued = new Map<User, Record<Kind, Use>>();
-for (const user of USERS) issued.set(user, await credentialsOf(user));
+const gatewayToken = (await a.admin('POST', '/api/v1/gateways', { name: 'edge' })).json.token;
+const issuer = { provider, adminTokenFile: tokenFile, scimTokenFile, gatewayToken };
+const issued = {} as Record<User, Record<Kind, Credential>>;
+for (const user of USERS) issued[user] = await credentialsOf(user, { servers: [a, b], ...issuer });
 
-type Expected = (kind: Kind, user: User) => string | undefined;
+function outcomeOf(status: number): string {
+  if (status < 400) return 'allowed';
+  if (status === 503) return 'unavailable';
+  // After ten unknown credentials from one address, the rejection has status 429.
+  return [400, 401, 403, 429].includes(status) ? 'rejected' : `status ${status}`;
+}
+
+type Expected = (kind: Kind, user: User) => string;
 
 /** Uses every credential on the replica, and compares the outcomes of each user together. */
 async function check(t: Test, server: HaloServer, expected: Expected): Promise<void> {
-  for (const [user, uses] of issued) {
+  for (const user of USERS) {
     const found: string[] = [];
-    for (const [kind] of TABLE) {
-      found.push(`${kind}: ${outcomeOf((await uses[kind](server)).status)}`);
+    for (const kind of KINDS) {
+      found.push(`${kind}: ${outcomeOf((await issued[user][kind].use(server)).status)}`);
     }
-    const wanted = TABLE.map(([kind]) => `${kind}: ${expected(kind, user)}`);
+    const wanted = KINDS.map((kind) => `${kind}: ${expected(kind, user)}`);
     t.strictSame(found, wanted, `${user}, on replica ${server === a ? 'a' : 'b'}`);
   }
 }
 
-/** The outcomes during the blocks (0), or after them (1). A team's kill stops only calls. */
-function fromTable(phase: 0 | 1): Expected {
-  return (kind, user) => {
-    const [, killed, deprovisioned] = TABLE.find(([one]) => one === kind)!;
-    const teammate = kind === 'API key' ? SUSPENDED : UNAFFECTED;
-    return { killed, deprovisioned, teammate }[user][phase];
-  };
+function effectOn(kind: Kind, user: User): Effect {
+  const { kill, deprovisioning, rotation } = TABLE[kind];
+  return {
+    killed: kill,
+    deprovisioned: deprovisioning,
+    // A team's kill stops only calls.
+    teammate: kind === 'API key' ? SUSPENDED : UNAFFECTED,
+    revoked: ENDED,
+    rotated: rotation === 'none' ? UNAFFECTED : ENDED,
+    overlapping: UNAFFECTED,
+  }[user];
 }
 
-t.test('at first, every credential works', (t) => check(t, b, () => 'allowed'));
+const duringBlocks: Expected = (kind, user) => effectOn(kind, user)[0];
+const afterBlocks: Expected = (kind, user) => effectOn(kind, user)[1];
 
-t.test('a kill or deprovisioning applies immediately on both replicas', async (t) => {
+t.test('every kind of credential that the source declares has a row', async (t) => {
+  const folder = new URL('../../../../src/', import.meta.url);
+  const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => readFileSync(new URL(name, folder), 'utf8'))
+    .join('\n');
+  const secrets = [...source.matchAll(/interface SecretKinds \{([^}]*)/g)].flatMap(
+    ([, body]) => body!.match(/[\w-]+(?='?: true;)/g) ?? [],
+  );
+  const bearers = /type BearerKind =([^;]*)/.exec(source)![1]!.match(/[\w-]+/g)!;
+  const withRow = Object.values(TABLE).map(({ declared }) => declared);
+  t.strictSame(
+    new Set([...secrets, ...bearers]),
+    new Set([...withRow, ...Object.keys(NOT_ACCEPTED_HERE)]),
+  );
+  for (const kind of KINDS)
+    t.equal(issued.rotated[kind].rotate === undefined, TABLE[kind].rotation === 'none', kind);
+});
+
+let backupTime = '';
+
+t.test('at first, every credential works', async (t) => {
+  await check(t, b, () => 'allowed');
+  // A replica stores the first use of a gateway token in the background.
+  const firstUses = `SELECT 1 FROM halo_journal WHERE stream = 'gateways' AND body::text ~ '"used"'`;
+  const areStored = async () => (await site.database.sql(firstUses)).length > 2 * USERS.length;
+  await eventually(areStored, WITHIN_MS, 'the first uses');
+  const [now] = await site.database.sql('SELECT clock_timestamp()::text AS time');
+  backupTime = String(now?.['time']);
+});
+
+t.test('every block, revocation and rotation applies immediately on both replicas', async (t) => {
+  for (const kind of KINDS) {
+    await issued.revoked[kind].revoke();
+    await issued.rotated[kind].rotate?.(0);
+    await issued.overlapping[kind].rotate?.(OVERLAP_SECONDS);
+  }
   await a.admin('PUT', '/api/v1/kill-list/team/red', WHY);
   await a.admin('POST', '/api/v1/users/deprovisioned/deprovision', WHY);
   await a.admin('PUT', '/api/v1/kill-list/user/killed', WHY);
-  for (const server of [b, a]) await check(t, server, fromTable(0));
+  for (const server of [b, a]) await check(t, server, duringBlocks);
 });
 
 t.test('in an outage, admin tokens keep their last state, and the rest fail closed', async (t) => {
   const readiness = async () => (await b.call('GET', '/readyz')).status;
   proxy.refuse();
   await eventually(async () => (await readiness()) === 503, WITHIN_MS, 'the outage');
-  await check(t, b, (kind, user) =>
-    /(admin|viewer) token/.test(kind) ? fromTable(0)(kind, user) : 'unavailable',
-  );
+  await check(t, b, (kind, user) => {
+    const outcome = duringBlocks(kind, user);
+    const isRemovedFromFile = TABLE[kind].declared === 'scim' && outcome === 'rejected';
+    return TABLE[kind].declared === 'admin' || isRemovedFromFile ? outcome : 'unavailable';
+  });
   proxy.heal();
   await eventually(async () => (await readiness()) === 200, WITHIN_MS, 'the recovery');
 });
@@ -213,13 +234,64 @@ t.test('a lift or reinstatement brings back only what was suspended', async (t) 
   await a.admin('DELETE', '/api/v1/kill-list/team/red');
   await a.admin('POST', '/api/v1/users/deprovisioned/reinstate', WHY);
   await a.admin('DELETE', '/api/v1/kill-list/user/killed');
-  for (const server of [a, b]) await check(t, server, fromTable(1));
+  for (const server of [a, b]) await check(t, server, afterBlocks);
+});
+
+/** Follows the manual to replace both replicas with new ones on the backup, and runs the redo. */
+async function restore(t: Test) {
+  const exported = join(directory, 'final.jsonl');
+  await Promise.all([a.stop(), b.stop()]);
+  const checkpoints = (name: string) => ['--checkpoint-file', join(directory, name)];
+  const offline = [...site.storage(), '--signing-key-file', keyFile, ...checkpoints('final')];
+  const final = await runInProcess(runHalo, ['audit', 'export', '--final', exported, ...offline]);
+  t.equal(final.exitCode, 0, final.err);
+  await archive.complete(site.cluster.server);
+  const restored = await archive.recover(backupTime);
+  restoredServer = restored;
+  const moved = (url: string): string => url.replace(/:\d+\//, `:${restored.port}/`);
+  const owner = urlFileOf(moved(site.database.ownerUrl));
+  await runInProcess(runHaloServer, ['migrate', '--new-epoch', '--database-url-file', owner]);
+  const start = (name: string) =>
+    site.add([...options, ...checkpoints(name)], moved(site.database.url));
+  [a, b] = await Promise.all([start('a'), start('b')]);
+  return runInProcess(runHalo, [
+    'audit',
+    'redo',
+    exported,
+    '--url',
+    a.url,
+    '--token-file',
+    tokenFile,
+  ]);
+}
+
+t.test('a restore brings back nothing that was ended, and needs no acceptance', async (t) => {
+  const overlapEnd = async (): Promise<number> => {
+    const { items } = (await a.admin('GET', '/api/v1/api-keys?user=overlapping')).json;
+    return Date.parse(items[0].oldSecret.expiresAt);
+  };
+  const endBefore = await overlapEnd();
+  await a.admin('PUT', '/api/v1/kill-list/user/killed', WHY);
+  matches(t, await restore(t), { exitCode: 0, out: /^key_\S+ of rotated: needs a new secret/m });
+  const afterRestore: Expected = (kind, user) => {
+    // A token that was used after the backup voids all of its user's.
+    if (TABLE[kind].declared === 'enroll') return 'rejected';
+    if (user === 'overlapping' && TABLE[kind].rotation === 'overlap ends') return 'rejected';
+    return (user === 'killed' ? duringBlocks : afterBlocks)(kind, user);
+  };
+  for (const server of [b, a]) await check(t, server, afterRestore);
+  // The repetition has whole seconds, and takes some time itself.
+  const laterMs = (await overlapEnd()) - endBefore;
+  t.ok(laterMs > -1_000 && laterMs < WITHIN_MS, `the overlap ends ${laterMs} ms later`);
+  await a.admin('DELETE', '/api/v1/kill-list/user/killed');
 });
 
 t.test('a kill stops the token of a user’s former name, until it expires', async (t) => {
-  const use = async () => (await issued.get('killed')!['named admin token'](b)).status;
+  const use = async () => (await issued.killed['named admin token'].use(b)).status;
   await scim('PUT', `/Users/${members[0]!.value}`, { userName: 'renamed' });
   t.equal(await use(), 200);
+  const forGuest = { token: tokenOf('killed'), body: { user: 'guest' } };
+  const { token } = (await a.call('POST', '/api/v1/enrollment-tokens', forGuest)).json;
   const kill = (ms: number) =>
     a.admin('PUT', '/api/v1/kill-list/user/renamed', {
       expiresAt: new Date(Date.now() + ms),
@@ -227,7 +299,9 @@ t.test('a kill stops the token of a user’s former name, until it expires', asy
     });
   await kill(3_600_000);
   t.equal(await use(), 401);
-  t.equal((await issued.get('killed')!['enrollment token for another user'](b)).status, 403);
+  const body = { token, name: 'laptop', platform: 'linux' };
+  t.equal((await b.call('POST', '/api/v1/enroll', { body })).status, 403);
   await kill(3_000);
   await eventually(async () => (await use()) === 200, WITHIN_MS, 'the expiration');
+  t.equal((await b.call('POST', '/api/v1/enroll', { body })).status, 201);
 });

@@ -27,8 +27,10 @@ export interface Gateway {
   readonly creator?: TokenCreator | undefined;
 }
 
-/** The signed-in user who created a token: see `creators.ts`. */
+/** The user who created a token: see `creators.ts`. */
 export interface TokenCreator {
+  /** The user called with a named admin token, and not with a session. */
+  readonly isTokenHolder?: true;
   readonly user: string;
   readonly generation: number;
   /** When the creator's temporary admin role expires. The token must be used before then. */

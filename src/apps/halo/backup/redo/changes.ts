@@ -53,7 +53,8 @@ export function changesOf(record: Fields, context: RedoContext): readonly Redo[]
     const hasExpired = Date.parse(text('expiresAt') || text('endsAt')) <= context.nowMs;
     if (rule.harmless !== ONLY_GRANTS || hasExpired) return [];
     const target = text('mandate') || text('request') || text('decision') || textAt(record, 'ref');
-    return [{ target, what: `${kind} ${text('user') || target}`, advice: '', grants: true }];
+    const what = `${kind} ${text('user') || target}`;
+    return [{ target, what, advice: '', grants: true, needsAcceptance: false }];
   }
   const by = { type: textAt(record, 'by.type'), id: textAt(record, 'by.id') };
   const ageMs = context.nowMs - Date.parse(textAt(record, 'at'));

@@ -1,5 +1,6 @@
 /** Decides which lost changes a restore repeats, and which it reports. Pure. */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
+import { isRecord } from '#runtime/json.js';
 import { isRepeat, type Redo, type RedoContext, type Repeat } from '#storage/writes/redo.js';
 import { changesOf, grantIds, textAt } from './changes.js';
 import type { LostHistory } from './lost-history.js';
@@ -40,7 +41,9 @@ export function planRedo(history: LostHistory, options: PlanOptions): Redo[] {
 /** Turns the repeated grants into reports, for a history that may lack their revocation. */
 export function withoutGrants(redos: readonly Redo[], advice: string): Redo[] {
   return redos.map((redo) =>
-    isRepeat(redo) && redo.grants ? { target: redo.target, what: redo.what, advice } : redo,
+    isRepeat(redo) && redo.grants
+      ? { target: redo.target, what: redo.what, advice, needsAcceptance: false }
+      : redo,
   );
 }
 
@@ -86,7 +89,8 @@ function condensed(redos: readonly Redo[]): Redo[] {
   const previous = new Map<string, string>();
   return redos.filter((redo) => {
     if (!isRepeat(redo)) return last.get(redo.target) === redo && redo.advice !== '';
-    const isSame = previous.get(redo.target) === keyOf(redo) && !redo.isCumulative;
+    const isComparable = !redo.isCumulative && redo.calls.every(({ body }) => isRecord(body));
+    const isSame = isComparable && previous.get(redo.target) === keyOf(redo);
     previous.set(redo.target, keyOf(redo));
     return !isSame;
   });
