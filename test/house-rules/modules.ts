@@ -18,7 +18,6 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
   budgets: [
     'admin/limits.ts',
     'capacity.ts',
-    'draft.ts',
     'hold-rows.ts',
     'holds.ts',
     'key-subjects.ts',
@@ -27,6 +26,7 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
     'settings.ts',
     'state.ts',
     'team-budgets.ts',
+    'writer.ts',
   ],
   catalog: ['kill-reasons.ts'],
   decisions: ['credential.ts', 'state.ts', 'summaries/explain.ts'],

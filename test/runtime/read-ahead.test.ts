@@ -9,7 +9,7 @@ import { FRESHNESS_MAX_MS } from '#runtime/streams/freshness.js';
 import { readAhead } from '#runtime/streams/read-ahead.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { StoreError } from '#storage/store-error.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { keyed } from '../fixtures/postgres/stores.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';

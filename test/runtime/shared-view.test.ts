@@ -4,7 +4,7 @@ import { type ActorContext, MustReopen } from '#runtime/actors/actor.js';
 import { CodedError } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import type { SharedStreams } from '#runtime/streams/shared-view.js';
-import { StreamActor } from '#runtime/streams/stream-actor.js';
+import { StreamActor } from '#runtime/streams/stream-handlers.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { rejectsWith } from '../fixtures/match.js';
 

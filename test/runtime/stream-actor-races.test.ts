@@ -2,8 +2,8 @@
 import t from 'tap';
 import { silentLog } from '#runtime/log/log.js';
 import { seededRandom } from '#runtime/random.js';
-import { StreamActor } from '#runtime/streams/stream-actor.js';
 import type { StreamBehavior } from '#runtime/streams/stream-behavior.js';
+import { StreamActor } from '#runtime/streams/stream-handlers.js';
 import type { CatchUp, Position } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';

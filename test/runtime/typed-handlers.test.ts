@@ -4,7 +4,7 @@ import type { Escalate } from '#runtime/actors/actor.js';
 import { actor, read, type WriteOf, write } from '#runtime/actors/contract.js';
 import { oneByOne, type PlainParts, plainActor } from '#runtime/actors/plain-actor.js';
 import { CodedError, failure } from '#runtime/failure.js';
-import type { StreamParts } from '#storage/writes/stream.js';
+import type { StreamParts } from '#storage/writes/actors.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { silentContext } from '../fixtures/replicas/toy-actor.js';
 

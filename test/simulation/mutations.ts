@@ -12,7 +12,7 @@ export interface Mutation {
   readonly put: string;
 }
 
-const STREAM_ACTOR = 'runtime/streams/stream-actor.js';
+const STREAM_ACTOR = 'runtime/streams/stream-handlers.js';
 const FOLLOWED_STREAMS = 'runtime/streams/followed-streams.js';
 const ACTOR_CELL = 'runtime/actors/actor-cell.js';
 const DECIDE = 'actors/devices/decide.js';

@@ -15,9 +15,9 @@ import { hasPart } from '#runtime/collections/part-index.js';
 import type { Random } from '#runtime/random.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import { type Reads, type SettingsEnvironment, streamActor } from '#storage/writes/actors.js';
 import { Slots } from '#storage/writes/slots.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';
-import { type Reads, type SettingsEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import {
   confirmedTeamsOf,

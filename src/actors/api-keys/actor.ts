@@ -9,7 +9,7 @@
 import { API_KEYS_STREAM } from '#identity/api-keys.js';
 import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import type { Random } from '#runtime/random.js';
-import { type SettingsEnvironment, streamActor } from '#storage/writes/stream.js';
+import { type SettingsEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { budgetsFile } from '../budgets/settings.js';
 import { apiKeys } from './contract.js';

@@ -16,7 +16,7 @@ import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '#storage/store.js';
-import { type SettingsEnvironment, type StreamRead, streamActor } from '#storage/writes/stream.js';
+import { type SettingsEnvironment, type StreamRead, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { KeyStanding } from '../directory/views/key-standing.js';
 import { groupsView } from '../directory/views/user-groups.js';
@@ -34,13 +34,6 @@ import {
   type PurgeCounters,
   type ReleaseHold,
 } from './contract.js';
-import {
-  BudgetsDraft,
-  canonicalSubject,
-  chargedSubjects,
-  type KnownBudgets,
-  validateCaller,
-} from './draft.js';
 import { bitmapRows } from './finished-ids.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
 import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
@@ -50,6 +43,13 @@ import { budgetsFile } from './settings.js';
 import { usageKey } from './state.js';
 import { TeamBudgets } from './team-budgets.js';
 import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
+import {
+  BudgetsDraft,
+  canonicalSubject,
+  chargedSubjects,
+  type KnownBudgets,
+  validateCaller,
+} from './writer.js';
 
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;

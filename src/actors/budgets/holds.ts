@@ -22,10 +22,10 @@ import {
   type ReleaseHold,
   type SettledUsage,
 } from './contract.js';
-import { type BudgetsDraft, chargedSubjects, resolveSubject } from './draft.js';
 import { type HeldItem, type HoldRow, holdKey, type StoredHold } from './hold-rows.js';
 import { definitionOf, rollingMs } from './periods.js';
 import { budgetProblems } from './problems.js';
+import { type BudgetsDraft, chargedSubjects, resolveSubject } from './writer.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
 

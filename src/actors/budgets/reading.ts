@@ -17,12 +17,12 @@ import type {
   ReadHistory,
   SubjectView,
 } from './contract.js';
-import { type KnownBudgets, resolveSubject } from './draft.js';
 import { historyZone, readHistory } from './history.js';
 import { rollingMs } from './periods.js';
 import { Rankings } from './ranking.js';
 import type { Budget } from './settings.js';
 import { UsageRow, usageKey } from './state.js';
+import { type KnownBudgets, resolveSubject } from './writer.js';
 
 type View = Omit<ReadView<StorageTypes>, 'position'>;
 

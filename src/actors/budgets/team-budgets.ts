@@ -11,9 +11,9 @@ import {
   teamsOf,
   unconfirmedTeamsOf,
 } from '../directory/views/teams.js';
-import type { KnownBudgets } from './draft.js';
 import { type KeySource, withKeys } from './key-subjects.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
+import type { KnownBudgets } from './writer.js';
 
 export class TeamBudgets {
   private views: TeamViews | undefined;

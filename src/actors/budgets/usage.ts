@@ -13,10 +13,10 @@ import type {
   UsageErrorCode,
   UsageRecord,
 } from './contract.js';
-import { type BudgetsDraft, canonicalSubject } from './draft.js';
 import { FINISHED_ROW_KEPT_MS } from './finished-ids.js';
 import { settleHold } from './holds.js';
 import { budgetProblems } from './problems.js';
+import { type BudgetsDraft, canonicalSubject } from './writer.js';
 
 /** The maximum age of a usage record. It allows for a long outage between gateway and server. */
 const AGE_MAX_MS = 7 * DAY_MS;

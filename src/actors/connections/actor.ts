@@ -7,7 +7,7 @@
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { fromJson } from '#runtime/json.js';
-import { streamActor } from '#storage/writes/stream.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
 import { connections } from './contract.js';

@@ -22,7 +22,6 @@ import { type ActorDefinition, Escalate } from '#runtime/actors/actor.js';
 import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { type DocumentKey, documentName, type StoredRecord } from '#storage/store.js';
-import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import {
   type Reads,
   type StreamEnvironment,
@@ -30,7 +29,8 @@ import {
   type StreamRead,
   streamActor,
   type Writes,
-} from '#storage/writes/stream.js';
+} from '#storage/writes/actors.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
 import { groupsView } from '../directory/views/user-groups.js';

@@ -24,13 +24,13 @@ import type { Random } from '#runtime/random.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
-import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import {
   type Reads,
   type StreamEnvironment,
   type StreamParts,
   streamActor,
-} from '#storage/writes/stream.js';
+} from '#storage/writes/actors.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView, userIn } from '../directory/views/state.js';
 import { signInDueAtMs, type TeamViews } from '../directory/views/teams.js';

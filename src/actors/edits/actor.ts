@@ -12,7 +12,7 @@ import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { describe } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { MINUTE_MS } from '#runtime/time/units.js';
-import { streamActor } from '#storage/writes/stream.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { type EditMethod, edits } from './contract.js';
 import { previewedEdit } from './file-edits.js';

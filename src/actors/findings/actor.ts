@@ -5,7 +5,7 @@
  * follows no stream and keeps nothing in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { secretFindings } from './contract.js';
 import { closeFinding, documentsOf, listFindings, noteFinding } from './state.js';

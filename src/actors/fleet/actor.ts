@@ -18,15 +18,15 @@ import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
-import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
-import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import {
   type Reads,
   type SettingsEnvironment,
   type StreamParts,
   streamActor,
   type Writes,
-} from '#storage/writes/stream.js';
+} from '#storage/writes/actors.js';
+import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { devices, packAllowed } from '../devices/contract.js';
 import { checkCredential } from '../devices/credential-check.js';

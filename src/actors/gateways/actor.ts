@@ -21,13 +21,13 @@ import type { Random } from '#runtime/random.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { StoredRecord } from '#storage/store.js';
-import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import {
   type Reads,
   type StreamEnvironment,
   type StreamParts,
   streamActor,
-} from '#storage/writes/stream.js';
+} from '#storage/writes/actors.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';

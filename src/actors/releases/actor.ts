@@ -8,8 +8,8 @@
  * After a crash the view is replayed and the controller starts again. Bounds: `RELEASES_MAX`.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { type StreamEnvironment, type StreamParts, streamActor } from '#storage/writes/actors.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
-import { type StreamEnvironment, type StreamParts, streamActor } from '#storage/writes/stream.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { releases } from './contract.js';

@@ -4,8 +4,8 @@ import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { DocumentKey } from '#storage/store.js';
+import type { Writes } from '#storage/writes/actors.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
-import type { Writes } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type {
   Command,

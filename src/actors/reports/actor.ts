@@ -9,7 +9,7 @@
  * then `shared-rows.ts`.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { observedKey } from '../releases/report-rows.js';

@@ -23,13 +23,13 @@ import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import {
   type Reads,
   type SettingsEnvironment,
   type StreamParts,
   streamActor,
-} from '#storage/writes/stream.js';
+} from '#storage/writes/actors.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { SIGN_INS_STREAM } from '../directory/views/sign-ins.js';
 import { directoryView } from '../directory/views/state.js';

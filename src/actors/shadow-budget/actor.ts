@@ -16,13 +16,13 @@ import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { newRow, type Store } from '#storage/store.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
-import { streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { requireRoom } from '../budgets/capacity.js';
-import { BudgetsDraft, type KnownBudgets } from '../budgets/draft.js';
 import { makeHold, settleHold } from '../budgets/holds.js';
 import { BudgetReader } from '../budgets/reading.js';
+import { BudgetsDraft, type KnownBudgets } from '../budgets/writer.js';
 import { GatewaysState } from '../gateways/views/state.js';
 import {
   type JobPair,

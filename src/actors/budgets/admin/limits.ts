@@ -4,10 +4,10 @@ import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
-import { type BudgetsDraft, resolveSubject } from '../draft.js';
 import { budgetProblems } from '../problems.js';
 import { type Budget, defaultLimit } from '../settings.js';
 import type { UsageRow } from '../state.js';
+import { type BudgetsDraft, resolveSubject } from '../writer.js';
 
 /** Idempotent. Throws `budget_unknown`, `limit_already_expired` or `validation_failed`. */
 export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {

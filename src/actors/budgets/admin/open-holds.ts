@@ -6,10 +6,10 @@ import type { Followed } from '#runtime/streams/followed.js';
 import type { Store } from '#storage/store.js';
 import type { GatewaysState } from '../../gateways/views/state.js';
 import type { HoldPage, ListHolds, OpenHold, ReleaseAsAdmin } from '../contract.js';
-import { type BudgetsDraft, chargedSubjects, type KnownBudgets } from '../draft.js';
 import { HOLDERS, holdKey, type StoredHold } from '../hold-rows.js';
 import { releaseHold } from '../holds.js';
 import { budgetProblems } from '../problems.js';
+import { type BudgetsDraft, chargedSubjects, type KnownBudgets } from '../writer.js';
 
 const ROWS_PER_READ = 1_000;
 /** Holds have no index, because it would slow every write. This bounds one request's scan. */

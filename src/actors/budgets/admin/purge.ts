@@ -1,6 +1,6 @@
 /** Deletes counters of `total` budgets. It never consults the policy, which may lack the budget. */
 import type { PurgeCounters, PurgedCounters } from '../contract.js';
-import type { BudgetsDraft } from '../draft.js';
+import type { BudgetsDraft } from '../writer.js';
 
 /** Also returns the last subject examined, so that an idempotent retry gets the same cursor. */
 export function purgeCounters(draft: BudgetsDraft, request: PurgeCounters): PurgedCounters {

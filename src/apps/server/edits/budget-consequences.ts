@@ -1,10 +1,10 @@
 import { agents } from '#actors/agents/contract.js';
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
-import type { KnownBudgets } from '#actors/budgets/draft.js';
 import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { definitionOf, isSameCount } from '#actors/budgets/periods.js';
 import { type Budget, budgetsFile, defaultLimit } from '#actors/budgets/settings.js';
+import type { KnownBudgets } from '#actors/budgets/writer.js';
 import type { BudgetChange } from '#actors/edits/contract.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { keyLabel } from '#identity/api-keys.js';
