@@ -2,7 +2,7 @@
  * An actor that only records audit events: each write is one event, and all queued writes form one
  * unit of work, as in the decision actor's write queue.
  */
-import type { WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorCall } from '#runtime/actors/actor.js';
 import { ActorHost } from '#runtime/actors/actor-host.js';
 import { askForValue } from '#runtime/actors/ask.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
@@ -19,7 +19,7 @@ export interface RecordingActor {
 
 export async function openRecordingActor(store: Store): Promise<RecordingActor> {
   let position: Position = { epoch: '', serverStart: '', cursors: {} };
-  const commit = async (batch: readonly WriteAsk[]): Promise<string[]> => {
+  const commit = async (batch: readonly ActorCall[]): Promise<string[]> => {
     const evidence = batch.map(({ payload }) => payload as EvidenceEvent);
     ({ position } = await store.commit({ streams: [], position }, () => ({ evidence })));
     return evidence.map(({ ref }) => ref);

@@ -38,7 +38,7 @@ export function unpackAuthentication(text: string): string {
 /** `view` must be unique to this instance of the actor's state. */
 export function stillAllowed(store: Store, view: string, position: Position): StillAllowed {
   const revision = store.revisionOf?.(position);
-  // Only shared storage has a commit wait (`StreamActor`), and a lease is unsafe without one.
+  // Only shared storage has a commit wait (`StreamHandlers`), and a lease is unsafe without one.
   const leaseMs = store.isShared ? READ_LEASE_MS : 0;
   return { view, leaseMs, ...(revision === undefined ? {} : { revision }) };
 }

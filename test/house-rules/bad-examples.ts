@@ -105,7 +105,7 @@ const comments: RuleExamples[] = [
 const language: RuleExamples[] = [
   {
     rule: 'typed-payloads',
-    bad: ['payload as Add;', 'ask.payload as Add;', "import { WriteAsk } from 'a';"].map(inActor),
+    bad: ['payload as Add;', 'ask.payload as Add;', "import { ActorCall } from 'a';"].map(inActor),
     good: [inActor('fromJson(payload) as Add;'), src('payload as Add;')],
   },
   {

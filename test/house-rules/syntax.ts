@@ -76,7 +76,7 @@ const oneJsonParser = nodeRule(
   },
 );
 
-const UNTYPED_DISPATCH = new Set(['ActorHandlers', 'WriteAsk', 'defineActor', 'isWriteOf']);
+const UNTYPED_DISPATCH = new Set(['ActorHandlers', 'ActorCall', 'defineActor', 'isWriteOf']);
 
 /** A cast or an untyped handler would still compile after the contract has changed. */
 const typedPayloads = nodeRule(

@@ -5,7 +5,7 @@ import { CodedError } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import { seededRandom } from '#runtime/random.js';
 import type { StreamBehavior } from '#runtime/streams/stream-behavior.js';
-import { StreamActor } from '#runtime/streams/stream-handlers.js';
+import { StreamHandlers } from '#runtime/streams/stream-handlers.js';
 import { delay } from '#runtime/time/clock.js';
 import { StoreError } from '#storage/store-error.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';
@@ -56,8 +56,8 @@ async function open(t: Test, behavior: Partial<Behavior>) {
   const definition = {
     name: 'words',
     isWrite: (kind: string) => kind === 'say',
-    create: (context: ConstructorParameters<typeof StreamActor>[4]) =>
-      new StreamActor<string[], StorageTypes>(
+    create: (context: ConstructorParameters<typeof StreamHandlers>[4]) =>
+      new StreamHandlers<string[], StorageTypes>(
         'words',
         { ...words, ...behavior },
         store,

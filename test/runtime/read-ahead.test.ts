@@ -9,7 +9,7 @@ import { FRESHNESS_MAX_MS } from '#runtime/streams/freshness.js';
 import { readAhead } from '#runtime/streams/read-ahead.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { StoreError } from '#storage/store-error.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { keyed } from '../fixtures/postgres/stores.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
@@ -30,7 +30,7 @@ async function open(t: Test) {
       if (site.isDown) throw new StoreError('store_unavailable', 'An outage.');
     },
   });
-  const definition = streamActor(kills, { store, log } as unknown as StreamEnvironment, () => ({
+  const definition = streamActor(kills, { store, log } as unknown as StorageEnvironment, () => ({
     follows: ['kills'],
     emptyState: (): unknown[] => [],
     apply: (state, { key }) => void state.push(key),

@@ -4,7 +4,7 @@ import { type ActorContext, MustReopen } from '#runtime/actors/actor.js';
 import { CodedError } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import type { SharedStreams } from '#runtime/streams/shared-view.js';
-import { StreamActor } from '#runtime/streams/stream-handlers.js';
+import { StreamHandlers } from '#runtime/streams/stream-handlers.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { rejectsWith } from '../fixtures/match.js';
 
@@ -84,7 +84,7 @@ async function openActor(journal: Journal, shares = [usersView]) {
     needs: () => ({}),
     overlay: () => ({ changes: () => ({}) }),
   };
-  const actor = new StreamActor<Set<string>, any>('test', behavior, journal, silentLog, context);
+  const actor = new StreamHandlers<Set<string>, any>('test', behavior, journal, silentLog, context);
   await actor.open();
   const read = async (): Promise<string[]> => {
     await actor.refresh();
@@ -204,7 +204,7 @@ t.test('inspecting an actor during its replay leaves it the real views', async (
     },
   };
   const context = { clock: systemClock, publish: () => undefined } as unknown as ActorContext;
-  const actor = new StreamActor<object, any>('test', behavior, journal, silentLog, context);
+  const actor = new StreamHandlers<object, any>('test', behavior, journal, silentLog, context);
   const replay = journal.replay.bind(journal);
   journal.replay = (...args) => {
     actor.inspect();

@@ -3,7 +3,7 @@ import t from 'tap';
 import { silentLog } from '#runtime/log/log.js';
 import { seededRandom } from '#runtime/random.js';
 import type { StreamBehavior } from '#runtime/streams/stream-behavior.js';
-import { StreamActor } from '#runtime/streams/stream-handlers.js';
+import { StreamHandlers } from '#runtime/streams/stream-handlers.js';
 import type { CatchUp, Position } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';
@@ -50,7 +50,7 @@ async function open(hooks: ModelHooks = {}, paged = false) {
   const random = seededRandom(1);
   const database = new (paged ? PagedDatabase : ModelDatabase)(manualClock(), random);
   const actors = [new ModelStore(database, hooks), new ModelStore(database)].map(
-    (store) => new StreamActor('values', values, store, silentLog, silentContext),
+    (store) => new StreamHandlers('values', values, store, silentLog, silentContext),
   );
   for (const actor of actors) await actor.open();
   return { database, actor: actors[0]!, other: actors[1]! };
@@ -131,7 +131,7 @@ t.test('a write that gets its lock after its deadline does not undo a later one'
   const { database, other } = await open();
   const before = (operation: string) => (operation === 'commit' ? connected.opened : undefined);
   const store = new ModelStore(database, { before });
-  const slow = new StreamActor('values', values, store, silentLog, { ...silentContext, clock });
+  const slow = new StreamHandlers('values', values, store, silentLog, { ...silentContext, clock });
   await slow.open();
   const writing = slow.write([
     { kind: 'set', payload: ['a', 'lifted'], deadlineMs: 100 },

@@ -5,7 +5,7 @@ import { silentLog } from '#runtime/log/log.js';
 import { seededRandom } from '#runtime/random.js';
 import { READ_LEASE_MS } from '#runtime/streams/freshness.js';
 import type { StreamBehavior } from '#runtime/streams/stream-behavior.js';
-import { StreamActor } from '#runtime/streams/stream-handlers.js';
+import { StreamHandlers } from '#runtime/streams/stream-handlers.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { StoreError } from '#storage/store-error.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';
@@ -58,7 +58,8 @@ async function open(hooks: ModelHooks = {}) {
   const another = new ModelStore(database);
   await putValue(another, 'taken', '');
   const actors = [store, another].map(
-    (own) => new StreamActor<string[], StorageTypes>('words', words, own, silentLog, silentContext),
+    (own) =>
+      new StreamHandlers<string[], StorageTypes>('words', words, own, silentLog, silentContext),
   );
   for (const actor of actors) await actor.open();
   return { database, actor: actors[0]!, other: actors[1]! };

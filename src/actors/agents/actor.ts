@@ -13,7 +13,7 @@ import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { hasPart } from '#runtime/collections/part-index.js';
 import type { Random } from '#runtime/random.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { type Reads, type SettingsEnvironment, streamActor } from '#storage/writes/actors.js';
 import { Slots } from '#storage/writes/slots.js';
@@ -153,7 +153,7 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
   };
 }
 
-function snapshotOf(state: AgentsState, { storeTimeMs }: ReadView<StorageTypes>): Snapshot {
+function snapshotOf(state: AgentsState, { storeTimeMs }: ReadContext<StorageTypes>): Snapshot {
   return { state, revocations: state.revocations, nowMs: storeTimeMs };
 }
 

@@ -1,7 +1,7 @@
 /** Read-only budget queries. Concurrent lookups of single subjects share one read. */
 
 import type { ResultOf } from '#runtime/actors/contract.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import { type DocumentKey, documentName, type Store } from '#storage/store.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';
 import type { BudgetUsage } from './budget-usage.js';
@@ -24,7 +24,7 @@ import type { Budget } from './settings.js';
 import { UsageRow, usageKey } from './state.js';
 import { type KnownBudgets, resolveSubject } from './writer.js';
 
-type View = Omit<ReadView<StorageTypes>, 'position'>;
+type View = Omit<ReadContext<StorageTypes>, 'position'>;
 
 /** Coalesces the document reads of one event-loop iteration into one statement. */
 class SharedReads {

@@ -8,7 +8,7 @@
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { Followed } from '#runtime/streams/followed.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { rosterKey } from '../gateways/processes/roster.js';
 import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
@@ -27,7 +27,7 @@ import { KIND, publish } from './state.js';
 import { listPrices, listRejected, noteStatus, statusKeys } from './status.js';
 
 export function catalogActor(
-  environment: StreamEnvironment,
+  environment: StorageEnvironment,
   history: PolicyHistory,
 ): ActorDefinition {
   return streamActor(catalogs, environment, () => ({

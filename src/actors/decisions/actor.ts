@@ -24,7 +24,7 @@ import { problemError } from '#runtime/problem.js';
 import { type DocumentKey, documentName, type StoredRecord } from '#storage/store.js';
 import {
   type Reads,
-  type StreamEnvironment,
+  type StorageEnvironment,
   type StreamParts,
   type StreamRead,
   streamActor,
@@ -69,7 +69,7 @@ import {
 import { Explanations } from './summaries/explanations.js';
 import type { Trials } from './trials.js';
 
-export interface DecisionsEnvironment extends StreamEnvironment {
+export interface DecisionsEnvironment extends StorageEnvironment {
   /** The replica ID, for the audit records of policy changes. */
   readonly chaining: { readonly replica: { readonly id: string } };
   /** Undefined: no `--policy-dir`, and every decision is `deny`. */

@@ -2,7 +2,7 @@
  * Decides a request without a commit, so that an admission can store the audit event together with
  * its budget hold. See docs/internals/adr/0019-admissions.md.
  */
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import { FORMAT_OLDEST } from '#storage/envelope.js';
 import type { StorageTypes } from '#storage/writes/storage-types.js';
 import { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -23,7 +23,7 @@ const NOTHING_READ = {
 export function prepareAllow(
   state: DecisionsState,
   input: Decide,
-  { position, storeTimeMs }: ReadView<StorageTypes>,
+  { position, storeTimeMs }: ReadContext<StorageTypes>,
   process: DecidingProcess,
 ): Prepared | { readonly missing: MissingInputs } | undefined {
   if (!input.awaitsHold || input.hook || input.locks?.length || input.idempotency) return undefined;

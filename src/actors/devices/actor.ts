@@ -21,12 +21,12 @@ import type { WriteOf } from '#runtime/actors/contract.js';
 import { type Failure, isFailure } from '#runtime/failure.js';
 import { problemError, problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import {
   type Reads,
-  type StreamEnvironment,
+  type StorageEnvironment,
   type StreamParts,
   streamActor,
 } from '#storage/writes/actors.js';
@@ -70,7 +70,7 @@ import {
   type KnownDevice,
 } from './views/state.js';
 
-export interface DevicesEnvironment extends StreamEnvironment {
+export interface DevicesEnvironment extends StorageEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   /** Without settings, self-enrollment is off. */
@@ -197,7 +197,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   private async list(
     state: DevicesState,
     page: ListDevices,
-    { position, storeTimeMs, staleMs }: ReadView<StorageTypes>,
+    { position, storeTimeMs, staleMs }: ReadContext<StorageTypes>,
   ): Promise<DevicePage> {
     const finder = this.finderOf(state);
     const { found, ...next } = page.sort?.endsWith('seen')

@@ -12,7 +12,7 @@ import { BINDINGS_STREAM } from '#identity/bindings/record.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import { problemFailure } from '#runtime/problem.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { CombinedDraft, DirectoryView } from './combined-draft.js';
@@ -29,7 +29,7 @@ import { isIdentityKilled } from './views/user-block.js';
 
 const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
 
-export function directoryActor(environment: StreamEnvironment): ActorDefinition {
+export function directoryActor(environment: StorageEnvironment): ActorDefinition {
   return streamActor(directory, environment, ({ clock }: ActorContext) => ({
     follows: [SCIM_STREAM, KILL_LIST_STREAM],
     shares: [directoryView, bindingsView],

@@ -5,12 +5,12 @@
  * follows no stream and keeps nothing in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { secretFindings } from './contract.js';
 import { closeFinding, documentsOf, listFindings, noteFinding } from './state.js';
 
-export function findingsActor(environment: StreamEnvironment): ActorDefinition {
+export function findingsActor(environment: StorageEnvironment): ActorDefinition {
   return streamActor(secretFindings, environment, () => ({
     follows: [],
     emptyState: () => null,

@@ -16,7 +16,7 @@ import { type Failure, isFailure } from '#runtime/failure.js';
 import type { ThreadTerms } from '#runtime/leases/thread-terms.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import {
   type Reads,
@@ -176,7 +176,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     } satisfies FleetFacts;
   }
 
-  private at(state: FleetState, view: Pick<ReadView<StorageTypes>, 'storeTimeMs'>): Snapshot {
+  private at(state: FleetState, view: Pick<ReadContext<StorageTypes>, 'storeTimeMs'>): Snapshot {
     return { state, settings: this.environment.settings.of(postureFile), nowMs: view.storeTimeMs };
   }
 

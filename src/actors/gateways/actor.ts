@@ -18,12 +18,12 @@ import type { WriteOf } from '#runtime/actors/contract.js';
 import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { StoredRecord } from '#storage/store.js';
 import {
   type Reads,
-  type StreamEnvironment,
+  type StorageEnvironment,
   type StreamParts,
   streamActor,
 } from '#storage/writes/actors.js';
@@ -49,7 +49,7 @@ import { RosterWriter } from './processes/roster-writer.js';
 import { processViews } from './processes/views.js';
 import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway } from './views/state.js';
 
-export interface GatewaysEnvironment extends StreamEnvironment {
+export interface GatewaysEnvironment extends StorageEnvironment {
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -116,7 +116,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
 
   broadcast(
     state: GatewaysWithCreators,
-    { position, storeTimeMs }: ReadView<StorageTypes>,
+    { position, storeTimeMs }: ReadContext<StorageTypes>,
     routine: boolean,
   ): GatewaysBroadcast | undefined {
     this.epoch = position.epoch;
@@ -160,7 +160,7 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   private async list(
     state: GatewaysWithCreators,
     { behind, limit, after, id: only }: ListGateways,
-    { position: { epoch }, storeTimeMs, staleMs }: ReadView<StorageTypes>,
+    { position: { epoch }, storeTimeMs, staleMs }: ReadContext<StorageTypes>,
   ): Promise<GatewayList> {
     const { version } = state.kills;
     const gateways = [...state.byId.values()]

@@ -12,11 +12,11 @@
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { WriteOf } from '#runtime/actors/contract.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import { lossKey } from '#storage/lost-writes.js';
 import type { DocumentKey } from '#storage/store.js';
 import { AcceptedSettings } from '#storage/writes/accepted-settings.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import { type KillListBroadcast, type KillListVersion, killList } from './contract.js';
 import { decideKills, KillListDraft, missingKills } from './decide.js';
@@ -36,7 +36,7 @@ const FOLLOW_TEAMS: WriteOf<typeof killList> = { kind: 'followTeams', payload: u
 const LIFT_EXPIRED: WriteOf<typeof killList> = { kind: 'liftExpired', payload: undefined };
 
 export function killListActor(
-  environment: StreamEnvironment & { readonly settings?: AcceptedSettings },
+  environment: StorageEnvironment & { readonly settings?: AcceptedSettings },
 ): ActorDefinition {
   const members = new KilledMembers(environment.settings ?? new AcceptedSettings());
   const known = new KnownKills();
@@ -92,13 +92,13 @@ function documentsOf({ kind, payload: kills }: WriteOf<typeof killList>): Docume
   return [...kills.map(({ entry }) => liftNoteKey(entry)), ...[...epochs].map(lossKey)];
 }
 
-function versionOf(state: KillListState, view: ReadView<StorageTypes>): KillListVersion {
+function versionOf(state: KillListState, view: ReadContext<StorageTypes>): KillListVersion {
   return { epoch: view.position.epoch, version: state.version, asOfMs: view.storeTimeMs };
 }
 
 function broadcastOf(
   state: KillListState,
-  view: ReadView<StorageTypes>,
+  view: ReadContext<StorageTypes>,
   routine: boolean,
 ): KillListBroadcast | undefined {
   const changes = state.pendingBroadcast.splice(0);

@@ -8,7 +8,7 @@
  * After a crash the view is replayed and the controller starts again. Bounds: `RELEASES_MAX`.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StreamEnvironment, type StreamParts, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, type StreamParts, streamActor } from '#storage/writes/actors.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
@@ -21,7 +21,7 @@ import { evaluate, getTrial, listTrials, sortedReleases, stagingOf } from './rea
 import { releasesFile } from './settings.js';
 import { applyRecord, RELEASES_STREAM, ReleasesState } from './views/state.js';
 
-export interface ReleasesEnvironment extends StreamEnvironment, ControllerEnvironment {}
+export interface ReleasesEnvironment extends StorageEnvironment, ControllerEnvironment {}
 
 export function releasesActor(environment: ReleasesEnvironment): ActorDefinition {
   const { store, random, terms, settings } = environment;

@@ -9,7 +9,7 @@
  * then `shared-rows.ts`.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { observedKey } from '../releases/report-rows.js';
@@ -20,7 +20,7 @@ import { ReportsDraft, rowsOf } from './state.js';
 /** Bounds the locks of one commit: each report locks four rows. */
 const BOUNDS = { writeBatchMax: 256 };
 
-export function reportsActor(environment: StreamEnvironment): ActorDefinition {
+export function reportsActor(environment: StorageEnvironment): ActorDefinition {
   return streamActor(
     reports,
     environment,

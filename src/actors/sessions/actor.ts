@@ -21,7 +21,7 @@ import type { WriteOf } from '#runtime/actors/contract.js';
 import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
-import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import {
   type Reads,
@@ -235,7 +235,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
   private async list(
     state: SessionsState,
     page: ListSessions,
-    { position, storeTimeMs }: ReadView<StorageTypes>,
+    { position, storeTimeMs }: ReadContext<StorageTypes>,
   ): Promise<SessionPage> {
     const found: KnownSession[] = [];
     let next: number | undefined;

@@ -30,7 +30,7 @@ import { type RequestsEnvironment, requestsActor } from '#actors/requests/actor.
 import { sessionsActor } from '#actors/sessions/actor.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { type ActorName, knownActor } from './contracts.js';
 
 /** Keyed by actor name, so that a missing actor is a compile error. */
@@ -54,7 +54,7 @@ const DEFINITIONS = {
   reports: reportsActor,
   fleet: fleetActor,
   calls: callsActor,
-  catalog: (given: StreamEnvironment) => catalogActor(given, { packedPolicy, replacedPolicy }),
+  catalog: (given: StorageEnvironment) => catalogActor(given, { packedPolicy, replacedPolicy }),
   findings: findingsActor,
   'api-keys': apiKeysActor,
   connections: connectionsActor,

@@ -18,6 +18,7 @@ import { Waiters } from '../waiters.js';
 import {
   ACTOR_BOUNDS,
   type ActorBounds,
+  type ActorCall,
   type ActorContext,
   type ActorDefinition,
   type ActorHandlers,
@@ -25,7 +26,6 @@ import {
   Escalate,
   MustReopen,
   WRITE_DEADLINE_MS,
-  type WriteAsk,
 } from './actor.js';
 import { ActorMetrics, type ActorSnapshot, type CellState } from './actor-metrics.js';
 import type { CellEnvironment } from './cell-environment.js';
@@ -66,7 +66,7 @@ export class ActorCell {
     this.writeLane = new Lane(this.bounds.writeLane);
     this.context = {
       publish: (message) => environment.publish?.(definition.name, message),
-      offer: (ask, onAnswer) => this.offerOwn(ask, onAnswer),
+      offer: (call, onAnswer) => this.offerOwn(call, onAnswer),
       clock: environment.clock,
     };
     this.handlers = definition.create(this.context);
@@ -111,7 +111,7 @@ export class ActorCell {
   }
 
   /** Queues a write from the actor itself. It may use the operator reserve. */
-  private offerOwn({ kind, payload }: WriteAsk, onAnswer: (answer: unknown) => void): void {
+  private offerOwn({ kind, payload }: ActorCall, onAnswer: (answer: unknown) => void): void {
     const arrivedMs = this.environment.clock.monotonicMs();
     const deadlineMs = arrivedMs + WRITE_DEADLINE_MS;
     const to = { reply: (_: number, answer: unknown) => onAnswer(answer) };

@@ -19,11 +19,12 @@ export interface ActorContext {
   /** Broadcasts a structured-cloneable message to every HTTP thread, ahead of later responses. */
   readonly publish: (message: unknown) => void;
   /** Queues a write to the actor itself. `onAnswer` receives its value or `Failure`. */
-  readonly offer: (ask: WriteAsk, onAnswer: (answer: unknown) => void) => void;
+  readonly offer: (call: ActorCall, onAnswer: (answer: unknown) => void) => void;
   readonly clock: Clock;
 }
 
-export interface WriteAsk {
+/** One call to an actor, whether it is a read, a write or a task. */
+export interface ActorCall {
   readonly kind: string;
   readonly payload: unknown;
   /** Monotonic time; absent until the call is queued. */
@@ -47,20 +48,20 @@ export interface ActorHandlers {
    * The single catch-up read before a read batch. Throws or rejects with a `CodedError` to fail the
    * batch, or with `MustReopen` to start over from `open`.
    */
-  refresh(batch?: readonly WriteAsk[]): void | Promise<void>;
+  refresh(batch?: readonly ActorCall[]): void | Promise<void>;
   /** Whether a catch-up read that began at `sinceMs` or later has all that this read needs. */
-  hasReadSince?(sinceMs: number, ask: WriteAsk): boolean;
+  hasReadSince?(sinceMs: number, call: ActorCall): boolean;
   /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
   read(kind: string, payload: unknown): unknown;
   /** Serves a read after a failed catch-up; undefined if the read needs a fresh view. */
-  readStale?(ask: WriteAsk): Promise<unknown> | undefined;
+  readStale?(call: ActorCall): Promise<unknown> | undefined;
   /**
    * Decides and commits a batch in order. Returns one result per call: a value, a `Failure`, or a
    * promise of either, which the next batch does not wait for.
    */
-  write(batch: readonly WriteAsk[]): Promise<readonly unknown[]>;
+  write(batch: readonly ActorCall[]): Promise<readonly unknown[]>;
   /** Overrides the response to a call that timed out in the queue behind the batch `running`. */
-  expired?(ask: WriteAsk, running: readonly WriteAsk[]): unknown;
+  expired?(call: ActorCall, running: readonly ActorCall[]): unknown;
   /** Called about every `backgroundPeriodMs` while running, never concurrently with itself. */
   background?(): Promise<void>;
   /**
@@ -85,7 +86,7 @@ export interface ActorDefinition {
   readonly bounds?: Partial<ActorBounds>;
 }
 
-export interface ActorBounds<Write = WriteAsk> {
+export interface ActorBounds<Write = ActorCall> {
   readonly readLane: LaneBounds;
   readonly writeLane: LaneBounds<Write>;
   /** Reads per catch-up read. Keeps an event-loop iteration within milliseconds. */

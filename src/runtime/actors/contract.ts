@@ -28,7 +28,7 @@ export interface CallFacts extends AskOptions {
 }
 
 /** The payload and the response cross threads, so they must be structured-cloneable. */
-export interface ActorCall<Lane extends 'read' | 'write', Payload, Answer> {
+export interface DeclaredCall<Lane extends 'read' | 'write', Payload, Answer> {
   readonly lane: Lane;
   readonly facts: CallFacts;
   readonly [TYPES]?: (payload: Payload) => Answer;
@@ -37,12 +37,16 @@ export interface ActorCall<Lane extends 'read' | 'write', Payload, Answer> {
 /**
  * A call served from the actor's state, after a catch-up read that began after the call was made.
  */
-export function read<Payload, Answer>(facts: CallFacts = {}): ActorCall<'read', Payload, Answer> {
+export function read<Payload, Answer>(
+  facts: CallFacts = {},
+): DeclaredCall<'read', Payload, Answer> {
   return { lane: 'read', facts };
 }
 
 /** A call that is decided under the stream's lock, and returns after its commit. */
-export function write<Payload, Answer>(facts: CallFacts = {}): ActorCall<'write', Payload, Answer> {
+export function write<Payload, Answer>(
+  facts: CallFacts = {},
+): DeclaredCall<'write', Payload, Answer> {
   return { lane: 'write', facts };
 }
 
@@ -55,7 +59,7 @@ export interface Broadcast<Message> {
   readonly [TYPES]?: Message;
 }
 
-export type Calls = Readonly<Record<string, ActorCall<'read' | 'write', never, unknown>>>;
+export type Calls = Readonly<Record<string, DeclaredCall<'read' | 'write', never, unknown>>>;
 
 export interface ActorFacts {
   /**
@@ -91,16 +95,16 @@ export function isWriteOf({ calls }: ActorContract): (kind: string) => boolean {
 }
 
 export type KindsOf<C extends ActorContract, Lane extends 'read' | 'write'> = {
-  [Kind in keyof C['calls']]: C['calls'][Kind] extends ActorCall<Lane, never, unknown>
+  [Kind in keyof C['calls']]: C['calls'][Kind] extends DeclaredCall<Lane, never, unknown>
     ? Kind
     : never;
 }[keyof C['calls']];
 
 export type PayloadOf<C extends ActorContract, Kind extends keyof C['calls']> =
-  C['calls'][Kind] extends ActorCall<'read' | 'write', infer Payload, unknown> ? Payload : never;
+  C['calls'][Kind] extends DeclaredCall<'read' | 'write', infer Payload, unknown> ? Payload : never;
 
 export type ResultOf<C extends ActorContract, Kind extends keyof C['calls']> =
-  C['calls'][Kind] extends ActorCall<'read' | 'write', never, infer Answer> ? Answer : never;
+  C['calls'][Kind] extends DeclaredCall<'read' | 'write', never, infer Answer> ? Answer : never;
 
 /** A queued call. Checking its `kind` narrows its `payload`. */
 type MessageOf<C extends ActorContract, Kinds extends keyof C['calls']> = {

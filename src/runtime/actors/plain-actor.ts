@@ -4,7 +4,7 @@
  */
 
 import { toFailure } from '../failure.js';
-import type { ActorContext, ActorDefinition, ActorHandlers, WriteAsk } from './actor.js';
+import type { ActorCall, ActorContext, ActorDefinition, ActorHandlers } from './actor.js';
 import type { ActorContract, KindsOf, PayloadOf, WriteOf } from './contract.js';
 import { type BoundsOf, defineActor, type HandlerResult, type ReadResult } from './definition.js';
 
@@ -71,7 +71,7 @@ function handlersOf<C extends ActorContract, Context>(
 ): ActorHandlers {
   const reads = parts.reads as unknown as AnyHandlers;
   const writes = parts.writes as unknown as AnyHandlers;
-  const run = ({ kind, payload }: WriteAsk, context: Context): unknown => {
+  const run = ({ kind, payload }: ActorCall, context: Context): unknown => {
     const handler = writes[kind];
     if (handler === undefined) throw unknownKind(contract, kind);
     return handler(payload, context);

@@ -34,6 +34,6 @@ export interface ResponseMessage {
   /** The positions of these calls in the group. Absent if they are all of them, in order. */
   readonly indexes?: readonly number[];
   readonly answers: readonly unknown[];
-  /** The oldest `freshSinceMs` of these responses: see `AnswerSink.answered`. */
+  /** The oldest `freshSinceMs` of these responses: see `ResponseSink.answered`. */
   readonly freshSinceMs: number;
 }

@@ -1,9 +1,9 @@
-/** The interface that a stream-following actor implements; `stream-actor.ts` runs it. */
-import type { WriteAsk } from '../actors/actor.js';
+/** The interface that a stream-following actor implements; `stream-handlers.ts` runs it. */
+import type { ActorCall } from '../actors/actor.js';
 import type { AnySharedStreams, SharedViews } from './shared-view.js';
 import type { StoreTypes } from './stream-store.js';
 
-export interface ReadView<T extends StoreTypes> {
+export interface ReadContext<T extends StoreTypes> {
   readonly position: T['position'];
   /** The storage clock at this batch's catch-up read. */
   readonly storeTimeMs: number;
@@ -31,7 +31,7 @@ export interface Overlay<T extends StoreTypes> {
 }
 
 /**
- * An actor's domain logic: its state, how a record changes it, and its responses. `StreamActor`
+ * An actor's domain logic: its state, how a record changes it, and its responses. `StreamHandlers`
  * handles cursors and commits.
  */
 export interface StreamBehavior<State, T extends StoreTypes> {
@@ -45,25 +45,25 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   /** Must change nothing but `state`. Throws a `CodedError` for an unknown record. */
   apply(state: State, record: T['record']): void;
   /** Documents that these reads need, fetched together with the catch-up read. */
-  prefetch?(batch: readonly WriteAsk[]): readonly T['documentKey'][] | undefined;
+  prefetch?(batch: readonly ActorCall[]): readonly T['documentKey'][] | undefined;
   /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
-  read(state: State, kind: string, payload: unknown, view: ReadView<T>): unknown;
+  read(state: State, kind: string, payload: unknown, view: ReadContext<T>): unknown;
   /** Consecutive writes share a commit only if this returns the same value for them. */
-  commitGroup?(ask: WriteAsk): string;
+  commitGroup?(call: ActorCall): string;
   /** The rows to read under the lock for these writes. */
-  needs(batch: readonly WriteAsk[], state: State): T['needs'];
+  needs(batch: readonly ActorCall[], state: State): T['needs'];
   overlay(state: State, locked: T['locked']): Overlay<T>;
-  expired?(ask: WriteAsk, running: readonly WriteAsk[]): unknown;
+  expired?(call: ActorCall, running: readonly ActorCall[]): unknown;
   /** Whether a write of this kind may revoke access: see `COMMIT_WAIT_MS`. */
   revokes?(kind: string): boolean;
   background?(state: State): Promise<void>;
   /** Scheduled writes that are due by the storage clock. Polled in the background. */
-  due?(state: State, storeTimeMs: number): readonly WriteAsk[];
+  due?(state: State, storeTimeMs: number): readonly ActorCall[];
   /**
    * The changes since the last call, if any, to send to every HTTP thread. `routine` is true after
    * background work, when a heartbeat lets subscribers track their freshness.
    */
-  broadcast?(state: State, view: ReadView<T>, routine: boolean): unknown;
+  broadcast?(state: State, view: ReadContext<T>, routine: boolean): unknown;
   /** Flushes buffered data at shutdown, or before the actor is replaced. */
   close?(): Promise<void>;
   /** Why the actor cannot serve calls, as a phrase for the readiness check. */

@@ -11,11 +11,11 @@
  * - On shared storage, a revocation is acknowledged after the commit wait (`freshness.ts`).
  */
 import {
+  type ActorCall,
   type ActorContext,
   type ActorHandlers,
   DEADLINE_EXCEEDED,
   MustReopen,
-  type WriteAsk,
 } from '../actors/actor.js';
 import { CodedError, describe, isFailure, toFailure } from '../failure.js';
 import type { Log } from '../log/log.js';
@@ -48,7 +48,7 @@ const SILENCE_MAX_MS = 1_500;
  * history, or a record that cannot be applied, throws `MustReopen`. A write that storage rejects
  * even on its own is a bug, and fails with `internal_error`.
  */
-export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
+export class StreamHandlers<State, T extends StoreTypes> implements ActorHandlers {
   /** Undefined until the first replay is complete, and after `close`. */
   private followed: FollowedStreams<State, T> | undefined;
   private storeTimeMs = 0;
@@ -96,7 +96,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     log.info({ actor: this.name, records: applied }, 'Actor state loaded.');
   }
 
-  refresh(batch?: readonly WriteAsk[]): void | Promise<void> {
+  refresh(batch?: readonly ActorCall[]): void | Promise<void> {
     const startedMs = this.context.clock.monotonicMs();
     let caughtUp: ReturnType<StreamStore<T>['catchUp']>;
     try {
@@ -123,10 +123,10 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     return this.apply(caughtUp, startedMs);
   }
 
-  hasReadSince(sinceMs: number, ask: WriteAsk): boolean {
+  hasReadSince(sinceMs: number, call: ActorCall): boolean {
     const { followed } = this;
     if (followed === undefined || followed.isPartial || followed.isBroken) return false;
-    return this.completeSinceMs >= sinceMs && this.behavior.prefetch?.([ask]) === undefined;
+    return this.completeSinceMs >= sinceMs && this.behavior.prefetch?.([call]) === undefined;
   }
 
   read(kind: string, payload: unknown): unknown {
@@ -137,7 +137,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     });
   }
 
-  readStale({ kind, payload }: WriteAsk): Promise<unknown> | undefined {
+  readStale({ kind, payload }: ActorCall): Promise<unknown> | undefined {
     const { followed } = this;
     if ((payload as AllowsStale | undefined)?.allowsStale !== true) return undefined;
     if (followed === undefined || followed.isPartial) return undefined;
@@ -148,8 +148,8 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     return Promise.resolve().then(() => this.behavior.read(followed.state, kind, payload, view));
   }
 
-  async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
-    const groups = batch.map((ask) => this.behavior.commitGroup?.(ask));
+  async write(batch: readonly ActorCall[]): Promise<readonly unknown[]> {
+    const groups = batch.map((call) => this.behavior.commitGroup?.(call));
     const boundary = groups.findIndex((group) => group !== groups[0]);
     if (boundary > 0) return this.writeParts(batch, boundary);
     try {
@@ -173,7 +173,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     return this.writeParts(batch, Math.ceil(batch.length / 2));
   }
 
-  private async writeParts(batch: readonly WriteAsk[], at: number): Promise<readonly unknown[]> {
+  private async writeParts(batch: readonly ActorCall[], at: number): Promise<readonly unknown[]> {
     const first = await this.write(batch.slice(0, at));
     try {
       return [...first, ...(await this.write(batch.slice(at)))];
@@ -184,8 +184,8 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     }
   }
 
-  expired(ask: WriteAsk, running: readonly WriteAsk[]): unknown {
-    return this.behavior.expired?.(ask, running);
+  expired(call: ActorCall, running: readonly ActorCall[]): unknown {
+    return this.behavior.expired?.(call, running);
   }
 
   /** Keeps an idle view current, and detects a changed history without traffic. */
@@ -202,11 +202,11 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     if (this.dueOffered > 0) return;
     const due = this.behavior.due?.(this.state, this.storeTimeMs) ?? [];
     this.dueOffered = due.length;
-    for (const ask of due) {
-      this.context.offer(ask, (answer) => {
+    for (const call of due) {
+      this.context.offer(call, (answer) => {
         this.dueOffered -= 1;
         if (!isFailure(answer)) return;
-        const { kind } = ask;
+        const { kind } = call;
         this.log.warn({ actor: this.name, kind, error: answer }, 'A scheduled write failed.');
       });
     }
@@ -249,7 +249,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
     return this.placeholder;
   }
 
-  private async commit(batch: readonly WriteAsk[]): Promise<unknown[]> {
+  private async commit(batch: readonly ActorCall[]): Promise<unknown[]> {
     const { behavior, store } = this;
     // An optimistic commit reads nothing, yet would mark a partial view as complete.
     while (this.streams().isPartial) await this.allPages(true);
@@ -267,10 +267,10 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
       const overlay = behavior.overlay(this.state, locked);
       decided = overlay;
       const lockedMs = this.context.clock.monotonicMs();
-      answers = batch.map((ask) => {
-        if (ask.deadlineMs !== undefined && ask.deadlineMs <= lockedMs) return DEADLINE_EXCEEDED;
+      answers = batch.map((call) => {
+        if (call.deadlineMs !== undefined && call.deadlineMs <= lockedMs) return DEADLINE_EXCEEDED;
         try {
-          return overlay.decide(ask.kind, ask.payload);
+          return overlay.decide(call.kind, call.payload);
         } catch (error) {
           if (error instanceof CodedError) return toFailure(error);
           throw error;

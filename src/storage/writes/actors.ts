@@ -4,10 +4,10 @@
  */
 
 import type {
+  ActorCall,
   ActorContext,
   ActorDefinition,
   ActorHandlers,
-  WriteAsk,
 } from '#runtime/actors/actor.js';
 import type {
   ActorContract,
@@ -23,8 +23,8 @@ import { CodedError } from '#runtime/failure.js';
 import type { Fence, UnderTerm } from '#runtime/leases/lease.js';
 import type { Log } from '#runtime/log/log.js';
 import { CATCH_UP } from '#runtime/streams/read-ahead.js';
-import type { Overlay, ReadView, StreamBehavior } from '#runtime/streams/stream-behavior.js';
-import { StreamActor } from '#runtime/streams/stream-handlers.js';
+import type { Overlay, ReadContext, StreamBehavior } from '#runtime/streams/stream-behavior.js';
+import { StreamHandlers } from '#runtime/streams/stream-handlers.js';
 import type { DocumentKey, RowKey, Store } from '../store.js';
 import type { AcceptedSettings } from './accepted-settings.js';
 import type { EvidenceRecorder } from './audit-recorder.js';
@@ -34,14 +34,14 @@ import type { StorageTypes } from './storage-types.js';
 import { OpenUnitOfWork } from './unit-of-work.js';
 
 /** The dependencies of every stream actor. An actor extends this with its own. */
-export interface StreamEnvironment {
+export interface StorageEnvironment {
   readonly store: Store;
   readonly log: Log;
   readonly evidence: EvidenceRecorder;
 }
 
 /** For an actor with a settings file in the policy directory. */
-export interface SettingsEnvironment extends StreamEnvironment {
+export interface SettingsEnvironment extends StorageEnvironment {
   readonly settings: AcceptedSettings;
 }
 
@@ -50,7 +50,7 @@ export type Reads<C extends ActorContract, State> = {
   readonly [Kind in KindsOf<C, 'read'>]: (
     state: State,
     payload: PayloadOf<C, Kind>,
-    view: ReadView<StorageTypes>,
+    view: ReadContext<StorageTypes>,
   ) => ReadResult<C, Kind>;
 };
 
@@ -107,7 +107,7 @@ export interface StreamParts<C extends ActorContract, State, Draft, Settings = u
   /** The changes since the last call, if any, to send to every HTTP thread. */
   readonly broadcast?: (
     state: State,
-    view: ReadView<StorageTypes>,
+    view: ReadContext<StorageTypes>,
     routine: boolean,
   ) => BroadcastOf<C> | undefined;
   /** Called after the commit, to update state that is not stored. Must not throw. */
@@ -120,7 +120,7 @@ const BACKGROUND_PERIOD_MAX_MS = 2_000;
 /** `parts` is called at startup and after every crash. */
 export function streamActor<C extends ActorContract, State, Draft, Settings = undefined>(
   contract: C,
-  environment: StreamEnvironment,
+  environment: StorageEnvironment,
   parts: (context: ActorContext) => StreamParts<C, State, Draft, Settings>,
   bounds: BoundsOf<C> = {},
 ): ActorDefinition {
@@ -130,14 +130,14 @@ export function streamActor<C extends ActorContract, State, Draft, Settings = un
   }
   const create = (context: ActorContext): ActorHandlers => {
     const behavior = behaviorOf(contract, environment, parts(context));
-    return new StreamActor<State, StorageTypes>(contract.name, behavior, store, log, context);
+    return new StreamHandlers<State, StorageTypes>(contract.name, behavior, store, log, context);
   };
   return defineActor(contract, create, bounds);
 }
 
 function behaviorOf<C extends ActorContract, State, Draft, Settings>(
   contract: C,
-  { evidence }: StreamEnvironment,
+  { evidence }: StorageEnvironment,
   parts: StreamParts<C, State, Draft, Settings>,
 ): StreamBehavior<State, StorageTypes> {
   const { reads, writes, follows, appendsTo = follows } = parts;
@@ -159,7 +159,7 @@ function behaviorOf<C extends ActorContract, State, Draft, Settings>(
       if (answer === undefined) throw unknownKind(contract, kind);
       return answer(state, payload, view);
     },
-    commitGroup: (ask) => termName(fenceOf(contract, ask)),
+    commitGroup: (call) => termName(fenceOf(contract, call)),
     needs: (batch, state) => {
       settings = parts.settings?.() as Settings;
       const typed = batch as readonly WriteOf<C>[];
@@ -218,7 +218,7 @@ function hooksOf<C extends ActorContract, State, Draft, Settings>(
   };
 }
 
-function fenceOf({ calls }: ActorContract, { kind, payload }: WriteAsk): Fence | undefined {
+function fenceOf({ calls }: ActorContract, { kind, payload }: ActorCall): Fence | undefined {
   return calls[kind]?.facts.fenced ? (payload as UnderTerm).fence : undefined;
 }
 
@@ -231,7 +231,7 @@ function termName(fence: Fence | undefined): string {
 }
 
 type Hook = 'prefetch' | 'background' | 'due' | 'broadcast' | 'close' | 'problem' | 'inspect';
-type AnyRead<State> = (state: State, payload: unknown, view: ReadView<StorageTypes>) => unknown;
+type AnyRead<State> = (state: State, payload: unknown, view: ReadContext<StorageTypes>) => unknown;
 type AnyWrite<Draft, Settings> =
   | Decide<Draft, unknown, unknown>
   | DocumentWrite<Draft, unknown, unknown, Settings>;

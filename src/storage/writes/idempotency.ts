@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import type { Party } from '#audit/format/event.js';
-import type { WriteAsk } from '#runtime/actors/actor.js';
+import type { ActorCall } from '#runtime/actors/actor.js';
 import type { CodedError, Failure } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError, problemFailure } from '#runtime/problem.js';
@@ -53,7 +53,7 @@ export function idempotencyKvKey(idempotency: Idempotency): string {
   return `idempotency/${hash('sha256', JSON.stringify([principal, call]), 'base64url')}`;
 }
 
-export function idempotencyKvKeys(batch: readonly WriteAsk[]): string[] {
+export function idempotencyKvKeys(batch: readonly ActorCall[]): string[] {
   const calls = batch.map(idempotencyIn).filter((call) => call !== undefined);
   return [...new Set(calls.map(idempotencyKvKey))];
 }
@@ -62,8 +62,11 @@ export function idempotencyKvKeys(batch: readonly WriteAsk[]): string[] {
  * The error for a call that timed out in the queue while an earlier call with the same key was
  * still being committed. Undefined for any other call.
  */
-export function stillInProgress(ask: WriteAsk, running: readonly WriteAsk[]): Failure | undefined {
-  const own = idempotencyIn(ask);
+export function stillInProgress(
+  call: ActorCall,
+  running: readonly ActorCall[],
+): Failure | undefined {
+  const own = idempotencyIn(call);
   if (!own) return undefined;
   const isOwn = (other: Idempotency | undefined): boolean =>
     other?.call === own.call && other.principal === own.principal;
@@ -71,8 +74,8 @@ export function stillInProgress(ask: WriteAsk, running: readonly WriteAsk[]): Fa
   return problemFailure(idempotencyProblems.idempotency_in_progress);
 }
 
-function idempotencyIn(ask: WriteAsk): Idempotency | undefined {
-  return (ask.payload as { readonly idempotency?: Idempotency } | undefined)?.idempotency;
+function idempotencyIn(call: ActorCall): Idempotency | undefined {
+  return (call.payload as { readonly idempotency?: Idempotency } | undefined)?.idempotency;
 }
 
 /**

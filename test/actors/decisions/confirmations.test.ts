@@ -3,7 +3,7 @@ import t from 'tap';
 import { decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { TARGETS } from '#coding-agents/hooks/facts.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { onEachBackend } from '../../fixtures/replicas/each-backend.js';
@@ -12,7 +12,7 @@ import { BASE, deciding, hookInput, policyOf, rule } from './fixtures/hook-calls
 keepAlive(t);
 
 const policy = policyOf({ ...BASE, 'own.cedar': rule('confirm', 'confirm', 'deploy') });
-const WANTED = { actors: [(environment: StreamEnvironment) => deciding(environment, policy)] };
+const WANTED = { actors: [(environment: StorageEnvironment) => deciding(environment, policy)] };
 
 onEachBackend('a confirmation covers only its own target', WANTED, async (one, two, t) => {
   for (const target of [...TARGETS, 'targets', 'destinations']) {

@@ -5,7 +5,7 @@ import { directory } from '#actors/directory/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { requests } from '#actors/requests/contract.js';
 import { requestsFile } from '#actors/requests/settings.js';
-import type { SettingsEnvironment, StreamEnvironment } from '#storage/writes/actors.js';
+import type { SettingsEnvironment, StorageEnvironment } from '#storage/writes/actors.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';
@@ -26,7 +26,7 @@ const OFFERS = [
 ];
 const BOSS = { by: adminParty('boss'), reason: 'a test' };
 
-function withOffers(environment: StreamEnvironment) {
+function withOffers(environment: StorageEnvironment) {
   const { offers } = (environment as SettingsEnvironment).settings.of(requestsFile);
   const listed = JSON.stringify({ requests: offers });
   return deciding(environment, policyOf({ ...BASE, 'own.cedar': RULES, 'requests.yaml': listed }));

@@ -15,7 +15,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { evidenceParts, newSigningKeyPem } from '../../fixtures/replicas/chaining-replica.js';
@@ -84,7 +84,7 @@ function rankOf(decided: Decided): number {
 /** What the next replica gets. */
 let next: [Policy, TrialRunner?] = [policyOf(BASE)];
 const WANTED = {
-  actors: ['calls', (environment: StreamEnvironment) => deciding(environment, ...next)],
+  actors: ['calls', (environment: StorageEnvironment) => deciding(environment, ...next)],
 } as const;
 
 onEachBackend(

@@ -8,7 +8,7 @@ import { requests } from '#actors/requests/contract.js';
 import { digestOf } from '#identity/secrets.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalRequest } from '#policy/request/request.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { until } from '../../fixtures/postgres/stores.js';
@@ -40,7 +40,7 @@ const POLICY = {
 };
 const LISTED = { 'requests.yaml': 'requests: [{kind: repository, item: payments}]' };
 
-function deciding(environment: StreamEnvironment): ReturnType<typeof decisionsActor> {
+function deciding(environment: StorageEnvironment): ReturnType<typeof decisionsActor> {
   const files = Object.entries(POLICY).map(([name, text]) => ({ name, text }));
   const outcome = acceptPolicy(files);
   if (outcome.policy === undefined) throw new Error(JSON.stringify(outcome.issues));

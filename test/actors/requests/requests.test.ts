@@ -13,7 +13,7 @@ import { rolesFile } from '#actors/sessions/settings.js';
 import { isCacheable } from '#identity/auth-cache.js';
 import { digestOf } from '#identity/secrets.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { openPage, signIn } from '../../fixtures/identity/signed-in.js';
@@ -270,7 +270,7 @@ onEachBackend('an invalid request is rejected with its field', WANTED, async (on
 
 /** While `isBroken` is set, creating the audit event of an approval fails. */
 const BROKEN = { isBroken: true };
-function unrecorded(environment: StreamEnvironment): ActorDefinition {
+function unrecorded(environment: StorageEnvironment): ActorDefinition {
   const { evidence } = environment;
   const event: EvidenceRecorder['event'] = (act) => {
     if (BROKEN.isBroken && act.kind === 'access-request.approved') throw new Error('broken');

@@ -12,7 +12,7 @@ import { SETTINGS_FILES } from '#apps/server/modules.js';
 import { digestOf } from '#identity/secrets.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalRequest } from '#policy/request/request.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { userParty } from '#storage/writes/audit-event-kinds.js';
 import { addGroup, ISSUER, outcome, ROOT, redeem } from '../../fixtures/identity/identities.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
@@ -44,7 +44,7 @@ const POLICY = {
   'teams.yaml': SETTINGS['teams.yaml'],
 };
 
-function deciding(environment: StreamEnvironment): ReturnType<typeof decisionsActor> {
+function deciding(environment: StorageEnvironment): ReturnType<typeof decisionsActor> {
   const files = Object.entries(POLICY).map(([name, text]) => ({ name, text }));
   const { policy, issues } = acceptPolicy(files, SETTINGS_FILES);
   if (policy === undefined) throw new Error(JSON.stringify(issues));

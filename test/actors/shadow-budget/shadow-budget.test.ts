@@ -5,7 +5,7 @@ import { type JobPair, shadowBudget } from '#actors/shadow-budget/contract.js';
 import { pairsOf } from '#actors/shadow-budget/state.js';
 import { type Random, seededRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
-import type { StreamEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actors.js';
 import { matches } from '../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
 
@@ -14,7 +14,7 @@ const HOUR_MS = 60 * MINUTE_MS;
 
 const limitedTo = (limit: number, scope = 'test') => ({
   actors: [
-    (environment: StreamEnvironment) =>
+    (environment: StorageEnvironment) =>
       shadowBudgetActor({ ...environment, scope, limit, retentionMs: HOUR_MS }),
   ],
 });

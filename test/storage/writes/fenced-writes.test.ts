@@ -1,7 +1,7 @@
 /** A stream actor's fenced writes, on both backends. */
 import { actor, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
-import { type StreamEnvironment, streamActor } from '#storage/writes/actors.js';
+import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { codeOf } from '../../fixtures/postgres/stores.js';
 import { onEachBackend } from '../../fixtures/replicas/each-backend.js';
@@ -20,7 +20,7 @@ function note(unit: OpenUnitOfWork, { id }: { id: string }): boolean {
   return true;
 }
 
-const notesActor = (environment: StreamEnvironment) =>
+const notesActor = (environment: StorageEnvironment) =>
   streamActor(notes, environment, () => ({
     follows: [],
     emptyState: () => undefined,
