@@ -1,13 +1,14 @@
 /** Turns a change into an edit of its YAML file. */
 import { hash } from 'node:crypto';
 import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
+import { editYaml } from '#delivery/pull-requests/yaml-edit.js';
 import { HALOS_FILE } from '#policy/files/halos-file.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { isRecord } from '#runtime/json.js';
 import { parseDollars } from '#runtime/text/amount.js';
 import { dollarsText } from '#runtime/text/dollars.js';
-import { YamlEditError, YamlEditor, type YamlPath } from '#runtime/yaml/yaml-editor.js';
+import { YamlEditError, type YamlEditor, type YamlPath } from '#runtime/yaml/yaml-editor.js';
 import { budgetsFile } from '../budgets/settings.js';
 import { rolesFile } from '../sessions/settings.js';
 import type {
@@ -76,17 +77,7 @@ function yamlEdit(
   summary: string,
   change: (yaml: YamlEditor) => void,
 ): DescribedEdit {
-  const apply = async (text: string): Promise<string> => {
-    try {
-      const yaml = new YamlEditor(text);
-      change(yaml);
-      return yaml.text;
-    } catch (error) {
-      if (!(error instanceof YamlEditError)) throw error;
-      throw new ObsoleteChange(`${file} must be edited by hand, because ${error.message}`);
-    }
-  };
-  return { file, summary, apply };
+  return { file, summary, apply: async (text) => editYaml(file, text, change) };
 }
 
 function changeTeam(yaml: YamlEditor, change: TeamChange): void {

@@ -1,6 +1,7 @@
-import type { Document } from 'yaml';
+/** Edits a YAML file of the policy, and checks that the server would accept the result. */
 import { readSettings, type SettingsFile } from '#policy/files/settings-file.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
+import { YamlEditError, YamlEditor } from '#runtime/yaml/yaml-editor.js';
 import { ObsoleteChange } from '../file-edit.js';
 
 export function requireNoErrors(issues: readonly PolicyIssue[]): void {
@@ -19,10 +20,16 @@ export function requireValid<Settings>(file: SettingsFile<Settings>, text: strin
   return found[file.name] as Settings;
 }
 
-/** Prints a changed document with its comments, in the style of the text that it came from. */
-export function printed(document: Document, original: string): string {
-  const indent = /^[^\s#-].*:.*\n( +)[^\s#]/m.exec(original)?.[1]?.length ?? 2;
-  const indentSeq = !/^( *)[^\s#-].*: *\n\1- /m.test(original);
-  const flowCollectionPadding = /[{[] \S/.test(original);
-  return document.toString({ indent, indentSeq, flowCollectionPadding, lineWidth: 0 });
+/**
+ * Returns the changed text. Throws `ObsoleteChange` if the editor cannot handle the file's layout.
+ */
+export function editYaml(file: string, text: string, change: (yaml: YamlEditor) => void): string {
+  try {
+    const yaml = new YamlEditor(text);
+    change(yaml);
+    return yaml.text;
+  } catch (error) {
+    if (!(error instanceof YamlEditError)) throw error;
+    throw new ObsoleteChange(`${file} must be edited by hand, because ${error.message}`);
+  }
 }
