@@ -10,6 +10,7 @@ import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, FakeActor, startFront } from '../fixtures/http/http-front.js';
 import { labelsActor } from '../fixtures/labels/actor.js';
 import { labels } from '../fixtures/labels/contract.js';
+import { labelsActor as documentLabelsActor } from '../fixtures/labels/document-actor.js';
 import { labelOptions } from '../fixtures/labels/options.js';
 import { labelRoutes } from '../fixtures/labels/routes.js';
 import { createLabelServices } from '../fixtures/labels/services.js';
@@ -25,37 +26,40 @@ t.test('the page shows the code that is run here', async (t) => {
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
   t.strictSame(
     shown,
-    ['contract', 'actor', 'commands', 'options', 'services', 'module'].map(fixtureText),
+    ['contract', 'actor', 'document-actor', 'commands', 'options', 'services', 'module'].map(
+      fixtureText,
+    ),
   );
 });
 
-onEachBackend(
-  'a label set on one replica is seen by the next read on the other',
-  { actors: [labelsActor] },
-  async (one, two, t) => {
-    const set = { device: 'dev_1', label: 'kiosk', by: adminParty('root') };
-    const labelOf = async ({ ask }: typeof one) => {
-      const found = await ask(labels).list({ after: '', limit: 1 });
-      return found[0]?.label;
-    };
-    await one.ask(labels).set(set);
-    t.equal(await labelOf(two), 'kiosk');
-    const idempotency = { principal: 'admin:root', call: 'PUT /labels 1', bodyHmac: '0' };
-    const again = { ...set, label: 'bar', idempotency };
-    const first = await two.ask(labels).set(again);
-    matches(t, first, { label: 'bar', setAtMs: Number });
-    await one.ask(labels).set(set);
-    t.strictSame(await one.ask(labels).set(again), first, 'the first response is replayed');
-    const reserved = { ...set, label: 'halos:own' };
-    t.equal(await codeOf(() => one.ask(labels).set(reserved)), 'label_reserved');
-    t.equal(await labelOf(one), 'kiosk');
-    matches(t, await one.recorded(), [
-      { kind: 'label.set', by: { id: 'root' }, data: { device: 'dev_1', label: 'kiosk' } },
-      { kind: 'label.set', data: { label: 'bar' } },
-      { kind: 'label.set', data: { label: 'kiosk' } },
-    ]);
-  },
-);
+for (const [kind, actor] of Object.entries({ stream: labelsActor, documents: documentLabelsActor }))
+  onEachBackend(
+    `a label set on one replica is seen by the next read on the other, in ${kind}`,
+    { actors: [actor] },
+    async (one, two, t) => {
+      const set = { device: 'dev_1', label: 'kiosk', by: adminParty('root') };
+      const labelOf = async ({ ask }: typeof one) => {
+        const found = await ask(labels).list({ after: '', limit: 1 });
+        return found[0]?.label;
+      };
+      await one.ask(labels).set(set);
+      t.equal(await labelOf(two), 'kiosk');
+      const idempotency = { principal: 'admin:root', call: 'PUT /labels 1', bodyHmac: '0' };
+      const again = { ...set, label: 'bar', idempotency };
+      const first = await two.ask(labels).set(again);
+      matches(t, first, { label: 'bar', setAtMs: Number });
+      await one.ask(labels).set(set);
+      t.strictSame(await one.ask(labels).set(again), first, 'the first response is replayed');
+      const reserved = { ...set, label: 'halos:own' };
+      t.equal(await codeOf(() => one.ask(labels).set(reserved)), 'label_reserved');
+      t.equal(await labelOf(one), 'kiosk');
+      matches(t, await one.recorded(), [
+        { kind: 'label.set', by: { id: 'root' }, data: { device: 'dev_1', label: 'kiosk' } },
+        { kind: 'label.set', data: { label: 'bar' } },
+        { kind: 'label.set', data: { label: 'kiosk' } },
+      ]);
+    },
+  );
 
 onEachBackend(
   'the route calls the actor and returns its documented error',

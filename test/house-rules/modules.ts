@@ -25,6 +25,7 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
     'reading.ts',
     'settings.ts',
     'state.ts',
+    'subjects.ts',
     'team-budgets.ts',
     'writer.ts',
   ],
@@ -125,7 +126,7 @@ const moduleCycles = cycleRule('stream-circles', (units) => {
 });
 
 /** The standard files of an actor's folder, so that a newcomer knows where to look. */
-const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
+const ACTOR_FILES = ['contract.ts', 'actor.ts'];
 
 /** Runs in `halo-shadow`, so it is not one of the server's modules. */
 const OUTSIDE_SERVER = /^src\/actors\/shadow-budget$/;

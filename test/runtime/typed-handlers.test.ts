@@ -1,10 +1,10 @@
 /** Handlers are derived from contracts. If a wrong one becomes assignable, the build fails here. */
 import t from 'tap';
 import type { Escalate } from '#runtime/actors/actor.js';
-import { actor, read, type WriteOf, write } from '#runtime/actors/contract.js';
+import { actor, isWriteOf, read, task, type WriteOf, write } from '#runtime/actors/contract.js';
 import { oneByOne, type PlainParts, plainActor } from '#runtime/actors/plain-actor.js';
 import { CodedError, failure } from '#runtime/failure.js';
-import type { StreamParts } from '#storage/writes/actors.js';
+import type { FollowsOrNot, StreamParts, WithTasks } from '#storage/writes/actor-parts.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { silentContext } from '../fixtures/replicas/toy-actor.js';
 
@@ -50,6 +50,18 @@ false satisfies StreamWrite<(draft: null, amount: string) => number>;
 false satisfies PlainRead<() => Escalate<'add', string>>;
 false satisfies StreamRead<() => Escalate<'isAbove', number>>;
 false satisfies Fits<() => [{ kind: 'add'; payload: string }], Stream['due']>;
+
+// A stream actor needs a handler for each task, and `follows` only together with `apply`.
+const exporter = actor('exporter', { threadIndex: 0 }, { save: task<string, boolean>() });
+true satisfies Fits<{ tasks: { save: (path: string) => boolean } }, WithTasks<typeof exporter>>;
+false satisfies Fits<object, WithTasks<typeof exporter>>;
+true satisfies Fits<object, WithTasks<typeof counter>>;
+false satisfies Fits<{ follows: string[] }, FollowsOrNot>;
+
+t.test('a task stays out of the write queue', async (t) => {
+  t.notOk(isWriteOf(exporter)('save'));
+  t.ok(isWriteOf(counter)('add'));
+});
 
 const definition = plainActor(counter, (): Plain => {
   let total = 0;

@@ -9,7 +9,8 @@
 import { API_KEYS_STREAM } from '#identity/api-keys.js';
 import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import type { Random } from '#runtime/random.js';
-import { type SettingsEnvironment, streamActor } from '#storage/writes/actors.js';
+import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { budgetsFile } from '../budgets/settings.js';
 import { apiKeys } from './contract.js';
@@ -30,12 +31,9 @@ export function apiKeysActor(
   return streamActor(apiKeys, environment, ({ clock }: ActorContext) => {
     const scan = new LimitScan(store);
     return {
-      follows: [],
       appendsTo: [API_KEYS_STREAM],
       shares: ApiKeysState.views,
       emptyState: (views) => new ApiKeysState(views),
-      // Every stream that it reads is shared.
-      apply: () => undefined,
       reads: {
         ...READS,
         userNames: ({ keys }, page) =>

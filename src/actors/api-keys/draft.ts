@@ -1,7 +1,7 @@
 import { keyRecord, type StoredKey } from '#identity/api-keys.js';
 import type { Random } from '#runtime/random.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { KnownBudgets } from '../budgets/writer.js';
+import type { KnownBudgets } from '../budgets/subjects.js';
 import type { ApiKeysState } from './state.js';
 
 /** The keys with one batch's changes. */

@@ -10,8 +10,8 @@ import { budgetOfKey, unexpired, withKeys } from '../budgets/key-subjects.js';
 import { budgetProblems } from '../budgets/problems.js';
 import type { Budget } from '../budgets/settings.js';
 import { UsageRow, usageKey } from '../budgets/state.js';
-import { BudgetsDraft, type KnownBudgets } from '../budgets/writer.js';
-import { GatewaysState } from '../gateways/views/state.js';
+import type { KnownBudgets } from '../budgets/subjects.js';
+import { BudgetWriter } from '../budgets/writer.js';
 import type { KeysDraft } from './draft.js';
 import { INITIAL_LIMIT_REASON } from './schemas.js';
 import type { ApiKeysState } from './state.js';
@@ -42,7 +42,7 @@ export const LIMIT_WRITES = {
 function change<Result>(
   draft: KeysDraft,
   request: BudgetSubject & Pick<SetLimit, 'isInitial'>,
-  apply: (budgets: BudgetsDraft) => Result,
+  apply: (budgets: BudgetWriter) => Result,
 ): Result {
   const { unit, budgets: defined } = draft;
   if (defined === undefined) throw problemError(budgetProblems.budgets_awaited);
@@ -52,7 +52,7 @@ function change<Result>(
     find: (id) => key ?? draft.find(id),
     isWorking: (one, nowMs) => draft.state.isWorking(one, nowMs),
   });
-  const budgets = new BudgetsDraft(unit, known, new GatewaysState());
+  const budgets = new BudgetWriter(unit, known);
   const budget = budgetOfKey(known.values(), key?.limits);
   const copy = (findsOwn: boolean): void => {
     if (key === undefined || budget?.name !== request.budget) return;

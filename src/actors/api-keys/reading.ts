@@ -1,7 +1,7 @@
 import type { StoredKey } from '#identity/api-keys.js';
 import { problemFailure } from '#runtime/problem.js';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '#runtime/time/units.js';
-import type { Reads } from '#storage/writes/actors.js';
+import type { Reads } from '#storage/writes/actor-parts.js';
 import { userIn } from '../directory/views/state.js';
 import type { apiKeys } from './contract.js';
 import { apiKeyProblems } from './problems.js';

@@ -1,9 +1,10 @@
 /**
  * The budgets actor.
  *
- * Owns budget usage, which all replicas share. It appends to no stream: a write batch locks the
- * rows it names (holds, then usage, each sorted; new IDs need no lock), decides in queue order and
- * writes each row once. It follows the gateways stream to reject requests from removed gateways.
+ * Changes budget usage, which all replicas share, through `writer.ts`. It appends to no stream: a
+ * write batch locks the rows it names (holds, then usage, each sorted; new IDs need no lock),
+ * decides in queue order and writes each row once. It follows the gateways stream to reject
+ * requests from removed gateways.
  *
  * Calls: `contract.ts`. Budget definitions: `budgets.yaml` (`settings.ts`). Rows: `state.ts`,
  * `hold-rows.ts`, `finished-ids.ts`. Logic: `holds.ts`, `usage.ts`, `admin/`. A crash loses
@@ -16,17 +17,20 @@ import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import { type DocumentKey, documentName, newRow, type RowKey } from '#storage/store.js';
-import { type SettingsEnvironment, type StreamRead, streamActor } from '#storage/writes/actors.js';
+import type { StreamRead } from '#storage/writes/actor-hooks.js';
+import type { Decide, SettingsEnvironment, Writes } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { KeyStanding } from '../directory/views/key-standing.js';
 import { groupsView } from '../directory/views/user-groups.js';
-import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
+import { GATEWAYS_STREAM, GatewaysState, requireLiveGateway } from '../gateways/views/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
 import { listHolds, releaseAsAdmin } from './admin/open-holds.js';
 import { purgeCounters } from './admin/purge.js';
 import {
   type AcknowledgeUsage,
   type AddUsage,
+  type BudgetCaller,
   type BudgetSubject,
   budgets,
   type CreateHold,
@@ -41,18 +45,35 @@ import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';
 import { usageKey } from './state.js';
+import { canonicalSubject, chargedSubjects, type KnownBudgets } from './subjects.js';
 import { TeamBudgets } from './team-budgets.js';
 import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
-import {
-  BudgetsDraft,
-  canonicalSubject,
-  chargedSubjects,
-  type KnownBudgets,
-  validateCaller,
-} from './writer.js';
+import { BudgetWriter } from './writer.js';
 
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;
+
+interface Draft {
+  readonly gateways: Followed<GatewaysState>;
+  readonly writer: BudgetWriter;
+}
+
+const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
+  hold: { rows: holdRows, decide: forGateway(holdWithDecision) },
+  holdEach: {
+    rows: ({ holds, gateway }, known) =>
+      holds.flatMap(({ id, items }) => holdRows({ gateway, id, items }, known)),
+    decide: forGateway(makeHolds),
+  },
+  release: { rows: releaseRows, decide: forGateway(releaseHold) },
+  acknowledgeUsage: { rows: acknowledgedRows, decide: forGateway(acknowledgeUsage) },
+  addUsage: { rows: usageRows, decide: forGateway(addUsage) },
+  releaseAsAdmin: { rows: releaseRows, decide: withWriter(releaseAsAdmin) },
+  purge: { rows: purgedRows, decide: withWriter(purgeCounters) },
+  setLimit: { rows: useRow, decide: withWriter(setLimit) },
+  removeLimit: { rows: useRow, decide: withWriter(removeLimit) },
+  adjust: { rows: useRow, decide: withWriter(adjustUse) },
+};
 
 export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
   const { store, settings } = environment;
@@ -104,31 +125,47 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
         },
         settings: known,
         needs: (batch) => ({ isOptimistic: batch.every(isHold) }),
-        draft: (state: Followed<GatewaysState>, unit: OpenUnitOfWork, budgets: KnownBudgets) =>
-          new BudgetsDraft(unit, budgets, state),
-        writes: {
-          hold: { rows: holdRows, decide: holdWithDecision },
-          holdEach: {
-            rows: ({ holds, gateway }, budgets) =>
-              holds.flatMap(({ id, items }) => holdRows({ gateway, id, items }, budgets)),
-            decide: makeHolds,
-          },
-          release: { rows: releaseRows, decide: releaseHold },
-          releaseAsAdmin: { rows: releaseRows, decide: releaseAsAdmin },
-          purge: { rows: purgedRows, decide: purgeCounters },
-          acknowledgeUsage: { rows: acknowledgedRows, decide: acknowledgeUsage },
-          addUsage: { rows: usageRows, decide: addUsage },
-          setLimit: { rows: useRow, decide: setLimit },
-          removeLimit: { rows: useRow, decide: removeLimit },
-          adjust: { rows: useRow, decide: adjustUse },
-        },
-        decided: (draft: BudgetsDraft) => draft.finish(),
+        draft: (
+          gateways: Followed<GatewaysState>,
+          unit: OpenUnitOfWork,
+          known: KnownBudgets,
+        ): Draft => ({
+          gateways,
+          writer: new BudgetWriter(unit, known),
+        }),
+        writes: WRITES,
+        decided: ({ writer }) => writer.finish(),
         problem: () => (settings.isAwaited ? 'is waiting for the policy' : undefined),
         inspect: () => ({ budgets: settings.of(budgetsFile).size }),
       };
     },
     { writeBatchMax: ROWS_MAX, writeLane: { ...ACTOR_BOUNDS.writeLane, weigh: maxRowCount } },
   );
+}
+
+/** Throws `token_unknown` if the request has a gateway token that is not valid for that gateway. */
+function validateCaller(
+  gateways: Followed<GatewaysState>,
+  { gateway = '', gatewayToken }: Partial<BudgetCaller>,
+  nowMs: number,
+): void {
+  if (gatewayToken !== undefined) requireLiveGateway(gateways, gateway, gatewayToken, nowMs);
+}
+
+/** A gateway's token is verified in the write itself, which saves its route a call. */
+function forGateway<Request extends BudgetCaller, Result>(
+  decide: Decide<BudgetWriter, Request, Result>,
+): Decide<Draft, Request, Result> {
+  return ({ gateways, writer }, request) => {
+    validateCaller(gateways, request, writer.unit.nowMs);
+    return decide(writer, request);
+  };
+}
+
+function withWriter<Request, Result>(
+  decide: Decide<BudgetWriter, Request, Result>,
+): Decide<Draft, Request, Result> {
+  return ({ writer }, request) => decide(writer, request);
 }
 
 function isHold({ kind }: WriteOf<typeof budgets>): boolean {

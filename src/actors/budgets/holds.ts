@@ -25,7 +25,8 @@ import {
 import { type HeldItem, type HoldRow, holdKey, type StoredHold } from './hold-rows.js';
 import { definitionOf, rollingMs } from './periods.js';
 import { budgetProblems } from './problems.js';
-import { type BudgetsDraft, chargedSubjects, resolveSubject } from './writer.js';
+import { chargedSubjects, resolveSubject } from './subjects.js';
+import type { BudgetWriter } from './writer.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
 
@@ -35,17 +36,16 @@ interface WantedItem extends BudgetSubject {
 }
 
 /** A full budget does not change the decision, so its event is committed then too. */
-export function holdWithDecision(draft: BudgetsDraft, request: CreateHold): HoldResult {
-  const result = makeHold(draft, request);
-  if (request.decision !== undefined) draft.unit.evidence.add(request.decision, 'decision.made');
+export function holdWithDecision(writer: BudgetWriter, request: CreateHold): HoldResult {
+  const result = makeHold(writer, request);
+  if (request.decision !== undefined) writer.unit.evidence.add(request.decision, 'decision.made');
   return result;
 }
 
 /** All items or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
-export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
-  const { unit } = draft;
-  draft.requireCaller(request);
-  const stored = draft.holds.of(request);
+export function makeHold(writer: BudgetWriter, request: CreateHold): HoldResult {
+  const { unit } = writer;
+  const stored = writer.holds.of(request);
   const before = stored.hold;
   if (before !== undefined) {
     if (before.items.length === 0) {
@@ -55,12 +55,13 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
     if (before.items.some(({ isSettled }) => isSettled)) {
       throw problemError(budgetProblems.hold_mismatch, ENDED);
     }
-    if (!matchesStoredHold(draft, request, before))
+    if (!matchesStoredHold(writer, request, before))
       throw problemError(budgetProblems.hold_mismatch);
     return { allowed: true, expiresAtMs: before.expiresAtMs, ...loweredAmounts(request, before) };
   }
-  if (draft.finished.has(holdKey(request))) throw problemError(budgetProblems.hold_mismatch, ENDED);
-  const items = mergeItems(draft, request.items);
+  if (writer.finished.has(holdKey(request)))
+    throw problemError(budgetProblems.hold_mismatch, ENDED);
+  const items = mergeItems(writer, request.items);
   const { likely } = request;
   if (likely) for (const item of items) item.amount = item.use.amountToHold(item.amount, likely);
   const metered = request.metered ?? undefined;
@@ -70,13 +71,13 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
     const refusedBy = full.map(({ budget, subject, amount, use }) => {
       const status = { budget, subject, ...use.statusFor(terms, amount) };
       if (!request.waits && metered === undefined) {
-        draft.recordDenial(use, amount);
+        writer.recordDenial(use, amount);
         return status;
       }
       const withHeld = { ...status, held: use.held };
       const item = { amount, unit: use.budget.unit };
       if (isBlockedByHolds(withHeld, item, metered !== undefined)) use.renew();
-      else draft.recordDenial(use, amount);
+      else writer.recordDenial(use, amount);
       return withHeld;
     });
     return { allowed: false, refusedBy };
@@ -88,7 +89,7 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   });
   const expiresAtMs = unit.nowMs + request.ttlMs;
   stored.hold = { items: held, expiresAtMs };
-  draft.holds.register(request.gateway);
+  writer.holds.register(request.gateway);
   return {
     allowed: true,
     expiresAtMs,
@@ -110,12 +111,12 @@ function usageOf({ budget, use }: WantedItem): SettledUsage[] {
 
 /** An invalid hold fails alone; the others are still created. */
 export function makeHolds(
-  draft: BudgetsDraft,
-  { gateway, gatewayToken, holds }: CreateHolds,
+  writer: BudgetWriter,
+  { gateway, holds }: CreateHolds,
 ): readonly BatchedHoldResult[] {
   return holds.map(({ id, items, ttlMs, metered }) => {
     try {
-      return { id, ...makeHold(draft, { gateway, gatewayToken, id, items, ttlMs, metered }) };
+      return { id, ...makeHold(writer, { gateway, id, items, ttlMs, metered }) };
     } catch (error) {
       const problem = error instanceof CodedError ? (error.code as HoldProblem) : undefined;
       if (problem === undefined || !HOLD_PROBLEMS.includes(problem)) throw error;
@@ -128,12 +129,11 @@ export function makeHolds(
  * Releases the unsettled items. Also works after expiration, because the request proves that the
  * gateway did not crash.
  */
-export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | null {
-  draft.requireCaller(key);
-  const stored = draft.holds.of(key);
+export function releaseHold(writer: BudgetWriter, key: ReleaseHold): boolean | null {
+  const stored = writer.holds.of(key);
   const { hold } = stored;
   if (hold === undefined) {
-    writeTombstone(draft, stored);
+    writeTombstone(writer, stored);
     return false;
   }
   const open = hold.items.filter(({ isSettled }) => isSettled === undefined);
@@ -141,7 +141,7 @@ export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | nu
   // The hold was created after the caller read its items, so their rows are not locked.
   if (key.items.length === 0) return null;
   for (const item of open) {
-    draft.row(item.budget, item.subject).correct(item, 0, item.amount);
+    writer.row(item.budget, item.subject).correct(item, 0, item.amount);
   }
   stored.hold = { ...hold, items: hold.items.map(settled) };
   return true;
@@ -156,35 +156,35 @@ export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | nu
  * deduplication row has expired.
  */
 export function settleHold(
-  draft: BudgetsDraft,
+  writer: BudgetWriter,
   key: HoldKey,
   use: BudgetAmount,
   wanted: 'any' | 'open',
 ): 'in time' | 'late' | 'unknown' {
-  const stored = draft.holds.of(key);
+  const stored = writer.holds.of(key);
   const { hold } = stored;
-  if (hold === undefined) writeTombstone(draft, stored);
-  const item = hold && findHeldItem(draft, hold, use);
+  if (hold === undefined) writeTombstone(writer, stored);
+  const item = hold && findHeldItem(writer, hold, use);
   if (hold === undefined || item === undefined) return 'unknown';
   if (item.isSettled && wanted === 'open') return 'unknown';
-  replaceHeld(draft, item, use.amount);
+  replaceHeld(writer, item, use.amount);
   if (item.isSettled) return 'in time';
   const items = hold.items.map((one) => (one === item ? settled(one) : one));
   stored.hold = { ...hold, items };
-  return draft.unit.nowMs > hold.expiresAtMs ? 'late' : 'in time';
+  return writer.unit.nowMs > hold.expiresAtMs ? 'late' : 'in time';
 }
 
 /**
  * A call can outlast a rolling period. Its hold has counted for a whole period by then, but the
  * rest of its usage has not, and would never count in the hold's slot.
  */
-function replaceHeld(draft: BudgetsDraft, item: HeldItem, amount: number): void {
+function replaceHeld(writer: BudgetWriter, item: HeldItem, amount: number): void {
   const held = item.isSettled ? 0 : item.amount;
-  const budget = draft.known.get(item.budget);
+  const budget = writer.known.get(item.budget);
   const isRolling = budget && rollingMs(budget) !== undefined && definitionOf(budget) === item.of;
   const excess = isRolling ? Math.max(0, amount - held) : 0;
-  draft.row(item.budget, item.subject).correct(item, amount - excess, held);
-  if (budget && excess > 0) draft.use(budget, item.subject).add(excess, draft.unit.nowMs);
+  writer.row(item.budget, item.subject).correct(item, amount - excess, held);
+  if (budget && excess > 0) writer.use(budget, item.subject).add(excess, writer.unit.nowMs);
 }
 
 /**
@@ -192,16 +192,17 @@ function replaceHeld(draft: BudgetsDraft, item: HeldItem, amount: number): void 
  * If that request is still in flight, the tombstone stops it from charging an amount that will
  * never be settled. Full storage needs no tombstone, because it rejects the hold anyway.
  */
-function writeTombstone(draft: BudgetsDraft, stored: HoldRow): void {
-  if (hasRoom(draft.unit, 'tombstone')) stored.hold = { items: [], expiresAtMs: draft.unit.nowMs };
+function writeTombstone(writer: BudgetWriter, stored: HoldRow): void {
+  if (hasRoom(writer.unit, 'tombstone'))
+    stored.hold = { items: [], expiresAtMs: writer.unit.nowMs };
 }
 
 function findHeldItem(
-  draft: BudgetsDraft,
+  writer: BudgetWriter,
   { items }: StoredHold,
   use: BudgetSubject,
 ): HeldItem | undefined {
-  return chargedSubjects(draft.known, use)
+  return chargedSubjects(writer.known, use)
     .map((subject) => items.find((one) => one.budget === use.budget && one.subject === subject))
     .find((one) => one !== undefined);
 }
@@ -211,15 +212,15 @@ function settled(item: HeldItem): HeldItem {
 }
 
 /** Sums the items that have the same budget and subject. */
-function mergeItems(draft: BudgetsDraft, items: CreateHold['items']): WantedItem[] {
+function mergeItems(writer: BudgetWriter, items: CreateHold['items']): WantedItem[] {
   const wanted: WantedItem[] = [];
   for (const item of items) {
-    const { budget, subject } = resolveSubject(draft.known, item);
+    const { budget, subject } = resolveSubject(writer.known, item);
     if ((item.unit ?? budget.unit) !== budget.unit) {
       const detail = `The budget counts ${budget.unit}, not ${item.unit}.`;
       throw problemError(budgetProblems.unit_mismatch, detail);
     }
-    const use = draft.use(budget, subject);
+    const use = writer.use(budget, subject);
     const same = wanted.find((one) => one.use === use);
     if (same === undefined) wanted.push({ budget: budget.name, subject, amount: item.amount, use });
     else same.amount += item.amount;
@@ -229,13 +230,13 @@ function mergeItems(draft: BudgetsDraft, items: CreateHold['items']): WantedItem
 
 /** Compares a retry with the stored hold. Tolerates a changed or outdated `budgets.yaml`. */
 function matchesStoredHold(
-  draft: BudgetsDraft,
+  writer: BudgetWriter,
   { items, likely }: CreateHold,
   hold: StoredHold,
 ): boolean {
   const sums = new Map<HeldItem | undefined, number>();
   for (const item of items) {
-    const held = findHeldItem(draft, hold, item);
+    const held = findHeldItem(writer, hold, item);
     sums.set(held, (sums.get(held) ?? 0) + item.amount);
   }
   // A lowered amount depends on the limit, which may have changed since.

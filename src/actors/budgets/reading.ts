@@ -22,7 +22,7 @@ import { rollingMs } from './periods.js';
 import { Rankings } from './ranking.js';
 import type { Budget } from './settings.js';
 import { UsageRow, usageKey } from './state.js';
-import { type KnownBudgets, resolveSubject } from './writer.js';
+import { type KnownBudgets, resolveSubject } from './subjects.js';
 
 type View = Omit<ReadContext<StorageTypes>, 'position'>;
 

@@ -13,7 +13,7 @@ import {
 } from '../directory/views/teams.js';
 import { type KeySource, withKeys } from './key-subjects.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
-import type { KnownBudgets } from './writer.js';
+import type { KnownBudgets } from './subjects.js';
 
 export class TeamBudgets {
   private views: TeamViews | undefined;

@@ -16,7 +16,8 @@ import type {
 import { FINISHED_ROW_KEPT_MS } from './finished-ids.js';
 import { settleHold } from './holds.js';
 import { budgetProblems } from './problems.js';
-import { type BudgetsDraft, canonicalSubject } from './writer.js';
+import { canonicalSubject } from './subjects.js';
+import type { BudgetWriter } from './writer.js';
 
 /** The maximum age of a usage record. It allows for a long outage between gateway and server. */
 const AGE_MAX_MS = 7 * DAY_MS;
@@ -54,9 +55,8 @@ function digestsOf(records: AddUsage['records']): Pick<CountedBatch, 'digest' | 
 }
 
 /** Throws `usage_mismatch` and `store_full`. */
-export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
-  const { unit } = draft;
-  draft.requireCaller(usage);
+export function addUsage(writer: BudgetWriter, usage: AddUsage): AddedUsage {
+  const { unit } = writer;
   const key = batchKey(usage);
   const { digest, ordered } = digestsOf(usage.records);
   const before = unit.document(key);
@@ -67,12 +67,12 @@ export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
     if (!isSame) throw problemError(budgetProblems.usage_mismatch);
     return { applied: false, late: counted.late, refused: counted.refused };
   }
-  if (draft.finished.has(key)) return { applied: false, late: [], refused: [] };
+  if (writer.finished.has(key)) return { applied: false, late: [], refused: [] };
   requireRoom(unit, 'usage');
   const late = new Set<string>();
   const rejected: { index: number; code: UsageErrorCode }[] = [];
   for (const [index, record] of usage.records.entries()) {
-    const result = addRecord(draft, usage.gateway, record);
+    const result = addRecord(writer, usage.gateway, record);
     if (result === 'late' && record?.hold !== undefined) late.add(record.hold);
     if (result !== 'late' && result !== 'in time') rejected.push({ index, code: result });
   }
@@ -83,9 +83,8 @@ export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
 }
 
 /** Lets the rows of numbered batches expire early. Returns how many. */
-export function acknowledgeUsage(draft: BudgetsDraft, request: AcknowledgeUsage): number {
-  const { unit, finished } = draft;
-  draft.requireCaller(request);
+export function acknowledgeUsage(writer: BudgetWriter, request: AcknowledgeUsage): number {
+  const { unit, finished } = writer;
   let compacted = 0;
   for (const batchId of request.batchIds) {
     const key = batchKey({ gateway: request.gateway, batchId });
@@ -101,35 +100,35 @@ export function acknowledgeUsage(draft: BudgetsDraft, request: AcknowledgeUsage)
 }
 
 function addRecord(
-  draft: BudgetsDraft,
+  writer: BudgetWriter,
   gateway: string,
   record: UsageRecord | null,
 ): 'in time' | 'late' | UsageErrorCode {
   if (record === null) return 'record_invalid';
   const { atMs, amount, hold } = record;
-  const budget = draft.known.get(record.budget);
-  const use = budget && draft.use(budget, canonicalSubject(budget, record.subject));
-  const errorCode = validateRecord(draft, record);
-  const usedAtMs = Math.min(atMs, draft.unit.nowMs);
+  const budget = writer.known.get(record.budget);
+  const use = budget && writer.use(budget, canonicalSubject(budget, record.subject));
+  const errorCode = validateRecord(writer, record);
+  const usedAtMs = Math.min(atMs, writer.unit.nowMs);
   if (hold !== undefined) {
     // The hold already has a slot, so clock skew or a policy change must not block settlement.
     const wanted = errorCode === undefined ? 'any' : 'open';
-    const result = settleHold(draft, { gateway, id: hold }, record, wanted);
+    const result = settleHold(writer, { gateway, id: hold }, record, wanted);
     if (result !== 'unknown') {
-      const settledAtMs = errorCode === undefined ? usedAtMs : draft.unit.nowMs;
-      if (use) draft.history.add(use.budget, use.subject, 'used', amount, settledAtMs);
+      const settledAtMs = errorCode === undefined ? usedAtMs : writer.unit.nowMs;
+      if (use) writer.history.add(use.budget, use.subject, 'used', amount, settledAtMs);
       return result;
     }
   }
   if (errorCode !== undefined) return errorCode;
   use?.add(amount, usedAtMs);
-  if (use) draft.history.add(use.budget, use.subject, 'used', amount, usedAtMs);
+  if (use) writer.history.add(use.budget, use.subject, 'used', amount, usedAtMs);
   return 'in time';
 }
 
 /** Why a record cannot be counted, unless it settles a hold. */
 function validateRecord(
-  { known, unit }: BudgetsDraft,
+  { known, unit }: BudgetWriter,
   record: UsageRecord,
 ): UsageErrorCode | undefined {
   if (!known.has(record.budget)) return 'budget_unknown';

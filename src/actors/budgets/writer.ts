@@ -1,66 +1,24 @@
-/** Working state of one write batch: each row is read once and written once. */
+/**
+ * The only code that changes budget rows. The budgets actor uses it for holds and usage, the API
+ * keys and access requests actors for limits, and `halo-shadow` for its own budget.
+ *
+ * No mailbox keeps those actors apart, and none could keep replicas apart. A row's lock does: each
+ * write lists the rows that it changes, and storage holds their locks until the commit.
+ */
 
-import { canonicalUser } from '#policy/request/user-name.js';
-import { problemError } from '#runtime/problem.js';
-import type { Followed } from '#runtime/streams/followed.js';
 import { documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { type GatewaysState, requireLiveGateway } from '../gateways/views/state.js';
 import { alertOnce } from './alerts.js';
 import type { BudgetUsage } from './budget-usage.js';
-import type { BudgetCaller, BudgetSubject } from './contract.js';
 import { FinishedIds } from './finished-ids.js';
 import { HistoryDraft } from './history.js';
 import { HoldRows } from './hold-rows.js';
-import { budgetProblems } from './problems.js';
 import type { Budget } from './settings.js';
 import { UsageRow, usageKey } from './state.js';
+import type { KnownBudgets } from './subjects.js';
 
-export type KnownBudgets = ReadonlyMap<string, Budget>;
-
-/** Normalizes a subject for its budget. Whitespace is always trimmed, as it is in URL paths. */
-export function canonicalSubject({ subjects }: Budget, subject: string): string {
-  return subjects === 'user' ? canonicalUser(subject) : subject.trim();
-}
-
-/**
- * The spellings under which a hold may have charged the subject. The budget may have gained or lost
- * `subjects: user` since the hold was created.
- */
-export function chargedSubjects(
-  known: KnownBudgets,
-  { budget: name, subject }: BudgetSubject,
-): readonly string[] {
-  const budget = known.get(name);
-  const now = budget === undefined ? canonicalUser(subject) : canonicalSubject(budget, subject);
-  const plain = subject.trim();
-  return now === plain ? [plain] : [plain, now];
-}
-
-/** Looks up the budget and normalizes the subject. Throws `budget_unknown`. */
-export function resolveSubject(
-  known: KnownBudgets,
-  { budget: name, subject }: BudgetSubject,
-): { readonly budget: Budget; readonly subject: string } {
-  const budget = known.get(name);
-  if (budget === undefined)
-    throw problemError(
-      budgetProblems.budget_unknown,
-      `The active policy defines no budget ${name}.`,
-    );
-  return { budget, subject: canonicalSubject(budget, subject) };
-}
-
-/** Throws `token_unknown` if the caller's gateway token is not valid for that gateway. */
-export function validateCaller(
-  state: Followed<GatewaysState>,
-  { gateway = '', gatewayToken }: Partial<BudgetCaller>,
-  nowMs: number,
-): void {
-  if (gatewayToken !== undefined) requireLiveGateway(state, gateway, gatewayToken, nowMs);
-}
-
-export class BudgetsDraft {
+/** One writer serves one commit. It reads each row once, and writes it once in `putChanged`. */
+export class BudgetWriter {
   readonly holds: HoldRows;
   readonly finished: FinishedIds;
   readonly history = new HistoryDraft();
@@ -73,14 +31,9 @@ export class BudgetsDraft {
   constructor(
     readonly unit: OpenUnitOfWork,
     readonly known: KnownBudgets,
-    private readonly gateways: Followed<GatewaysState>,
   ) {
     this.finished = new FinishedIds(unit);
     this.holds = new HoldRows(unit, this.finished);
-  }
-
-  requireCaller(caller: BudgetCaller): void {
-    validateCaller(this.gateways, caller, this.unit.nowMs);
   }
 
   /** The subject's usage row. Works without a budget definition. */

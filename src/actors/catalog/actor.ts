@@ -8,7 +8,8 @@
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { Followed } from '#runtime/streams/followed.js';
-import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { rosterKey } from '../gateways/processes/roster.js';
 import { GATEWAYS_STREAM, GatewaysState } from '../gateways/views/state.js';
@@ -58,6 +59,5 @@ export function catalogActor(
         decide: noteSettings,
       },
     },
-    inspect: () => ({}),
   }));
 }

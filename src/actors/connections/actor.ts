@@ -20,10 +20,8 @@ export function connectionsActor(environment: UpkeepEnvironment): ActorDefinitio
   return streamActor(connections, environment, () => {
     const upkeep = new Upkeep(environment);
     return {
-      follows: [],
       shares: [directoryView],
       emptyState: (views) => new ConnectionsState(views),
-      apply: () => undefined,
       reads: {
         ofUser: async (state, user, { storeTimeMs }) => {
           const [found] = await store.documents([userKey(user)]);
@@ -43,7 +41,6 @@ export function connectionsActor(environment: UpkeepEnvironment): ActorDefinitio
       writes: WRITES,
       background: (state) => upkeep.run(state),
       close: async () => upkeep.close(),
-      inspect: () => ({}),
     };
   });
 }

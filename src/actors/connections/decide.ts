@@ -3,7 +3,7 @@ import type { Party } from '#audit/format/event.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { DAY_MS } from '#runtime/time/units.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { SERVER, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryProblems } from '../directory/problems.js';

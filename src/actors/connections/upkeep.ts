@@ -10,7 +10,7 @@ import { backoffMs } from '#runtime/time/backoff.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import type { StoredDocument } from '#storage/store.js';
-import type { SettingsEnvironment } from '#storage/writes/actors.js';
+import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
 import { connections, type StoredConnection } from './contract.js';
 import { Grants } from './grants.js';
 import { type ConnectionSettings, NO_CONNECTIONS } from './options.js';

@@ -22,14 +22,15 @@ import { type ActorDefinition, Escalate } from '#runtime/actors/actor.js';
 import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { type DocumentKey, documentName, type StoredRecord } from '#storage/store.js';
-import {
-  type Reads,
-  type StorageEnvironment,
-  type StreamParts,
-  type StreamRead,
-  streamActor,
-  type Writes,
-} from '#storage/writes/actors.js';
+import type { StreamRead } from '#storage/writes/actor-hooks.js';
+import type {
+  Reads,
+  StorageEnvironment,
+  StreamParts,
+  Tasks,
+  Writes,
+} from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
@@ -128,6 +129,14 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     this.explanations = new Explanations(store, holder);
   }
 
+  readonly tasks: Tasks<typeof decisions, [DecisionsState]> = {
+    trial: async (_, { flush }) => {
+      const { trials } = this.environment;
+      if (flush) await trials?.flush();
+      return trials?.summary ?? null;
+    },
+  };
+
   readonly reads: Reads<typeof decisions, DecisionsState> = {
     get: (_, input) => this.get(input),
     prepare: (state, input, view) => {
@@ -152,11 +161,6 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
     activePolicy: () =>
       activePolicy(this.environment.store, this.holder.active, hookSettingsOf(this.holder.active)),
-    trial: async (_, { flush }) => {
-      const { trials } = this.environment;
-      if (flush) await trials?.flush();
-      return trials?.summary ?? null;
-    },
     recorded: async (_, ref) => (await decisionOf(this.environment.store, ref)) ?? null,
     namedModels: () => this.holder.active?.models ?? [],
     names: async () => ({

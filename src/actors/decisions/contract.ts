@@ -9,7 +9,7 @@ import type { CanonicalRequest, PolicyRequest } from '#policy/request/request.js
 import type { Rule } from '#policy/rules.js';
 import type { TrialSummary } from '#policy/trial.js';
 import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
-import { actor, read, write } from '#runtime/actors/contract.js';
+import { actor, read, task, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
@@ -249,7 +249,7 @@ export const decisions = actor(
     policy: read<string, readonly PolicyFile[] | null>(),
     activePolicy: read<void, ActivePolicy | null>(),
     /** Null if no file is on trial. With `flush`, this replica first stores its latest counts. */
-    trial: read<{ readonly flush: boolean }, TrialSummary | null>(),
+    trial: task<{ readonly flush: boolean }, TrialSummary | null>(),
     /** The models that the active policy's permits name. */
     namedModels: read<void, readonly string[]>(),
     /** The names in the active policy, and those of recent decisions. */

@@ -3,7 +3,7 @@
 import type { Policy, PolicyOutcome } from '#policy/policy.js';
 import { denied } from '#policy/verdict.js';
 import { problemError } from '#runtime/problem.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { requireLiveGateway } from '../gateways/views/state.js';
 import { ApprovalsDraft } from './approvals.js';

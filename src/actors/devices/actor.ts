@@ -24,12 +24,8 @@ import type { Random } from '#runtime/random.js';
 import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
-import {
-  type Reads,
-  type StorageEnvironment,
-  type StreamParts,
-  streamActor,
-} from '#storage/writes/actors.js';
+import type { Reads, StorageEnvironment, StreamParts } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView, userIn } from '../directory/views/state.js';

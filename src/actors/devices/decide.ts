@@ -9,7 +9,7 @@ import { digestOf, mintSecret } from '#identity/secrets.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { deviceParty, eventTime, tokenParty } from '#storage/writes/audit-event-kinds.js';
 import {
   type Idempotency,

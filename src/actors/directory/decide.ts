@@ -1,4 +1,4 @@
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import type { CombinedDraft } from './combined-draft.js';
 import type { directory } from './contract.js';
 import { deprovisionAll, reinstateAll, signOutAll } from './linked-users.js';

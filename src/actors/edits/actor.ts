@@ -12,8 +12,7 @@ import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { describe } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { MINUTE_MS } from '#runtime/time/units.js';
-import { streamActor } from '#storage/writes/actors.js';
-import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { documentActor } from '#storage/writes/actors.js';
 import { type EditMethod, edits } from './contract.js';
 import { previewedEdit } from './file-edits.js';
 import { editProblems } from './problems.js';
@@ -50,14 +49,11 @@ export function editsActor(environment: EditsEnvironment): ActorDefinition {
     });
     reviewAtMs = clock.monotonicMs() + pauseMs;
   };
-  return streamActor(edits, environment, () => {
+  return documentActor(edits, environment, () => {
     outbox.begin();
     return {
-      follows: [],
-      emptyState: () => null,
-      apply: () => undefined,
       reads: {
-        plan: async (_state, change) => {
+        plan: async (change) => {
           if (editablePolicy === undefined) {
             throw problemError(
               editProblems.policy_edit_rejected,
@@ -73,10 +69,9 @@ export function editsActor(environment: EditsEnvironment): ActorDefinition {
           const distinct = [...new Map(all.map((edit) => [edit.id, edit])).values()];
           return progress.withPullRequests(distinct.sort((one, other) => other.atMs - one.atMs));
         },
-        exists: async (_state, id) => (await findEdit(store, id)) !== undefined,
-        complete: (_state, id) => progress.complete(id),
+        exists: async (id) => (await findEdit(store, id)) !== undefined,
       },
-      draft: (_state: null, unit: OpenUnitOfWork) => unit,
+      tasks: { complete: (id) => progress.complete(id) },
       writes: {
         request: { rows: documentsOf, decide: requestEdit },
         end: { rows: documentsOf, decide: endEdit },

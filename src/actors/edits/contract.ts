@@ -1,7 +1,7 @@
 import type { Infer } from 'superstruct';
 import type { View } from '#http/schema/view.js';
 import type { SettingsByFile } from '#policy/files/settings-file.js';
-import { actor, read, write } from '#runtime/actors/contract.js';
+import { actor, read, task, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { budgetChange, policyChange, policyEdit, roleChange, teamChange } from './schemas.js';
 
@@ -72,7 +72,7 @@ export const edits = actor(
     /** Records the request, and queues its pull request. */
     request: write<RequestEdit, void>({ replaysItself: true }),
     /** Idempotent. Writes a requested edit's file, and waits until that is in effect. */
-    complete: read<string, PolicyEdit & { readonly inEffect: boolean }>(slow),
+    complete: task<string, PolicyEdit & { readonly inEffect: boolean }>(slow),
     /** Internal. Does nothing unless the edit is pending. */
     end: write<EndEdit, void>(),
   },

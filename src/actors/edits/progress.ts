@@ -4,7 +4,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { MINUTE_MS } from '#runtime/time/units.js';
-import type { SettingsEnvironment } from '#storage/writes/actors.js';
+import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
 import { decisions } from '../decisions/contract.js';
 import {
   type CheckedChange,

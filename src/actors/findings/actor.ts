@@ -5,22 +5,17 @@
  * follows no stream and keeps nothing in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
-import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import { documentActor } from '#storage/writes/actors.js';
 import { secretFindings } from './contract.js';
 import { closeFinding, documentsOf, listFindings, noteFinding } from './state.js';
 
 export function findingsActor(environment: StorageEnvironment): ActorDefinition {
-  return streamActor(secretFindings, environment, () => ({
-    follows: [],
-    emptyState: () => null,
-    apply: () => undefined,
-    reads: { list: (_state, page) => listFindings(environment.store, page) },
-    draft: (_state: null, unit: OpenUnitOfWork) => unit,
+  return documentActor(secretFindings, environment, () => ({
+    reads: { list: (page) => listFindings(environment.store, page) },
     writes: {
       note: { rows: ({ ids: [id] }) => documentsOf(id), decide: noteFinding },
       close: { rows: ({ id }) => documentsOf(id), decide: closeFinding },
     },
-    inspect: () => ({}),
   }));
 }

@@ -18,13 +18,13 @@ import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
 import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
-import {
-  type Reads,
-  type SettingsEnvironment,
-  type StreamParts,
-  streamActor,
-  type Writes,
-} from '#storage/writes/actors.js';
+import type {
+  Reads,
+  SettingsEnvironment,
+  StreamParts,
+  Writes,
+} from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';

@@ -21,12 +21,8 @@ import type { Random } from '#runtime/random.js';
 import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { StoredRecord } from '#storage/store.js';
-import {
-  type Reads,
-  type StorageEnvironment,
-  type StreamParts,
-  streamActor,
-} from '#storage/writes/actors.js';
+import type { Reads, StorageEnvironment, StreamParts, Tasks } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
@@ -88,6 +84,9 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     authenticate: (state, digest, view) => authenticate(state, digest, view.storeTimeMs),
     list: (state, input, view) => this.list(state, input, view),
     createdBy: (state, user, view) => state.createdBy(user, view.storeTimeMs),
+  };
+
+  readonly tasks: Tasks<typeof gateways, [GatewaysWithCreators]> = {
     report: (state, report, view) => this.report(state, report, view.position.epoch),
   };
 

@@ -2,7 +2,7 @@ import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { OutageReport } from '#client/usage/outage-files.js';
 import type { View } from '#http/schema/view.js';
 import type { TemporaryRoles } from '#identity/roles.js';
-import { actor, broadcast, type Client, read, write } from '#runtime/actors/contract.js';
+import { actor, broadcast, type Client, read, task, write } from '#runtime/actors/contract.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
@@ -149,8 +149,11 @@ export const gateways = actor(
      */
     authenticate: read<string, string>(),
     list: read<ListGateways, GatewayList>(),
-    /** Kept in memory, and stored in the background together with other threads' reports. */
-    report: read<GatewayReport, true>(),
+    /**
+     * The report is kept in memory, and stored in the background together with other threads'
+     * reports.
+     */
+    report: task<GatewayReport, true>(),
     /** Gateways with a working token that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Internal: marks tokens as used, and voids unused ones that have lapsed (`creators.ts`). */

@@ -4,7 +4,7 @@ import { digestOf, mintSecret } from '#identity/secrets.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { problemError } from '#runtime/problem.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import { superseded } from '#storage/writes/idempotency.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';

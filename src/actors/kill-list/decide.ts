@@ -4,7 +4,7 @@ import { canonicalHostPattern } from '#policy/request/resource-groups.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { problemError } from '#runtime/problem.js';
 import { type Loss, lossKey } from '#storage/lost-writes.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { type AuditEvent, eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';

@@ -8,7 +8,8 @@
  * After a crash the view is replayed and the controller starts again. Bounds: `RELEASES_MAX`.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StorageEnvironment, type StreamParts, streamActor } from '#storage/writes/actors.js';
+import type { StorageEnvironment, StreamParts } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';

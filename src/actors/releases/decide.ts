@@ -4,7 +4,7 @@ import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { DocumentKey } from '#storage/store.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type {

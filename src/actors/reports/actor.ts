@@ -9,7 +9,8 @@
  * then `shared-rows.ts`.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { observedKey } from '../releases/report-rows.js';
@@ -39,7 +40,6 @@ export function reportsActor(environment: StorageEnvironment): ActorDefinition {
         },
       },
       decided: (draft: ReportsDraft) => draft.finish(),
-      inspect: () => ({}),
     }),
     BOUNDS,
   );

@@ -4,7 +4,7 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
 import { SECOND_MS } from '#runtime/time/units.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { eventTime, isAdministrator, SERVER } from '#storage/writes/audit-event-kinds.js';
 import { directoryProblems } from '../directory/problems.js';
 import { wasDeprovisionedSince } from '../directory/views/user-block.js';

@@ -14,8 +14,7 @@ import { AMOUNT_MAX } from '../budgets/schemas.js';
 import { type Budget, defaultLimit } from '../budgets/settings.js';
 import { usageKey } from '../budgets/state.js';
 import type { TeamBudgets } from '../budgets/team-budgets.js';
-import { BudgetsDraft } from '../budgets/writer.js';
-import { GatewaysState } from '../gateways/views/state.js';
+import { BudgetWriter } from '../budgets/writer.js';
 import type { DecideRequest, WithRaisedRow } from './contract.js';
 import type { RequestsDraft } from './draft.js';
 import { requestProblems } from './problems.js';
@@ -133,14 +132,14 @@ function lockedBudgets(
   { unit, teamBudgets }: RequestsDraft,
   { item, raise }: RaiseRequest,
   { raised }: WithRaisedRow,
-): BudgetsDraft {
+): BudgetWriter {
   const isLocked = raised?.budget === item && raised.subject === raise.subject;
   if (!isLocked) throw problemError(httpProblems.stale);
-  return new BudgetsDraft(unit, teamBudgets.known, new GatewaysState());
+  return new BudgetWriter(unit, teamBudgets.known);
 }
 
 function changeLimit(
-  budgets: BudgetsDraft,
+  budgets: BudgetWriter,
   { id, item: budget, raise: { subject } }: RaiseRequest,
   limit: number,
   untilMs: number,

@@ -23,12 +23,8 @@ import { problemFailure } from '#runtime/problem.js';
 import type { Random } from '#runtime/random.js';
 import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import type { Clock } from '#runtime/time/clock.js';
-import {
-  type Reads,
-  type SettingsEnvironment,
-  type StreamParts,
-  streamActor,
-} from '#storage/writes/actors.js';
+import type { Reads, SettingsEnvironment, StreamParts } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { SIGN_INS_STREAM } from '../directory/views/sign-ins.js';

@@ -3,7 +3,7 @@ import type { Party } from '#audit/format/event.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
-import type { Writes } from '#storage/writes/actors.js';
+import type { Writes } from '#storage/writes/actor-parts.js';
 import { eventTime, SERVER, userParty } from '#storage/writes/audit-event-kinds.js';
 import { directoryProblems } from '../directory/problems.js';
 import type {

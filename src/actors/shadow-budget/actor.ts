@@ -16,14 +16,14 @@ import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { newRow, type Store } from '#storage/store.js';
-import { streamActor } from '#storage/writes/actors.js';
+import { documentActor } from '#storage/writes/actors.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { requireRoom } from '../budgets/capacity.js';
 import { makeHold, settleHold } from '../budgets/holds.js';
 import { BudgetReader } from '../budgets/reading.js';
-import { BudgetsDraft, type KnownBudgets } from '../budgets/writer.js';
-import { GatewaysState } from '../gateways/views/state.js';
+import type { KnownBudgets } from '../budgets/subjects.js';
+import { BudgetWriter } from '../budgets/writer.js';
 import {
   type JobPair,
   type Reserve,
@@ -62,31 +62,28 @@ export interface ShadowBudgetEnvironment {
 
 interface Draft {
   readonly unit: OpenUnitOfWork;
-  readonly budgets: BudgetsDraft;
+  readonly budgets: BudgetWriter;
 }
 
 export function shadowBudgetActor(environment: ShadowBudgetEnvironment): ActorDefinition {
   const { store, log, scope, limit } = environment;
   const known: KnownBudgets = new Map([[scope, budgetOf(scope, limit)]]);
-  return streamActor(
+  return documentActor(
     shadowBudget,
     { store, log, evidence: NO_AUDIT_LOG },
     () => {
       const reader = new BudgetReader(store, () => known);
       return {
-        follows: [],
-        emptyState: () => undefined,
-        apply: () => undefined,
         reads: {
-          standing: async (_state, _asked, { storeTimeMs }) => {
+          standing: async (_asked, { storeTimeMs }) => {
             const { used, held } = await reader.explain(spendOf(scope, 0), { storeTimeMs });
             return { scope, limit, used, held };
           },
-          pairs: (_state, { after, limit: most }) => listPairs(store, after, most),
+          pairs: ({ after, limit: most }) => listPairs(store, after, most),
         },
-        draft: (_state, unit): Draft => ({
+        draft: (unit): Draft => ({
           unit,
-          budgets: new BudgetsDraft(unit, known, new GatewaysState()),
+          budgets: new BudgetWriter(unit, known),
         }),
         writes: {
           reserve: {

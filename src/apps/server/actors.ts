@@ -30,7 +30,7 @@ import { type RequestsEnvironment, requestsActor } from '#actors/requests/actor.
 import { sessionsActor } from '#actors/sessions/actor.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { type ActorName, knownActor } from './contracts.js';
 
 /** Keyed by actor name, so that a missing actor is a compile error. */

@@ -16,8 +16,8 @@ export function askWithRefs(ask: Ask, onRef: (ref: string) => void): Ask {
   return <C extends ActorContract>(contract: C) => {
     const client = ask(contract) as unknown as Record<string, (payload: unknown) => unknown>;
     const audited = { ...client };
-    for (const [kind, { lane }] of Object.entries(contract.calls)) {
-      if (lane !== 'write') continue;
+    for (const [kind, { type }] of Object.entries(contract.calls)) {
+      if (type !== 'write') continue;
       audited[kind] = async (payload) => {
         const hasCaller =
           typeof payload === 'object' &&

@@ -27,9 +27,11 @@ export interface CallFacts extends AskOptions {
   readonly fenced?: boolean;
 }
 
+export type CallType = 'read' | 'write' | 'task';
+
 /** The payload and the response cross threads, so they must be structured-cloneable. */
-export interface DeclaredCall<Lane extends 'read' | 'write', Payload, Answer> {
-  readonly lane: Lane;
+export interface DeclaredCall<Type extends CallType, Payload, Answer> {
+  readonly type: Type;
   readonly facts: CallFacts;
   readonly [TYPES]?: (payload: Payload) => Answer;
 }
@@ -40,14 +42,28 @@ export interface DeclaredCall<Lane extends 'read' | 'write', Payload, Answer> {
 export function read<Payload, Answer>(
   facts: CallFacts = {},
 ): DeclaredCall<'read', Payload, Answer> {
-  return { lane: 'read', facts };
+  return { type: 'read', facts };
 }
 
-/** A call that is decided under the stream's lock, and returns after its commit. */
+/**
+ * A call that is decided under the locks of its streams and documents, and returns after its
+ * commit.
+ */
 export function write<Payload, Answer>(
   facts: CallFacts = {},
 ): DeclaredCall<'write', Payload, Answer> {
-  return { lane: 'write', facts };
+  return { type: 'write', facts };
+}
+
+/**
+ * A call that has an effect outside a transaction, such as replacing a file. It waits in the read
+ * queue, so however long it takes, it delays no write. Tasks can run concurrently with each other
+ * and with writes, and a task that must store something calls a write.
+ */
+export function task<Payload, Answer>(
+  facts: CallFacts = {},
+): DeclaredCall<'task', Payload, Answer> {
+  return { type: 'task', facts };
 }
 
 /** Declares the type of the messages that the actor broadcasts to every HTTP thread. */
@@ -59,7 +75,7 @@ export interface Broadcast<Message> {
   readonly [TYPES]?: Message;
 }
 
-export type Calls = Readonly<Record<string, DeclaredCall<'read' | 'write', never, unknown>>>;
+export type Calls = Readonly<Record<string, DeclaredCall<CallType, never, unknown>>>;
 
 export interface ActorFacts {
   /**
@@ -91,27 +107,28 @@ export function actor<
 }
 
 export function isWriteOf({ calls }: ActorContract): (kind: string) => boolean {
-  return (kind) => calls[kind]?.lane === 'write';
+  return (kind) => calls[kind]?.type === 'write';
 }
 
-export type KindsOf<C extends ActorContract, Lane extends 'read' | 'write'> = {
-  [Kind in keyof C['calls']]: C['calls'][Kind] extends DeclaredCall<Lane, never, unknown>
+export type KindsOf<C extends ActorContract, Type extends CallType> = {
+  [Kind in keyof C['calls']]: C['calls'][Kind] extends DeclaredCall<Type, never, unknown>
     ? Kind
     : never;
 }[keyof C['calls']];
 
 export type PayloadOf<C extends ActorContract, Kind extends keyof C['calls']> =
-  C['calls'][Kind] extends DeclaredCall<'read' | 'write', infer Payload, unknown> ? Payload : never;
+  C['calls'][Kind] extends DeclaredCall<CallType, infer Payload, unknown> ? Payload : never;
 
 export type ResultOf<C extends ActorContract, Kind extends keyof C['calls']> =
-  C['calls'][Kind] extends DeclaredCall<'read' | 'write', never, infer Answer> ? Answer : never;
+  C['calls'][Kind] extends DeclaredCall<CallType, never, infer Answer> ? Answer : never;
 
 /** A queued call. Checking its `kind` narrows its `payload`. */
 type MessageOf<C extends ActorContract, Kinds extends keyof C['calls']> = {
   [Kind in Kinds]: { readonly kind: Kind & string; readonly payload: PayloadOf<C, Kind> };
 }[Kinds];
 
-export type ReadOf<C extends ActorContract> = MessageOf<C, KindsOf<C, 'read'>>;
+/** A call in the read queue. */
+export type ReadOf<C extends ActorContract> = MessageOf<C, KindsOf<C, 'read' | 'task'>>;
 export type WriteOf<C extends ActorContract> = MessageOf<C, KindsOf<C, 'write'>>;
 
 export type BroadcastOf<C extends ActorContract> =

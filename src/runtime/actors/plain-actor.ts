@@ -1,6 +1,7 @@
 /**
- * Builds an actor that follows no stream and commits its own writes. As with `streamActor`, a
- * contract call without a handler does not compile.
+ * Builds an actor that brings its own storage, such as tables or counters, and so commits its own
+ * writes. Most actors are better written in one of the two ways in `storage/writes/actors.ts`. As
+ * there, a call of the contract that lacks a handler does not compile.
  */
 
 import { toFailure } from '../failure.js';
@@ -9,7 +10,9 @@ import type { ActorContract, KindsOf, PayloadOf, WriteOf } from './contract.js';
 import { type BoundsOf, defineActor, type HandlerResult, type ReadResult } from './definition.js';
 
 export type PlainReads<C extends ActorContract> = {
-  readonly [Kind in KindsOf<C, 'read'>]: (payload: PayloadOf<C, Kind>) => ReadResult<C, Kind>;
+  readonly [Kind in KindsOf<C, 'read' | 'task'>]: (
+    payload: PayloadOf<C, Kind>,
+  ) => ReadResult<C, Kind>;
 };
 
 /** `context` comes from `runBatch`, for example the result of work that the writes share. */

@@ -45,7 +45,7 @@ function caughtUpRef(
   return {
     ask: (kind, payload, sink, options) => {
       // A request that is late, as after a pause, must see what has been revoked meanwhile.
-      if (calls[kind]?.lane !== 'read' || isStale(sinceMs, clock.monotonicMs())) {
+      if (calls[kind]?.type !== 'read' || isStale(sinceMs, clock.monotonicMs())) {
         ref.ask(kind, payload, sink, options);
         return;
       }

@@ -1,8 +1,12 @@
-/** The interface that a stream-following actor implements; `stream-handlers.ts` runs it. */
+/**
+ * What `stream-handlers.ts` needs from an actor, without the types of any contract or backend. An
+ * actor's author does not implement this: `storage/writes/actors.ts` derives it from typed parts.
+ */
 import type { ActorCall } from '../actors/actor.js';
 import type { AnySharedStreams, SharedViews } from './shared-view.js';
 import type { StoreTypes } from './stream-store.js';
 
+/** What a read knows about the catch-up read that preceded it. */
 export interface ReadContext<T extends StoreTypes> {
   readonly position: T['position'];
   /** The storage clock at this batch's catch-up read. */

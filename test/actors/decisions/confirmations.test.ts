@@ -3,7 +3,7 @@ import t from 'tap';
 import { decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { TARGETS } from '#coding-agents/hooks/facts.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { onEachBackend } from '../../fixtures/replicas/each-backend.js';

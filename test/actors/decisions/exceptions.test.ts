@@ -5,7 +5,7 @@ import { directory } from '#actors/directory/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { requests } from '#actors/requests/contract.js';
 import { requestsFile } from '#actors/requests/settings.js';
-import type { SettingsEnvironment, StorageEnvironment } from '#storage/writes/actors.js';
+import type { SettingsEnvironment, StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';

@@ -15,7 +15,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { evidenceParts, newSigningKeyPem } from '../../fixtures/replicas/chaining-replica.js';

@@ -8,7 +8,7 @@ import { requests } from '#actors/requests/contract.js';
 import { digestOf } from '#identity/secrets.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalRequest } from '#policy/request/request.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { until } from '../../fixtures/postgres/stores.js';

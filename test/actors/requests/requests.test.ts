@@ -13,7 +13,7 @@ import { rolesFile } from '#actors/sessions/settings.js';
 import { isCacheable } from '#identity/auth-cache.js';
 import { digestOf } from '#identity/secrets.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { openPage, signIn } from '../../fixtures/identity/signed-in.js';

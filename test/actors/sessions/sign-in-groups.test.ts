@@ -12,7 +12,7 @@ import { SETTINGS_FILES } from '#apps/server/modules.js';
 import { digestOf } from '#identity/secrets.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { canonicalRequest } from '#policy/request/request.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { userParty } from '#storage/writes/audit-event-kinds.js';
 import { addGroup, ISSUER, outcome, ROOT, redeem } from '../../fixtures/identity/identities.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';

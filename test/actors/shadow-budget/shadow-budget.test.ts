@@ -5,7 +5,7 @@ import { type JobPair, shadowBudget } from '#actors/shadow-budget/contract.js';
 import { pairsOf } from '#actors/shadow-budget/state.js';
 import { type Random, seededRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
-import type { StorageEnvironment } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { matches } from '../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
 

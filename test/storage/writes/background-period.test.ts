@@ -1,7 +1,8 @@
 /** The limit on how rarely a stream actor may catch up while it is idle. */
 import t from 'tap';
 import { actor } from '#runtime/actors/contract.js';
-import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import { matches } from '../../fixtures/match.js';
 
 t.test('a background period that would delay recovery from an outage is rejected', async (t) => {

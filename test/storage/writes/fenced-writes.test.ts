@@ -1,7 +1,8 @@
 /** A stream actor's fenced writes, on both backends. */
 import { actor, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
-import { type StorageEnvironment, streamActor } from '#storage/writes/actors.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { codeOf } from '../../fixtures/postgres/stores.js';
 import { onEachBackend } from '../../fixtures/replicas/each-backend.js';
@@ -22,9 +23,7 @@ function note(unit: OpenUnitOfWork, { id }: { id: string }): boolean {
 
 const notesActor = (environment: StorageEnvironment) =>
   streamActor(notes, environment, () => ({
-    follows: [],
     emptyState: () => undefined,
-    apply: () => undefined,
     reads: {},
     draft: (_state: undefined, unit: OpenUnitOfWork) => unit,
     writes: { plain: note, led: note },

@@ -7,11 +7,12 @@ import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contr
 import { budgetProblems } from '../problems.js';
 import { type Budget, defaultLimit } from '../settings.js';
 import type { UsageRow } from '../state.js';
-import { type BudgetsDraft, resolveSubject } from '../writer.js';
+import { resolveSubject } from '../subjects.js';
+import type { BudgetWriter } from '../writer.js';
 
 /** Idempotent. Throws `budget_unknown`, `limit_already_expired` or `validation_failed`. */
-export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
-  const { unit, known } = draft;
+export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectView {
+  const { unit, known } = writer;
   const { limit, untilMs = null, by } = request;
   const { budget, subject } = resolveSubject(known, request);
   if (untilMs !== null && untilMs <= unit.nowMs) {
@@ -21,7 +22,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
     const detail = 'This budget counts by the ID of an API key, which `halo key list` shows.';
     throw problemError(httpProblems.validation_failed, detail);
   }
-  const row = draft.row(budget.name, subject);
+  const row = writer.row(budget.name, subject);
   const replaced = row.ownLimit(budget);
   const isSame = replaced?.limit === limit && replaced.untilMs === untilMs && !replaced.onlyLowers;
   if (replaced === undefined || !(isSame || request.isInitial)) {
@@ -42,7 +43,7 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
     const override = { limit, untilMs, reason, by: by.id, atMs: unit.nowMs };
     row.setOverride(request.onlyLowers ? { onlyLowers: true, ...override } : override, budget);
   }
-  return draft.use(budget, subject).view();
+  return writer.use(budget, subject).view();
 }
 
 /**
@@ -50,11 +51,11 @@ export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
  * key returns to the limit with which it was created.
  */
 export function removeLimit(
-  draft: BudgetsDraft,
+  writer: BudgetWriter,
   request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
 ): SubjectView {
-  const { budget, subject } = resolveSubject(draft.known, request);
-  const row = draft.row(budget.name, subject);
+  const { budget, subject } = resolveSubject(writer.known, request);
+  const row = writer.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
   const kept = keptByKey(budget, row);
   const isKept =
@@ -62,20 +63,20 @@ export function removeLimit(
     removed.limit === kept?.limit &&
     row.ownLimit(budget)?.onlyLowers === kept.onlyLowers;
   if (removed !== null && !isKept) {
-    draft.unit.evidence.record({
+    writer.unit.evidence.record({
       kind: 'budget.limit-removed',
       by: request.by,
       data: {
         budget: budget.name,
         subject,
         label: budget.keys?.labelOf(subject) ?? null,
-        limit: kept?.limit ?? defaultLimit(budget, subject, draft.unit.nowMs),
+        limit: kept?.limit ?? defaultLimit(budget, subject, writer.unit.nowMs),
         removed,
       },
     });
-    row.setOverride(kept && { ...kept, atMs: draft.unit.nowMs }, budget);
+    row.setOverride(kept && { ...kept, atMs: writer.unit.nowMs }, budget);
   }
-  return draft.use(budget, subject).view();
+  return writer.use(budget, subject).view();
 }
 
 /** Ending a key's temporary override does not also end a lasting reduction. */
@@ -91,12 +92,12 @@ function keptByKey(budget: Budget, row: UsageRow): LimitOverride | undefined {
 
 /** A negative amount reduces slots newest first, never below 0. */
 export function adjustUse(
-  draft: BudgetsDraft,
+  writer: BudgetWriter,
   request: AdjustUsage,
 ): { readonly applied: number; readonly used: number } {
-  const { unit, known } = draft;
+  const { unit, known } = writer;
   const { budget, subject } = resolveSubject(known, request);
-  const use = draft.use(budget, subject);
+  const use = writer.use(budget, subject);
   const before = use.used;
   const applied = Math.min(Math.max(request.amount, -before), Number.MAX_SAFE_INTEGER - before);
   unit.evidence.record({
@@ -114,7 +115,7 @@ export function adjustUse(
   });
   if (applied < 0) use.lower(-applied);
   else use.add(applied, unit.nowMs);
-  draft.history.add(budget, subject, 'adjusted', applied, unit.nowMs);
+  writer.history.add(budget, subject, 'adjusted', applied, unit.nowMs);
   return { applied, used: use.used };
 }
 

@@ -9,7 +9,8 @@ import type { HoldPage, ListHolds, OpenHold, ReleaseAsAdmin } from '../contract.
 import { HOLDERS, holdKey, type StoredHold } from '../hold-rows.js';
 import { releaseHold } from '../holds.js';
 import { budgetProblems } from '../problems.js';
-import { type BudgetsDraft, chargedSubjects, type KnownBudgets } from '../writer.js';
+import { chargedSubjects, type KnownBudgets } from '../subjects.js';
+import type { BudgetWriter } from '../writer.js';
 
 const ROWS_PER_READ = 1_000;
 /** Holds have no index, because it would slow every write. This bounds one request's scan. */
@@ -55,16 +56,16 @@ export async function listHolds(sources: HoldSources, request: ListHolds): Promi
 }
 
 /** Releases the unsettled items. Throws `hold_unknown`. */
-export function releaseAsAdmin(draft: BudgetsDraft, request: ReleaseAsAdmin): OpenHold['items'] {
+export function releaseAsAdmin(writer: BudgetWriter, request: ReleaseAsAdmin): OpenHold['items'] {
   const { gateway, id, reason, by } = request;
-  const { hold } = draft.holds.of(request);
+  const { hold } = writer.holds.of(request);
   if (hold === undefined || request.items.length === 0)
     throw problemError(budgetProblems.hold_unknown);
   const released = hold.items.filter(({ isSettled }) => !isSettled).map((one) => amountOf(one));
-  releaseHold(draft, request);
+  releaseHold(writer, request);
   for (const item of released) {
     const data = { gateway, hold: id, ...item, reason };
-    draft.unit.evidence.record({ kind: 'budget.hold-released', by, data });
+    writer.unit.evidence.record({ kind: 'budget.hold-released', by, data });
   }
   return released;
 }

@@ -1,17 +1,17 @@
 /** Deletes counters of `total` budgets. It never consults the policy, which may lack the budget. */
 import type { PurgeCounters, PurgedCounters } from '../contract.js';
-import type { BudgetsDraft } from '../writer.js';
+import type { BudgetWriter } from '../writer.js';
 
 /** Also returns the last subject examined, so that an idempotent retry gets the same cursor. */
-export function purgeCounters(draft: BudgetsDraft, request: PurgeCounters): PurgedCounters {
+export function purgeCounters(writer: BudgetWriter, request: PurgeCounters): PurgedCounters {
   const { budget, subjects, idleDays, reason, by } = request;
-  const purged = subjects.filter((subject) => draft.row(budget, subject).purge(idleDays));
+  const purged = subjects.filter((subject) => writer.row(budget, subject).purge(idleDays));
   const first = purged[0];
   const last = purged.at(-1);
   const kept = subjects.length - purged.length;
   const result = { purged: purged.length, kept, last: subjects.at(-1) ?? '' };
   if (first === undefined || last === undefined) return result;
-  draft.unit.evidence.record({
+  writer.unit.evidence.record({
     kind: 'budget.purged',
     by,
     data: { budget, idleDays, purged: purged.length, first, last, reason },

@@ -4,7 +4,7 @@ import { teamsFile } from '#policy/files/teams-file.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
-import type { Reads } from '#storage/writes/actors.js';
+import type { Reads } from '#storage/writes/actor-parts.js';
 import type { fleet } from '../contract.js';
 import { fleetProblems } from '../problems.js';
 import { postureFile } from '../settings.js';

@@ -4,7 +4,7 @@ import { budgets } from '#actors/budgets/contract.js';
 import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { definitionOf, isSameCount } from '#actors/budgets/periods.js';
 import { type Budget, budgetsFile, defaultLimit } from '#actors/budgets/settings.js';
-import type { KnownBudgets } from '#actors/budgets/writer.js';
+import type { KnownBudgets } from '#actors/budgets/subjects.js';
 import type { BudgetChange } from '#actors/edits/contract.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { keyLabel } from '#identity/api-keys.js';
