@@ -6,6 +6,7 @@ import { Api, ApiError } from '#cli/api/api.js';
 import type { Outage } from '#cli/api/api-error.js';
 import { withRetries } from '#cli/api/retry.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 type Reply = (response: ServerResponse) => void;
 
@@ -60,7 +61,7 @@ t.test('another write is repeated only if it was not applied', async (t) => {
   t.strictSame(await api.post('/', {}), { ok: true });
   for (const failure of [CUT, PROXY_PAGE, problem('outcome_unknown'), problem('stale')]) {
     const { api, keys } = await inTurn(t, failure);
-    await t.rejects(api.post('/', {}), { message: UNKNOWN });
+    await rejectsWith(t, api.post('/', {}), { message: UNKNOWN });
     t.equal(keys.length, 1);
   }
 });
@@ -68,11 +69,11 @@ t.test('another write is repeated only if it was not applied', async (t) => {
 t.test('a rejection is final, and leaves an earlier attempt in doubt', async (t) => {
   for (const rejection of [problem('role_missing', 403, false), problem('too_many', 429)]) {
     const { api, keys } = await inTurn(t, rejection);
-    await t.rejects(api.put('/', {}), { message: /^(role_missing|too_many)$/ });
+    await rejectsWith(t, api.put('/', {}), { message: /^(role_missing|too_many)$/ });
     t.equal(keys.length, 1);
   }
   const { api } = await inTurn(t, CUT, problem('token_holder_killed', 401, false));
-  await t.rejects(api.put('/', {}), { message: UNKNOWN });
+  await rejectsWith(t, api.put('/', {}), { message: UNKNOWN });
 });
 
 t.test('a repetition leaves the connection of a replica that keeps it open', async (t) => {
@@ -87,7 +88,7 @@ t.test('a repetition leaves the connection of a replica that keeps it open', asy
 
 t.test('a write that gets no response in time has an unknown outcome', async (t) => {
   const { api } = await serve(t, () => SILENT);
-  await t.rejects(api.limitedTo(50).put('/', {}), {
+  await rejectsWith(t, api.limitedTo(50).put('/', {}), {
     message: /^the outcome is unknown.*timed out/,
   });
 });
@@ -104,7 +105,7 @@ t.test('repetitions end after a number of attempts, or at the deadline', async (
       attempts += 1;
       throw new ApiError('failed', { outage });
     };
-    await t.rejects(withRetries(attempt, { effect: 'read', withinMs: 20_000, clock }), {
+    await rejectsWith(t, withRetries(attempt, { effect: 'read', withinMs: 20_000, clock }), {
       message: /^failed$/,
     });
     return attempts;

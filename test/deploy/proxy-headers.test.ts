@@ -98,7 +98,7 @@ t.test('nginx checks every passed header for control characters', async (t) => {
   );
   t.strictSame(unchecked, []);
   const check = /if \(\$halos_bad_headers\) \{\s+return 400;/;
-  t.match(withoutComments('nginx/halos-server.conf'), check);
+  t.ok(check.test(withoutComments('nginx/halos-server.conf')), 'halos-server.conf');
   for (const file of NGINX_FILES.filter((name) => /(?<!gateway)-site/.test(name))) {
     const site = withoutComments(`nginx/${file}`);
     t.ok(check.test(site) || site.includes('include snippets/halos-server.conf;'), file);
@@ -131,14 +131,14 @@ function traefikCheck(file: string): string[] {
   return allIn(list, /- (.*)/g);
 }
 
-function envoyManager(file: string): any {
+function envoyListener(file: string): any {
   const { listeners } = parse(withoutComments(`envoy/${file}`)).static_resources;
   return listeners[0].filter_chains[0].filters[0].typed_config;
 }
 
 /** Envoy passes every header on the route that matches `path`, unless a filter deletes it. */
 function envoyRoute(file: string, path: string): string[] {
-  const { http_filters: filters, route_config: config } = envoyManager(file);
+  const { http_filters: filters, route_config: config } = envoyListener(file);
   const route = config.virtual_hosts[0].routes.find(({ match }: any) =>
     match.safe_regex
       ? new RegExp(`^(${match.safe_regex.regex})$`).test(path)
@@ -153,7 +153,7 @@ function envoyRoute(file: string, path: string): string[] {
 }
 
 function envoyCheck(file: string): string[] {
-  const filter = envoyManager(file).http_filters.find(({ name }: any) => /ext_authz/.test(name));
+  const filter = envoyListener(file).http_filters.find(({ name }: any) => /ext_authz/.test(name));
   const { patterns } = filter.typed_config.allowed_headers;
   return ['authorization', ...patterns.map(({ exact }: any) => exact)];
 }

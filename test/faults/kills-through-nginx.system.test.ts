@@ -18,7 +18,7 @@ import { POLICY } from './play.js';
 import { type Replica, Site } from './site.js';
 
 const KILLS = 20;
-/** The kills then span both restarts of a rolling one. */
+/** Ten kills then span a replica's drain and its start. */
 const BETWEEN_KILLS_MS = 300;
 /** A replica that is cut off keeps its last report for 25 s, and so delays a confirmation. */
 const TIMEOUT = '60s';
@@ -46,35 +46,39 @@ async function checkKills(t: Test, site: Site): Promise<void> {
     (await first.server.admin('GET', '/api/v1/gateways')).json.items[0].processes;
   await eventually(async () => (await processes())?.length === 2, WITHIN_MS, 'two processes');
 
-  async function killMany(t: Test, prefix: string): Promise<void> {
-    const names = Array.from({ length: KILLS }, (_, at) => `${prefix}-${at}`);
-    const results = names.map(async (name, at) => {
+  let issued = 0;
+  /** Starts kills at short intervals, and resolves when all commands have ended. */
+  function killSome(count: number) {
+    const kills = Array.from({ length: count }, async (_, at) => {
       await pause(at * BETWEEN_KILLS_MS);
-      const kill = ['kill', 'agent', name, '--reason', 'r', '--wait', '--timeout', TIMEOUT];
+      issued += 1;
+      const kill = ['kill', 'agent', `a${issued}`, '--reason', 'r', '--wait', '--timeout', TIMEOUT];
       return runInProcess(runHalo, [...kill, '--url', url, '--token-file', tokenFile]);
     });
-    const failed = (await Promise.all(results)).filter(
+    return Promise.all(kills);
+  }
+
+  async function checkAll(t: Test, results: Awaited<ReturnType<typeof killSome>>): Promise<void> {
+    const failed = results.filter(
       ({ exitCode, out }) => exitCode !== 0 || !/^known +by every connected gateway$/m.test(out),
     );
-    t.strictSame(failed, [], 'all are confirmed');
+    t.strictSame(failed, [], `${results.length} are confirmed`);
     const { entries } = (await first.server.admin('GET', '/api/v1/kill-list')).json;
-    const stored = new Set(entries.map((entry: { id: string }) => entry.id));
-    t.strictSame(
-      names.filter((name) => !stored.has(name)),
-      [],
-      'all are stored',
-    );
+    t.equal(entries.length, issued, 'all are stored');
   }
 
   await t.test('during a rolling restart', async (t) => {
-    const restarting = first.replace('SIGTERM').then(() => second.replace('SIGTERM'));
-    await killMany(t, 'restart');
-    await restarting;
+    const results = [];
+    for (const replica of site.replicas) {
+      const [some] = await Promise.all([killSome(KILLS / 2), replica.replace('SIGTERM')]);
+      results.push(...some);
+    }
+    await checkAll(t, results);
   });
 
   await t.test('with one replica cut from its database', async (t) => {
     second.proxy.refuse();
-    await killMany(t, 'cut');
+    await checkAll(t, await killSome(KILLS));
     t.equal((await second.server.call('GET', '/readyz')).status, 503);
     second.proxy.heal();
     await site.ready(WITHIN_MS);

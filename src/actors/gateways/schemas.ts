@@ -35,7 +35,7 @@ export const gateway = fields({
   sharedWithoutIdentityAt: optional(
     time(
       'When a connection without a process identity last shared the token with another, if that ' +
-        'was in the last two hours. Such a connection can be cut off without delaying a confirmation.',
+        'was in the last two hours. Kills do not await such a connection once it is cut off.',
     ),
   ),
 });

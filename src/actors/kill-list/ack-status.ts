@@ -48,11 +48,14 @@ export interface AckStatus {
   readonly sharedWithoutIdentity?: readonly NamedGateway[];
 }
 
-/** What to tell the user about the gateways in `AckStatus.sharedWithoutIdentity`. */
-export const SHARED_TOKEN_ADVICE = [
-  'If one of them is cut off, Halos cannot tell that it lacks the kill.',
-  'Likely causes: an older gateway, or a proxy that drops the Halo-Process header.',
-] as const;
+/** The sentences for the gateways in `AckStatus.sharedWithoutIdentity`, which `names` lists. */
+export function sharedTokenWarning(names: string): string[] {
+  return [
+    `Connections without a process identity share the token of ${names}.`,
+    'If one of them is cut off, Halos cannot tell that it lacks the kill.',
+    'Likely causes: an older gateway, or a proxy that drops the Halo-Process header.',
+  ];
+}
 
 /** Compares with the kill's own `version`, because later changes of the list do not matter. */
 export function ackStatusOf(gateways: readonly ListedGateway[], version: number): AckStatus {

@@ -1,5 +1,5 @@
 /** The lines that `halo kill --wait` adds to its output. */
-import { type AckStatus, SHARED_TOKEN_ADVICE, shortId } from './ack-status.js';
+import { type AckStatus, sharedTokenWarning, shortId } from './ack-status.js';
 
 /** `--json` lists all of them. */
 const NAMED_MAX = 10;
@@ -48,6 +48,5 @@ function sharedTokenLines({ sharedWithoutIdentity: all = [] }: AckStatus): strin
   if (all.length === 0) return [];
   const names = all.slice(0, NAMED_MAX).map(({ name }) => name);
   if (all.length > names.length) names.push(`and ${all.length - names.length} more`);
-  const lead = `Connections without a process identity share the token of ${names.join(', ')}.`;
-  return [lead, ...SHARED_TOKEN_ADVICE];
+  return sharedTokenWarning(names.join(', '));
 }

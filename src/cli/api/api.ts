@@ -48,8 +48,8 @@ interface ApiRequest {
 }
 
 /**
- * A command's client of the HTTP API. Its methods reject with `ApiError`. They repeat a request that
- * an unready replica has failed, as far as that is safe (`retry.ts`). Each write has a new
+ * A command's client of the HTTP API. Its methods reject with `ApiError`. They repeat a request
+ * that an unready replica has failed, as far as that is safe (`retry.ts`). Each write has a new
  * `Idempotency-Key`, which its repetitions share.
  */
 export class Api {

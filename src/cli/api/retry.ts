@@ -6,15 +6,21 @@ import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { ApiError } from './api-error.js';
 
-/** A balancer that picks one of two replicas at random misses the ready one once in 4,096 requests. */
+/**
+ * A balancer that picks one of two replicas at random misses the ready one once in 4,096 requests.
+ */
 const ATTEMPTS_MAX = 12;
-/** A refused connection usually means that no server runs there, which users should hear quickly. */
+/**
+ * A refused connection usually means that no server runs there, which users should hear quickly.
+ */
 const REFUSED_ATTEMPTS_MAX = 3;
 /** The pauses before the first repetitions. The last one applies from then on: 2 s in all. */
 const PAUSES_MS = [0, 50, 100, 200];
 
 export interface RetryOptions {
-  /** A read can always be repeated, an idempotent write has one effect, and a write can have two. */
+  /**
+   * A read can always be repeated, an idempotent write has one effect, and a write can have two.
+   */
   readonly effect: 'read' | 'idempotent write' | 'write';
   /** No attempt starts later than this after the first. */
   readonly withinMs: number;

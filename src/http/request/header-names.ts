@@ -1,7 +1,7 @@
 /**
- * The request headers that the server reads. Code cannot read any other, because the bundled proxies
- * pass only the headers that they list. After you add a name, `test/deploy/proxy-headers.test.ts`
- * fails until you have decided what each proxy does with it.
+ * The request headers that the server reads. Code cannot read any other, because the bundled
+ * proxies pass only the headers that they list. After you add a name,
+ * `test/deploy/proxy-headers.test.ts` fails until you have decided what each proxy does with it.
  */
 export const REQUEST_HEADERS = [
   'accept',

@@ -5,6 +5,7 @@ import { ackStatusOf, isFullyAcknowledged } from '#actors/kill-list/ack-status.j
 import { ackStatusFacts } from '#actors/kill-list/wait-output.js';
 import { type Api, ApiError } from '#cli/api/api.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { rejectsWith } from '../../fixtures/match.js';
 
 const KILL = { epoch: 'e', version: 8 };
 const TIME = '2026-01-31T12:00:00.000Z';
@@ -46,11 +47,13 @@ t.test('failed polls do not end the wait', async (t) => {
 t.test('a wait that ends without a result reports that the kill is stored', async (t) => {
   const message = /^the kill is stored, but it is unknown whether the gateways have it: /;
   // The only successful poll came too early to include a gateway that had just connected.
-  await t.rejects(
+  await rejectsWith(
+    t,
     wait((nowMs) => (nowMs === 0 ? edge() : OUTAGE)),
     { message },
   );
-  await t.rejects(
+  await rejectsWith(
+    t,
     wait((nowMs) => (nowMs === 0 ? new ApiError('Unknown token') : edge())),
     { message },
   );

@@ -1,7 +1,8 @@
 /**
  * Every kind of credential against every way to end it, on two replicas, in an outage and after a
- * restore. Each cell is a promise of the manual: see "Kill a user" in incident-response.md, "Effects
- * of deprovisioning" in sso.md, the secrets in service.md, and "What a restore repeats" in backup.md.
+ * restore. Each cell is a promise of the manual: see "Kill a user" in incident-response.md,
+ * "Effects of deprovisioning" in sso.md, the secrets in service.md, and "What a restore repeats" in
+ * backup.md.
  */
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,14 +24,13 @@ import {
   type Credential,
   credentialsOf,
   HOME,
+  type Kind,
   tokenOf,
   WHY,
   WITHIN_MS,
   writeTokens,
 } from './fixtures/credentials.js';
 
-type Credentials = Awaited<ReturnType<typeof credentialsOf>>;
-type Kind = keyof Credentials;
 type Outcome = 'allowed' | 'rejected';
 /** The outcome while the block lasts, and after it has been lifted. */
 type Effect = readonly [Outcome, Outcome];
@@ -117,8 +117,10 @@ const agents = agentSite(directory, {
 const options = [
   ...agents.options.filter((word) => word !== '--public-url' && word !== PUBLIC_URL),
   ...provider.serverOptions(directory),
-  ...['--scim-token-file', scimTokenFile],
-  ...['--cookie-domain', 'example.com'],
+  '--scim-token-file',
+  scimTokenFile,
+  '--cookie-domain',
+  'example.com',
 ];
 let [a, b] = await Promise.all([
   site.add(options),
@@ -198,7 +200,8 @@ let backupTime = '';
 t.test('at first, every credential works', async (t) => {
   await check(t, b, () => 'allowed');
   // A replica stores the first use of a gateway token in the background.
-  const firstUses = `SELECT 1 FROM halo_journal WHERE stream = 'gateways' AND body::text ~ '"used"'`;
+  const firstUses = `SELECT 1 FROM halo_journal
+    WHERE stream = 'gateways' AND body::text ~ '"used"'`;
   const areStored = async () => (await site.database.sql(firstUses)).length > 2 * USERS.length;
   await eventually(areStored, WITHIN_MS, 'the first uses');
   const [now] = await site.database.sql('SELECT clock_timestamp()::text AS time');

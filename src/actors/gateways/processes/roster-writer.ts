@@ -15,8 +15,8 @@ const WRITE_MS = 1_000;
 /** How often to look for connections on replicas of release 1.4. */
 const OLDER_CHECK_MS = 5_000;
 /**
- * How often to look for shared tokens. Two checks in a row must agree, and they are far enough apart
- * that the connection which a client has left on a crashed replica counts in only one.
+ * How often to look for shared tokens. Two checks in a row must agree, and they are far enough
+ * apart that the connection which a client has left on a crashed replica counts in only one.
  */
 const SHARING_CHECK_MS = ACK_TTL_MS + 5_000;
 /** The lines of about 500 processes: a few milliseconds on the thread of the kill list. */
@@ -118,7 +118,9 @@ export class RosterWriter {
     this.onOlder = onOlder;
   }
 
-  /** Stores that a token is shared, which no longer shows once all but one connection are cut off. */
+  /**
+   * Stores that a token is shared, which no longer shows once all but one connection are cut off.
+   */
   private async writeSharing(epoch: string, nowMs: number): Promise<void> {
     if (nowMs < this.checkSharingAtMs) return;
     const unidentified = this.connections.withoutIdentity(epoch);

@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import {
   ackStatusOf,
   isFullyAcknowledged,
-  SHARED_TOKEN_ADVICE,
+  sharedTokenWarning,
   shortId,
 } from '#actors/kill-list/ack-status.js';
 import { withQuery } from '../../api/client.js';
@@ -42,6 +42,7 @@ function AcknowledgmentSummary({
 }): VNode {
   const status = ackStatusOf(gateways, version);
   const { connected, laggards, notConnected, awaitedProcesses: awaited = [] } = status;
+  const current = connected - laggards.length;
   const noun = awaited.length === 1 ? 'process' : 'processes';
   return (
     <div class="stack tight" role="status">
@@ -54,7 +55,7 @@ function AcknowledgmentSummary({
       {laggards.length > 0 && (
         <Notice
           tone="warning"
-          title={`Acknowledged by ${connected - laggards.length} of ${connected} connected gateways`}
+          title={`Acknowledged by ${current} of ${connected} connected gateways`}
         >
           Waiting for {names(laggards)}.
         </Notice>
@@ -76,11 +77,8 @@ function AcknowledgmentSummary({
         </Notice>
       )}
       {status.sharedWithoutIdentity && (
-        <Notice
-          tone="warning"
-          title={`Connections without a process identity share the token of ${names(status.sharedWithoutIdentity)}`}
-        >
-          {SHARED_TOKEN_ADVICE.join(' ')}
+        <Notice tone="warning" title="This confirmation may be incomplete">
+          {sharedTokenWarning(names(status.sharedWithoutIdentity)).join(' ')}
         </Notice>
       )}
       {notConnected.length > 0 && (
