@@ -1,6 +1,5 @@
 /** Tells a device why it is killed, where the gateways' `showKillReasons` allows that. */
 import { RESOURCE_KINDS } from '#client/catalog.js';
-import type { RouteCaller } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import { devices } from '../devices/contract.js';
@@ -9,16 +8,17 @@ import { catalogs } from './contract.js';
 
 const IN_ERROR = /^([a-z0-9-]+)\/(.+) is on the kill list\.$/s;
 
-/** For a promise's `catch`: rethrows the error, with the reason if a kill caused it. */
-export function withKillReason(caller: RouteCaller, ask: Ask): (error: unknown) => Promise<never> {
+/** For a promise's `catch`: rethrows a device's error, with the reason if a kill caused it. */
+export function withKillReason(
+  credentialDigest: string,
+  ask: Ask,
+): (error: unknown) => Promise<never> {
   return async (error) => {
-    if (!(error instanceof CodedError) || caller.kind !== 'device') throw error;
+    if (!(error instanceof CodedError)) throw error;
     const { code, message, about } = error;
     if (code !== 'device_killed' && code !== 'agent_killed') throw error;
     const targets =
-      code === 'agent_killed'
-        ? targetsIn(message)
-        : ask(devices).killTargets(caller.credentialDigest);
+      code === 'agent_killed' ? targetsIn(message) : ask(devices).killTargets(credentialDigest);
     const reason = await reasonOf(targets, ask);
     if (reason === undefined) throw error;
     throw new CodedError(code, `${message} ${reason}`, about === undefined ? {} : { about });

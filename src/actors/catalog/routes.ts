@@ -5,7 +5,6 @@ import { PROCESS_HEADER, parseProcessHeader } from '#client/process/process-head
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
-import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/views/requester.js';
 import { catalogs, type NoteStatus, type Publish } from './contract.js';
 import {
@@ -36,7 +35,7 @@ const publishCatalog = defineRoute({
   handle: async (call, { ask }) => {
     const { caller, body } = call;
     const identity = parseProcessHeader(call.header(PROCESS_HEADER));
-    const { id } = await requesterOf(caller, ask);
+    const { id } = requesterOf(caller);
     await ask(catalogs).publish({
       gateway: id,
       identity,
@@ -61,7 +60,7 @@ const reportSettings = defineRoute({
   },
   answers: [{ status: 200, description: 'Any change is recorded.', body: fields({}) }],
   handle: async ({ caller, body: { settings, commit } }, { ask }) => {
-    const { id } = await requesterOf(caller, ask);
+    const { id } = requesterOf(caller);
     await ask(catalogs).noteSettings({ gateway: id, settings, commit });
     return { status: 200, body: {} };
   },
@@ -80,9 +79,7 @@ const getCatalog = defineRoute({
       body: fields({ items: array(catalog) }),
     },
   ],
-  problems: [...DEVICE_REJECTIONS],
   handle: async ({ caller }, { ask }) => {
-    await requesterOf(caller, ask);
     const all = await ask(catalogs).list();
     // `problem` can contain paths on the gateway's host, so only operators see it.
     const isOperator =
@@ -104,7 +101,7 @@ const reportStatus = defineRoute({
   answers: [{ status: 200, description: 'It is stored.', body: fields({}) }],
   handle: async (call, { ask }) => {
     const identity = parseProcessHeader(call.header(PROCESS_HEADER));
-    const { id: gateway } = await requesterOf(call.caller, ask);
+    const { id: gateway } = requesterOf(call.caller);
     const rejected = call.body.rejected.map(({ lastAt, ...feature }) => ({
       lastAtMs: Date.parse(lastAt),
       ...feature,

@@ -10,7 +10,6 @@ import {
 } from '#http/routes/route.js';
 import { fields, textLike, userName } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
-import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/views/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import { CALLBACK_PATH, PAGE_PATH } from './connect-flow.js';
@@ -37,9 +36,8 @@ const listConnections = defineRoute({
       body: fields({ items: array(connection) }),
     },
   ],
-  problems: [...DEVICE_REJECTIONS],
-  handle: async ({ caller }, { ask, connections }) => {
-    const requester = await requesterOf(caller, ask);
+  handle: async ({ caller }, { connections }) => {
+    const requester = requesterOf(caller);
     const user = requester.type === 'device' ? requester.user : requester.id;
     return { status: 200, view: { items: await connections.flow.list(user) } };
   },

@@ -17,7 +17,6 @@ import { ARGUMENTS_BYTES_MAX, checkedArguments } from '#policy/request/arguments
 import { canonicalRequest } from '#policy/request/request.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
-import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/views/requester.js';
 import { settle } from './approval-flow.js';
 import { type ApprovalView, decisions, type Settled, type WaitingApproval } from './contract.js';
@@ -100,7 +99,6 @@ const makeDecision = defineRoute({
   ],
   problems: [
     decisionProblems.principal_not_own,
-    ...DEVICE_REJECTIONS,
     httpProblems.evidence_too_large,
     httpProblems.evidence_invalid,
   ],
@@ -112,7 +110,7 @@ const makeDecision = defineRoute({
       throw fieldProblem('body', '/mandate', 'must be omitted when approval is sent');
     }
     const hasAgent = credential !== undefined || audience !== undefined;
-    const caller = await requesterOf(call.caller, ask);
+    const caller = requesterOf(call.caller);
     const gatewayToken = call.caller.kind === 'gateway' ? call.caller.tokenDigest : undefined;
     const idempotency = call.idempotency(principalOf(caller));
     const decided = await decide(ask, {
@@ -156,9 +154,9 @@ const getDecision = defineRoute({
       body: fields({ decision: DECISIONS, approval: optional(approvalStatus) }),
     },
   ],
-  problems: [decisionProblems.decision_unknown, ...DEVICE_REJECTIONS],
+  problems: [decisionProblems.decision_unknown],
   handle: async (call, { ask }) => {
-    const { type, id } = await requesterOf(call.caller, ask);
+    const { type, id } = requesterOf(call.caller);
     const { ref } = call.path;
     const own = isAdministrator({ type, id }) ? {} : { caller: { type, id } };
     const found = await ask(decisions).get({ ref, ...own });

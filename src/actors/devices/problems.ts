@@ -103,7 +103,7 @@ export const deviceProblems = problems({
   },
 });
 
-/** The errors of any route that authenticates a device. */
+/** The errors of a device's authentication. The route table adds them to each route. */
 export const DEVICE_REJECTIONS = [
   deviceProblems.device_unknown,
   deviceProblems.device_revoked,

@@ -147,6 +147,8 @@ const rotateDevice = defineRoute({
   method: 'POST',
   path: '/api/v1/devices/{id}/rotate',
   callers: ['device', 'admin'],
+  // A killed device may still rotate, and the write checks the credential again under its lock.
+  verifiesDeviceCredential: true,
   pathParameters: byId,
   body: {
     struct: fields({
@@ -203,7 +205,10 @@ const rotateDevice = defineRoute({
 
 /** The path's ID can scope a device's idempotency key: the actor checks that it is its own ID. */
 function rotationCaller(caller: RouteCaller, id: string): { caller: Caller; principal: string } {
-  if (caller.kind === 'device') return { caller, principal: `device:${id}` };
+  if (caller.kind === 'unverified-device') {
+    const { credentialDigest } = caller;
+    return { caller: { kind: 'device', credentialDigest }, principal: `device:${id}` };
+  }
   const by = administrator(caller);
   return { caller: { kind: 'admin', by }, principal: principalOf(by) };
 }

@@ -36,7 +36,7 @@ const reportFinding = defineRoute({
     },
   ],
   handle: async ({ body, caller }, { ask, findingIds }) => {
-    const { id } = await requesterOf(caller, ask);
+    const { id } = requesterOf(caller);
     const report = { ...body, user: body.user && canonicalUser(body.user) };
     const { digest: _, ...kept } = report;
     const noted = { ...kept, ids: findingIds(report), by: { type: 'gateway', id } };

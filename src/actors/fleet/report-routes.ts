@@ -6,7 +6,7 @@ import { fields, instant, instantMs, jsonObject, name } from '#http/schema/schem
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf, verifyDevice } from '../devices/views/requester.js';
 import {
   DEVICE_REPORTER,
   fleet,
@@ -41,7 +41,9 @@ async function reporterOf(caller: RouteCaller, ask: Ask): Promise<string> {
   if (caller.kind === 'agent') {
     return `agent:${caller.name}${caller.user === undefined ? '' : `/${caller.user}`}`;
   }
-  const { type, id } = await requesterOf(caller, ask);
+  const { type, id } = requesterOf(
+    caller.kind === 'unverified-device' ? await verifyDevice(caller.credentialDigest, ask) : caller,
+  );
   return `${type}:${id}`;
 }
 
@@ -62,6 +64,8 @@ const putReport = defineRoute({
   method: 'POST',
   path: '/api/v1/fleet/reports',
   callers: ['device', 'gateway', 'agent'],
+  // Devices are verified after the pacer, so that a group of reports shares one catch-up read.
+  verifiesDeviceCredential: true,
   isReceipt: true,
   agentAudience: REPORTS_AUDIENCE,
   isFrequent: true,

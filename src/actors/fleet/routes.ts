@@ -9,10 +9,8 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
-import { withKillReason } from '../catalog/kill-reasons.js';
-import { DEVICE_REJECTIONS, deviceProblems } from '../devices/problems.js';
+import { deviceProblems } from '../devices/problems.js';
 import { deviceSearch } from '../devices/schemas.js';
-import { requesterOf } from '../devices/views/requester.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';
 import { fleetReportRoutes } from './report-routes.js';
 import {
@@ -140,6 +138,7 @@ const getDevicePosture = defineRoute({
   method: 'GET',
   path: '/api/v1/devices/{id}/posture',
   callers: ['gateway', 'device', 'session', 'viewer'],
+  showsKillReason: true,
   isFrequent: true,
   pathParameters: fields({ id: name('The device ID.') }),
   answers: [
@@ -149,12 +148,11 @@ const getDevicePosture = defineRoute({
       body: devicePosture,
     },
   ],
-  problems: [deviceProblems.device_not_found, ...DEVICE_REJECTIONS],
+  problems: [deviceProblems.device_not_found],
   handle: async ({ caller, path: { id } }, context) => {
     const { ask } = context;
-    if (caller.kind === 'device') {
-      const device = await requesterOf(caller, ask).catch(withKillReason(caller, ask));
-      if (device.id !== id) throw problemError(deviceProblems.device_not_found);
+    if (caller.kind === 'device' && caller.id !== id) {
+      throw problemError(deviceProblems.device_not_found);
     }
     const isOwner = caller.kind === 'person' && !mayActAs(caller.roles, 'viewer');
     const query = ask(fleet).devicePosture(isOwner ? { id, ofUser: caller.user } : { id });

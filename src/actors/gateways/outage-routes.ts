@@ -54,7 +54,7 @@ export const reportOutage: Route = defineRoute({
     },
   ],
   handle: async ({ caller, body }, { ask }) => {
-    const { id: gateway } = await requesterOf(caller, ask);
+    const { id: gateway } = requesterOf(caller);
     const idempotency = {
       principal: `gateway:${gateway}`,
       call: `outage ${body.id}`,

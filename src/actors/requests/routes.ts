@@ -24,7 +24,6 @@ import { fieldProblem } from '#http/schema/validation.js';
 import { mayActAs, type Role } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
-import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/views/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import type { CountEnded } from '../directory/receipt.js';
@@ -84,10 +83,9 @@ const createRequest = defineRoute({
     requestProblems.request_pending,
     requestProblems.requests_awaited,
     directoryProblems.user_inactive,
-    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask }) => {
-    const requester = await resolveRequester(call, ask);
+    const requester = resolveRequester(call);
     const { user: specified, seconds, ...what } = call.body;
     if (requester.user !== undefined && specified !== undefined && specified !== requester.user) {
       throw fieldProblem(
@@ -150,12 +148,11 @@ const listRequests = (details: RequestDetails): Route =>
         }),
       },
     ],
-    problems: DEVICE_REJECTIONS,
     caching: 'private-entity-tag',
     handle: async (call, { ask }) => {
       const { limit, after = '' } = pages.parse(call.query);
       const { status, kind, user: specified } = call.query;
-      const requester = await resolveRequester(call, ask);
+      const requester = resolveRequester(call);
       const only = requester.onlyUser('viewer');
       const user = only ?? specified;
       const isOthers = only !== undefined && specified !== undefined && specified !== only;
@@ -195,9 +192,9 @@ const getRequest = (details: RequestDetails): Route =>
         body: fields({ ...accessRequest.schema, ...details.fields }),
       },
     ],
-    problems: [requestProblems.request_unknown, ...DEVICE_REJECTIONS],
+    problems: [requestProblems.request_unknown],
     handle: async (call, { ask }) => {
-      const { user, onlyUser } = await resolveRequester(call, ask);
+      const { user, onlyUser } = resolveRequester(call);
       const ofUser = onlyUser('viewer');
       const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
       const request = await ask(requests).get(lookup);
@@ -236,7 +233,7 @@ function decideRoute(word: keyof typeof DECIDING): Route {
         : []),
     ],
     handle: async (call, { ask }) => {
-      const { as } = await resolveRequester(call, ask);
+      const { as } = resolveRequester(call);
       const input = {
         ...call.path,
         ...call.body,
@@ -276,7 +273,7 @@ const grantException = defineRoute({
   ],
   handle: async (call, { ask }) => {
     const { rule: item, user, reason, seconds } = call.body;
-    const { as } = await resolveRequester(call, ask);
+    const { as } = resolveRequester(call);
     const terms = { item, user, reason, ...(seconds && { seconds }) };
     const { request, ref } = await ask(requests).grantException({
       ...terms,
@@ -296,9 +293,9 @@ const endRequest = defineRoute({
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },
   answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, requestProblems.not_in_force, ...DEVICE_REJECTIONS],
+  problems: [requestProblems.request_unknown, requestProblems.not_in_force],
   handle: async (call, { ask }) => {
-    const { as, user, onlyUser } = await resolveRequester(call, ask);
+    const { as, user, onlyUser } = resolveRequester(call);
     const ofUser = onlyUser('approver');
     const ended = await ask(requests).end({
       ...call.path,
@@ -331,11 +328,10 @@ interface Requester {
   readonly onlyUser: (role: Role) => string | undefined;
 }
 
-export async function resolveRequester(
+export function resolveRequester(
   call: Pick<RouteInput<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
-  ask: Ask,
-): Promise<Requester> {
-  const party = await requesterOf(call.caller, ask);
+): Requester {
+  const party = requesterOf(call.caller);
   const by = { type: party.type, id: party.id };
   const user = party.type === 'device' ? party.user : party.type === 'user' ? party.id : undefined;
   const idempotency = call.idempotency(principalOf(by));

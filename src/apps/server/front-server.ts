@@ -9,7 +9,6 @@ import { agentAuthenticator } from '#actors/agents/http/bearer.js';
 import { calls } from '#actors/calls/contract.js';
 import { DeviceCredentials } from '#actors/devices/authentication.js';
 import { devices } from '#actors/devices/contract.js';
-import { deviceProblems } from '#actors/devices/problems.js';
 import { scimRoutes } from '#actors/directory/scim/http/routes.js';
 import { TokenHolders } from '#actors/directory/token-holders.js';
 import { COMPLIANT_DEVICE_PATHS } from '#actors/fleet/authentication-route.js';
@@ -24,7 +23,6 @@ import { sessions } from '#actors/sessions/contract.js';
 import { sessionProblems } from '#actors/sessions/problems.js';
 import {
   adminAuthenticator,
-  deviceAuthenticator,
   scimAuthenticator,
   usageAuthenticator,
 } from '#http/callers/authenticators.js';
@@ -54,6 +52,7 @@ import type { Route } from '#http/routes/route.js';
 import { RouteServer } from '#http/routes/route-server.js';
 import type { ForgetCredentials } from '#identity/auth-cache.js';
 import { errorReporter } from './admissions/error-reports.js';
+import { deviceAuthenticator } from './device-authenticator.js';
 import { createModuleServices, type ModuleServices } from './module-services.js';
 import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
@@ -299,7 +298,7 @@ export class FrontServer {
         scim: scimAuthenticator(() => this.directoryTokens),
         usage: usageAuthenticator((token) => services.ask(calls).admitExport(token)),
         agent: agentAuthenticator(this.modules.agentTokens),
-        device: deviceAuthenticator(deviceProblems.device_unknown),
+        device: deviceAuthenticator(services.ask),
         gateway: new GatewayCallers((digest, sink) =>
           services.ask(gateways).authenticate(digest, sink),
         ),

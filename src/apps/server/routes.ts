@@ -32,6 +32,7 @@ import { explain } from '#actors/decisions/summaries/explain.js';
 import { deviceAuthentication } from '#actors/devices/authentication-route.js';
 import { enrollmentRoutes } from '#actors/devices/enrollment-routes.js';
 import { deviceNameRoute } from '#actors/devices/name-route.js';
+import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import {
   countEndedDevices,
   deviceRoutes,
@@ -181,7 +182,12 @@ export const ROUTES: readonly Route[] = [
   ...activePolicyRoutes,
   ...userListRoutes,
   ...operationRoutes,
-].map((route) => withAgentProblems(withSessionProblems(route)));
+].map((route) => withAgentProblems(withDeviceProblems(withSessionProblems(route))));
+
+function withDeviceProblems(route: Route): Route {
+  if (!route.callers.includes('device') || route.verifiesDeviceCredential) return route;
+  return { ...route, problems: [...route.problems, ...DEVICE_REJECTIONS] };
+}
 
 function withAgentProblems(route: Route): Route {
   if (!route.callers.includes('agent')) return route;

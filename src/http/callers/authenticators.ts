@@ -1,7 +1,5 @@
 /** Bearer authentication: one authenticator per caller kind, tried in the order a route lists. */
 
-import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
-import type { Problem } from '#runtime/problem.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import type { Route, RouteCaller } from '../routes/route.js';
@@ -68,17 +66,6 @@ export function scimAuthenticator(tokens: () => AdminTokens): BearerAuthenticato
       if (token === undefined) throw new TokenUnknown('scim');
       requireRole([token.role ?? 'admin'], method === 'GET' ? 'viewer' : 'admin');
       return { kind: 'scim', name: token.name };
-    },
-  };
-}
-
-/** Checks only the format of a device credential: the handler's actor call verifies it. */
-export function deviceAuthenticator(malformed: Problem): BearerAuthenticator {
-  return {
-    authenticate: (credential) => {
-      if (!credential.startsWith('halo_device_')) return undefined;
-      if (!isWellFormedSecret(credential, 'device')) throw new HttpProblem(malformed);
-      return { kind: 'device', credentialDigest: digestOf(credential) };
     },
   };
 }

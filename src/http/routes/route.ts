@@ -28,8 +28,9 @@ import type { Dialect } from './dialect.js';
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 /**
- * The authenticated caller. The handler's actor call verifies a device credential. A gateway token
- * is already verified, unless `tokenDigest` is set: see `Route.verifiesGatewayToken`.
+ * The caller, which is authenticated before the handler runs. The two exceptions need a route's
+ * consent: an `unverified-device` (`Route.verifiesDeviceCredential`), and a gateway that has a
+ * `tokenDigest` (`Route.verifiesGatewayToken`).
  */
 export type RouteCaller =
   | { readonly kind: 'none' }
@@ -38,7 +39,8 @@ export type RouteCaller =
   | { readonly kind: 'agent'; readonly name: string; readonly user: string | undefined }
   | { readonly kind: 'usage'; readonly device: string }
   | { readonly kind: 'scim'; readonly name: string }
-  | { readonly kind: 'device'; readonly credentialDigest: string }
+  | DeviceCaller
+  | { readonly kind: 'unverified-device'; readonly credentialDigest: string }
   | { readonly kind: 'gateway'; readonly id: string; readonly tokenDigest?: string };
 
 /** A signed-in user, authenticated before the handler runs. */
@@ -51,7 +53,15 @@ export interface UserCaller {
   readonly temporary?: TemporaryRoles;
 }
 
-/** A request that has passed every check that needs no actor. */
+/** An enrolled device that is neither revoked nor killed. It acts for its user. */
+export interface DeviceCaller {
+  readonly kind: 'device';
+  readonly id: string;
+  readonly user: string;
+  readonly credentialDigest: string;
+}
+
+/** A request that has passed authentication and validation. */
 export interface RouteInput<Path, Query, Body> {
   readonly path: Path;
   readonly query: Query;
@@ -147,6 +157,13 @@ export interface Route {
    * `token_unknown`. A cached gateway then needs no separate lookup.
    */
   readonly verifiesGatewayToken?: boolean;
+  /**
+   * The handler gets an `unverified-device`, and must have an actor verify its `credentialDigest`
+   * before anything else happens. The route lists the errors of that check itself.
+   */
+  readonly verifiesDeviceCredential?: true;
+  /** A killed device's error includes the kill's reason, if the gateways' settings allow that. */
+  readonly showsKillReason?: true;
   /** Every result has its audit `ref`, so the handler's writes need not be watched for one. */
   readonly returnsRef?: boolean;
   /** The response grants nothing, so it is sent however long ago the token was verified. */

@@ -5,8 +5,6 @@ import { fields, listOf, name, opaque, userName } from '#http/schema/schema.js';
 import type { View } from '#http/schema/view.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
 import { decisionProblems } from '../../decisions/problems.js';
-import { DEVICE_REJECTIONS } from '../../devices/problems.js';
-import { requesterOf } from '../../devices/views/requester.js';
 import { type Claims, userOf, words } from '../claims.js';
 import { agents } from '../contract.js';
 import { agentProblems } from '../problems.js';
@@ -26,6 +24,7 @@ const issueCredential = defineRoute({
   method: 'POST',
   path: '/api/v1/agent-credentials',
   callers: ['session', 'device'],
+  showsKillReason: true,
   body: {
     struct: fields({
       agent: name('An agent with a `personal` entry in `workloads.yaml`.'),
@@ -44,19 +43,22 @@ const issueCredential = defineRoute({
     agentProblems.exchange_rejected,
     agentProblems.invalid_scope,
     agentProblems.invalid_target,
-    ...DEVICE_REJECTIONS,
   ],
   handle: async ({ body, caller }, { ask, agentTokens }) => {
-    const explain = withKillReason(caller, ask);
-    const root =
-      caller.kind === 'person'
-        ? ({ type: 'session', id: caller.session } as const)
-        : ({ type: 'device', id: (await requesterOf(caller, ask).catch(explain)).id } as const);
-    const wanted = { audiences: [...new Set(body.audiences)], scope: words(body.scope) };
-    return {
-      status: 201,
-      body: await agentTokens.issuePersonal({ agent: body.agent, root, ...wanted }).catch(explain),
+    const wanted = {
+      agent: body.agent,
+      audiences: [...new Set(body.audiences)],
+      scope: words(body.scope),
     };
+    if (caller.kind === 'person') {
+      const root = { type: 'session', id: caller.session } as const;
+      return { status: 201, body: await agentTokens.issuePersonal({ root, ...wanted }) };
+    }
+    if (caller.kind !== 'device') throw new Error('only a user or a device has personal agents');
+    const issued = await agentTokens
+      .issuePersonal({ root: { type: 'device', id: caller.id }, ...wanted })
+      .catch(withKillReason(caller.credentialDigest, ask));
+    return { status: 201, body: issued };
   },
 });
 

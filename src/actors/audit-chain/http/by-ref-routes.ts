@@ -6,7 +6,6 @@ import { fields, integerOrNull, name } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isRecord, parseJson, parseObject } from '#runtime/json.js';
 import type { ChainedRecord, FoundEvidence } from '#storage/evidence-store.js';
-import { DEVICE_REJECTIONS } from '../../devices/problems.js';
 import { type Requester, requesterOf } from '../../devices/views/requester.js';
 import { auditChainer, type CheckedEvidence, type EvidenceName } from '../contract.js';
 import { auditProblems } from '../problems.js';
@@ -56,11 +55,10 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
       auditProblems.evidence_unknown,
       auditProblems.evidence_archived,
       auditProblems.archive_unavailable,
-      ...DEVICE_REJECTIONS,
     ],
     handle: async ({ caller, path: { ref }, query }, { ask, auditArchives }) => {
       if (caller.kind === 'gateway' || caller.kind === 'device') {
-        return { status: 200, body: await ownDecision(ask, await requesterOf(caller, ask), ref) };
+        return { status: 200, body: await ownDecision(ask, requesterOf(caller), ref) };
       }
       const found = await ask(auditChainer).find(nameOf(ref));
       if (found !== null) return { status: 200, body: foundBody(found) };

@@ -3,8 +3,6 @@ import { BY_KEY, paging } from '#http/routes/paging.js';
 import { defineRoute, principalOf, type Route, type RouteInput } from '#http/routes/route.js';
 import { fields, name, opaque, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
-import type { Ask } from '#runtime/actors/contract.js';
-import { DEVICE_REJECTIONS } from '../../devices/problems.js';
 import { requesterOf } from '../../devices/views/requester.js';
 import { decisions } from '../contract.js';
 import type { MandateCaller } from './contract.js';
@@ -22,12 +20,9 @@ const byId = fields({ id: mandateId });
 const pages = paging('Mandates', BY_KEY, { standard: 50, most: 100 });
 
 /** The route has already checked an admin token's role. */
-async function callerOf(
-  call: RouteInput<unknown, unknown, unknown>,
-  ask: Ask,
-): Promise<MandateCaller> {
+function callerOf(call: RouteInput<unknown, unknown, unknown>): MandateCaller {
   const { caller } = call;
-  const requester = await requesterOf(caller, ask);
+  const requester = requesterOf(caller);
   const by = { type: requester.type, id: requester.id };
   const idempotency = call.idempotency(principalOf(by));
   return {
@@ -54,10 +49,9 @@ const registerMandate = defineRoute({
     mandateProblems.mandate_invalid,
     mandateProblems.mandate_conflict,
     mandateProblems.mandate_not_own,
-    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask }) => {
-    const caller = await callerOf(call, ask);
+    const caller = callerOf(call);
     const terms = await ask(decisions).verifyMandate(call.body.jws.trim());
     const view = await ask(decisions).registerMandate({ terms, ...caller });
     return { status: 201, view, ref: view.ref };
@@ -116,13 +110,9 @@ const revokeMandate = defineRoute({
     example: { reason: 'The release was postponed.' },
   },
   answers: [{ status: 200, description: 'The revoked mandate.', body: mandate }],
-  problems: [
-    mandateProblems.mandate_unknown,
-    mandateProblems.mandate_not_own,
-    ...DEVICE_REJECTIONS,
-  ],
+  problems: [mandateProblems.mandate_unknown, mandateProblems.mandate_not_own],
   handle: async (call, { ask }) => {
-    const input = { ...call.path, ...call.body, ...(await callerOf(call, ask)) };
+    const input = { ...call.path, ...call.body, ...callerOf(call) };
     return { status: 200, view: await ask(decisions).revokeMandate(input) };
   },
 });
@@ -135,12 +125,11 @@ const getSigner = defineRoute({
   callers: ['viewer', 'device'],
   pathParameters: fields({ key: signerKey }),
   answers: [{ status: 200, description: 'The claims to sign with.', body: mandateSigner }],
-  problems: [mandateProblems.mandate_signer_unknown, ...DEVICE_REJECTIONS],
-  handle: async ({ caller, path }, { ask }) => {
-    // Verifies a device's credential.
-    await requesterOf(caller, ask);
-    return { status: 200, view: await ask(decisions).mandateSigner(path.key) };
-  },
+  problems: [mandateProblems.mandate_signer_unknown],
+  handle: async ({ path }, { ask }) => ({
+    status: 200,
+    view: await ask(decisions).mandateSigner(path.key),
+  }),
 });
 
 export const mandateRoutes: readonly Route[] = [

@@ -1,15 +1,14 @@
-import type { RouteCaller } from '#http/routes/route.js';
+import type { DeviceCaller, RouteCaller } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { allowedId, allowedUser, devices } from '../contract.js';
 
-/** The authenticated caller. A device acts for its user. */
+/** The authenticated caller, as actors take it. A device acts for its user. */
 export type Requester =
   | { readonly type: 'gateway'; readonly id: string }
   | { readonly type: 'admin' | 'user'; readonly id: string }
   | { readonly type: 'device'; readonly id: string; readonly user: string };
 
-/** A device's credential is not verified yet, so this has the devices actor authenticate it. */
-export async function requesterOf(caller: RouteCaller, ask: Ask): Promise<Requester> {
+export function requesterOf(caller: RouteCaller): Requester {
   switch (caller.kind) {
     case 'admin':
       return { type: 'admin', id: caller.name };
@@ -17,11 +16,15 @@ export async function requesterOf(caller: RouteCaller, ask: Ask): Promise<Reques
       return { type: 'user', id: caller.user };
     case 'gateway':
       return { type: 'gateway', id: caller.id };
-    case 'device': {
-      const packed = await ask(devices).authenticate(caller.credentialDigest);
-      return { type: 'device', id: allowedId(packed), user: allowedUser(packed) };
-    }
+    case 'device':
+      return { type: 'device', id: caller.id, user: caller.user };
     default:
       throw new Error(`a caller of kind ${caller.kind} cannot be a requester`);
   }
+}
+
+/** Takes one call to the devices actor, and rejects with one of `DEVICE_REJECTIONS`. */
+export async function verifyDevice(credentialDigest: string, ask: Ask): Promise<DeviceCaller> {
+  const packed = await ask(devices).authenticate(credentialDigest);
+  return { kind: 'device', id: allowedId(packed), user: allowedUser(packed), credentialDigest };
 }

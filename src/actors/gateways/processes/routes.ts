@@ -38,7 +38,7 @@ const reportProcess = defineRoute({
     },
   ],
   handle: async (call, { ask }) => {
-    const { id: gateway } = await requesterOf(call.caller, ask);
+    const { id: gateway } = requesterOf(call.caller);
     const identity = parseProcessHeader(call.header(PROCESS_HEADER));
     const awaited = await ask(gateways).reportProcess({ gateway, identity, ...call.body });
     return { status: 200, body: { awaited } };

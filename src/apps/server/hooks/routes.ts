@@ -3,11 +3,9 @@
  */
 import { array, optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
-import { withKillReason } from '#actors/catalog/kill-reasons.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
-import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/views/requester.js';
 import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
@@ -26,6 +24,7 @@ const decideCall = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/calls',
   callers: ['device'],
+  showsKillReason: true,
   isFrequent: true,
   body: {
     struct: hookCall,
@@ -48,12 +47,11 @@ const decideCall = defineRoute({
     bytesMax: 2 * ARGUMENTS_BYTES_MAX,
   },
   answers: [{ status: 200, description: 'What the client must do.', body: hookResult }],
-  problems: [...DEVICE_REJECTIONS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
+  problems: [httpProblems.evidence_too_large, httpProblems.evidence_invalid],
   readsAhead: ({ actions }) => (actions.length > 0 ? [agents] : []),
   handle: async (request, context) => {
     const { body, caller } = request;
-    const { ask } = context;
-    const device = await requesterOf(caller, ask).catch(withKillReason(caller, ask));
+    const device = requesterOf(caller);
     if (device.type !== 'device') throw new Error('only a device can run a hook');
     const sender = request.header(SENDER_HEADER);
     const call = isSender(sender) ? { ...body, sender } : body;
@@ -75,9 +73,9 @@ const cancelCall = defineRoute({
       body: fields({ withdrawn: yesOrNo('False if the approval had already ended.') }),
     },
   ],
-  problems: [...DEVICE_REJECTIONS, decisionProblems.approval_unknown],
+  problems: [decisionProblems.approval_unknown],
   handle: async ({ path, caller }, { ask }) => {
-    const { id: device } = await requesterOf(caller, ask);
+    const { id: device } = requesterOf(caller);
     return { status: 200, body: { withdrawn: await ask(decisions).cancel({ ...path, device }) } };
   },
 });
@@ -100,9 +98,7 @@ const getSettings = defineRoute({
       }),
     },
   ],
-  problems: DEVICE_REJECTIONS,
-  handle: async ({ caller }, { ask }) => {
-    await requesterOf(caller, ask);
+  handle: async (_call, { ask }) => {
     const settings = await ask(decisions).hookSettings();
     return { status: 200, body: settings?.mode ? { ...settings, agents: [...CODING_AGENTS] } : {} };
   },

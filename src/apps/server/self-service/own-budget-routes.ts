@@ -3,7 +3,6 @@ import { array, optional } from 'superstruct';
 import { budgets } from '#actors/budgets/contract.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
 import { AMOUNT_MAX, budget } from '#actors/budgets/schemas.js';
-import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import { directoryProblems } from '#actors/directory/problems.js';
 import { requests } from '#actors/requests/contract.js';
 import { requestProblems } from '#actors/requests/problems.js';
@@ -26,7 +25,7 @@ const CAP_SECONDS_MAX = 3 * DAY_SECONDS;
 const byName = fields({ name: budget.schema.name });
 
 async function callerOf(call: Parameters<typeof resolveRequester>[0], ask: Ask) {
-  const { as, user = '' } = await resolveRequester(call, ask);
+  const { as, user = '' } = resolveRequester(call);
   const device = as.by.type === 'device' ? as.by.id : undefined;
   return { as, user, own: await ownBudgets(ask, { user, device }) };
 }
@@ -58,7 +57,6 @@ const listOwnBudgets = defineRoute({
       }),
     },
   ],
-  problems: DEVICE_REJECTIONS,
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
     const { own: items } = await callerOf(call, ask);
@@ -93,7 +91,6 @@ const requestMore = defineRoute({
     requestProblems.request_pending,
     requestProblems.requests_awaited,
     directoryProblems.user_inactive,
-    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask }) => {
     const { as, user, own } = await callerOf(call, ask);
@@ -124,7 +121,6 @@ const setOwnCap = defineRoute({
     budgetProblems.budget_unknown,
     budgetProblems.limit_already_expired,
     requestProblems.raise_not_allowed,
-    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask, clock }) => {
     const { as, own } = await callerOf(call, ask);

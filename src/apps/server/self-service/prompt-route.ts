@@ -1,7 +1,6 @@
 /** The route that `halod prompt` calls when a user sends a prompt to a coding agent. */
 import { array, optional } from 'superstruct';
 import { recordRepository } from '#actors/calls/records/record-call.js';
-import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/views/requester.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name, opaque } from '#http/schema/schema.js';
@@ -38,12 +37,11 @@ export const promptRoute: Route = defineRoute({
       }),
     },
   ],
-  problems: DEVICE_REJECTIONS,
   handle: async (call, context) => {
     const { body, caller } = call;
     const { agent, session, repository } = body;
     const { ask, clock, publicUrl } = context;
-    const device = await requesterOf(caller, ask);
+    const device = requesterOf(caller);
     if (device.type !== 'device') throw new Error('only a device can run a hook');
     if (session !== undefined)
       recordRepository(context, { user: device.user, session, repository });

@@ -6,7 +6,7 @@ import { callProblems } from '#actors/calls/problems.js';
 import { usageToken } from '#actors/calls/seats/schemas.js';
 import { catalogs } from '#actors/catalog/contract.js';
 import { devices } from '#actors/devices/contract.js';
-import { DEVICE_REJECTIONS, deviceProblems } from '#actors/devices/problems.js';
+import { deviceProblems } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/views/requester.js';
 import { isLoopback } from '#cli/options/option-values.js';
 import { BASE_URL_HEADER, OTLP_PATH, readExport } from '#coding-agents/claude-code/usage-events.js';
@@ -40,9 +40,8 @@ const getToken = defineRoute({
   answers: [
     { status: 200, description: 'Without a token unless it is enabled.', body: usageToken },
   ],
-  problems: DEVICE_REJECTIONS,
   handle: async ({ caller }, { ask }) => {
-    const { id } = await requesterOf(caller, ask);
+    const { id } = requesterOf(caller);
     return { status: 200, view: await ask(calls).usageToken(id) };
   },
 });
