@@ -22,7 +22,7 @@ import { LIMITS } from './limits.js';
 import type { GatewayOptions } from './options.js';
 import { reportStatus } from './status-report.js';
 
-/** One thread. It starts without a server, and is ready once it has the kill list. */
+/** One thread. It starts without a server, and is ready once a server can admit its calls. */
 export class GatewayService implements Service {
   readonly hasLiveHttpThread = false;
   readonly fatal: Promise<string>;

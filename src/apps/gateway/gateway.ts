@@ -16,7 +16,7 @@ import { CodedError } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import { type Clock, delay, systemClock } from '#runtime/time/clock.js';
-import { Admission, KILL_LIST_AWAITED } from './admission/admission.js';
+import { Admission } from './admission/admission.js';
 import { REPEATABLE_MS } from './admission/observe-mode.js';
 import { CallRecorder, type SpanSink } from './calls/call-recorder.js';
 import { CatalogPublisher } from './catalog-publisher.js';
@@ -132,7 +132,7 @@ export class Gateway {
     this.egress = new EgressProxy({ ...parts, admission, recorder, metrics, egress, resolve });
     this.listener = new Listener({
       routes: this.routes,
-      notReady: () => (admission.isReady ? [] : [KILL_LIST_AWAITED]),
+      notReady: () => admission.reasonsNotReady,
       serverUrl: () => this.serverUrl,
       onRejected: (code) => metrics.rejected(code),
       clock,
@@ -230,9 +230,9 @@ export class Gateway {
     return this.url;
   }
 
-  /** Resolves when the kill list and releases have arrived. Rejects if the gateway stops first. */
+  /** Resolves when it can admit calls and has the releases. Rejects if the gateway stops first. */
   async ready(): Promise<void> {
-    await Promise.all([this.admission.kills.ready(), this.releases?.ready()]);
+    await Promise.all([this.admission.ready, this.releases?.ready()]);
   }
 
   /** Publishes the catalog now and then periodically. Call it after `listen`. */

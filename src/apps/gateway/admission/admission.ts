@@ -42,7 +42,8 @@ import { Pass } from './pass.js';
 import { BudgetBusy, rejectionOf, rejectsCredential } from './rejections.js';
 import { WaitingCalls } from './waiting-calls.js';
 
-export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
+const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
+const SERVER_AWAITED = 'no server is ready yet';
 /** For this long after a credential was last accepted, `open` skips its request to the server. */
 const ACCEPTED_MS = 10 * 60_000;
 /** The most resources that the server accepts in one `list`. */
@@ -89,6 +90,9 @@ export class Admission {
   readonly waiting: WaitingCalls;
   readonly observeMode: ObserveMode;
   readonly outageReports: OutageReports;
+  /** Resolves when the kill list has arrived and a server can admit calls. `close` rejects it. */
+  readonly ready: Promise<void>;
+  private isReady = false;
   private readonly balances: Balances;
   private readonly killRejections: KillRejections;
   private readonly accepted: AcceptedCredentials;
@@ -118,9 +122,18 @@ export class Admission {
     const isAuto = (): boolean => options.config.onOutage.isAuto;
     this.observeMode = new ObserveMode(access, isAuto, clock);
     this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
+    this.ready = this.becomeReady();
+    // A gateway can stop before anything awaits its readiness.
+    this.ready.catch(() => undefined);
   }
 
-  get isReady(): boolean {
+  /** Empty once the gateway has been ready: during a later outage, `onOutage` decides each call. */
+  get reasonsNotReady(): string[] {
+    if (this.isReady) return [];
+    return [this.hasKillList ? SERVER_AWAITED : KILL_LIST_AWAITED];
+  }
+
+  private get hasKillList(): boolean {
     return this.kills.version >= 0;
   }
 
@@ -130,7 +143,7 @@ export class Admission {
 
   /** Nothing may be forwarded before `admit`. `release` the pass later. Throws `Rejection`. */
   async open(presented: Presented): Promise<Pass> {
-    if (!this.isReady) {
+    if (!this.hasKillList) {
       const message = `The gateway is not ready: ${KILL_LIST_AWAITED}.`;
       throw new Rejection('not_ready', message, { 'retry-after': '1' });
     }
@@ -230,6 +243,13 @@ export class Admission {
     this.kills.close();
     this.outage.close();
     this.observeMode.close();
+  }
+
+  /** A server sends its kill list before it is ready, such as while it has no valid policy. */
+  private async becomeReady(): Promise<void> {
+    await this.kills.ready();
+    await this.outage.firstServer();
+    this.isReady = true;
   }
 
   /** The SDK acknowledges a version after this returns, so killed passes have ended by then. */

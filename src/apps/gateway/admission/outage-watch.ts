@@ -1,12 +1,17 @@
-/** Probes the servers after a failed request. While probes fail, calls skip the server. */
+/**
+ * Probes the servers when the gateway starts, and after a failed request. While the probes after a
+ * failed request fail too, calls skip the server.
+ */
 import { ServerTransport } from '#client/transport/server-transport.js';
 import { DISK_FULL } from '#runtime/files/disk-full.js';
 import { parseObject } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
-import type { Clock, Timer } from '#runtime/time/clock.js';
+import { type Clock, delay, type Timer } from '#runtime/time/clock.js';
 
 const PROBE = { method: 'GET', path: '/readyz', headers: {}, withinMs: 3_000 };
 const PROBE_PERIOD_MS = 1_000;
+/** Shorter than during an outage, because a server often starts together with its gateway. */
+const STARTING_PERIOD_MS = 250;
 /** One URL can lead to several replicas, so one that is unready does not yet prove an outage. */
 const EXTRA_PROBES = 3;
 /** A server of release 1.2 sends no `condition`, only these words. */
@@ -36,9 +41,28 @@ export class OutageWatch {
     void this.probe();
   }
 
+  /** Resolves when a server can admit calls and calls no longer skip it. Rejects after `close`. */
+  async firstServer(): Promise<void> {
+    while (!(await this.canAdmit())) {
+      this.closing.signal.throwIfAborted();
+      await delay(this.clock, STARTING_PERIOD_MS);
+    }
+  }
+
   close(): void {
     this.closing.abort();
     this.timer?.cancel();
+  }
+
+  /** Probes one URL. After a failure, the transport moves to the next one. */
+  private async canAdmit(): Promise<boolean> {
+    const probe = { ...PROBE, signal: this.closing.signal };
+    const { isAway } = await this.transport.send(probe, ({ status, text }) => {
+      // A proxy that does not pass `/readyz` must not keep the gateway unready, so only a server
+      // error counts. On a full disk, `onOutage` decides each call.
+      return { isAway: status >= 500 && !reportsFullDisk(text), status };
+    });
+    return !isAway && (this.isUp || this.isDiskFull);
   }
 
   private async probe(): Promise<void> {
