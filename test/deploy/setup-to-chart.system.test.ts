@@ -130,6 +130,7 @@ if (requirePrograms(t, 'helm')) {
         t.equal(read(given.get(name)), setup.read(`halos/${value}`), name);
       else if (name.endsWith('_DIR')) t.match(given.get(name), /^\/halos\//, name);
       else if (name === 'HALO_POLICY_EDITS') t.notOk(given.has(name), 'a ConfigMap is read-only');
+      else if (name === 'HALO_EXPECT_BACKUPS') t.notOk(given.has(name), 'pods have no timer');
       else if (name !== 'HALO_SHUTDOWN_GRACE') t.equal(given.get(name), value, name);
     }
     const gateway = named('StatefulSet', 'halos-gateway')['spec'].template.spec;

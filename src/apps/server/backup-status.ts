@@ -7,6 +7,13 @@ import { parseJson } from '#runtime/json.js';
 /** Relative to the setup. It is outside the server's data, so a restore leaves it unchanged. */
 export const BACKUP_STATUS_FILE = 'data/daily-backup/status.json';
 
+/** What the overview knows about a setup's daily backups, besides their status. */
+export interface DailyBackups {
+  readonly statusFile: string;
+  /** When the setup first ran. Absent without `HALO_EXPECT_BACKUPS`. */
+  readonly expectedSinceMs?: number;
+}
+
 const status = type({
   /** When the last complete backup was verified. */
   succeededAtMs: optional(number()),

@@ -275,7 +275,7 @@ export class FrontServer {
         status: () => services.status(),
         publicUrl: options.publicUrl ?? undefined,
         policyDir: options.policyDir,
-        backupStatusFile: options.backupStatusFile,
+        dailyBackups: options.dailyBackups,
         clock: services.clock,
         random: services.random,
         log: services.log,

@@ -124,7 +124,7 @@ const control: FrontControl = {
       readiness: () => readiness,
       settings,
       policyDir: data.options.policyDir,
-      backupStatusFile: data.options.backupStatusFile,
+      dailyBackups: data.options.dailyBackups,
       adminTokens: () => server.listedTokens(),
     }),
   stopAccepting: () => server.stopAccepting(),

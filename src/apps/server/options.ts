@@ -33,6 +33,7 @@ import {
   type LogLevel,
   readBackend,
 } from '#startup/backend-options.js';
+import type { DailyBackups } from './backup-status.js';
 import { MODULE_OPTIONS, type ParsedModuleOptions } from './module-options.js';
 
 export interface ServeOptions {
@@ -54,8 +55,8 @@ export interface ServeOptions {
   readonly checkpointFile: string;
   /** null: every decision is `deny`. */
   readonly policyDir: string | null;
-  /** Where a setup's daily backup reports its outcome. */
-  readonly backupStatusFile?: string | undefined;
+  /** Set by `halo up` with the file backend. */
+  readonly dailyBackups?: DailyBackups | undefined;
   readonly modules: ParsedModuleOptions;
   readonly outbound: OutboundChoices;
   /** If null, derived from the number of cores. */

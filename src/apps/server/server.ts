@@ -203,7 +203,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       publicUrl: options.publicUrl,
       trustedProxies: options.trustedProxies,
       policyDir,
-      backupStatusFile: options.backupStatusFile,
+      dailyBackups: options.dailyBackups,
       replica,
       version,
       backend: options.backend.kind,

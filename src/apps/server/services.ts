@@ -11,6 +11,7 @@ import type { Random } from '#runtime/random.js';
 import type { CpuPool } from '#runtime/threads/cpu-pool.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { DailyBackups } from './backup-status.js';
 import type { HttpSettings } from './module-options.js';
 import type { KnownTokens } from './token-files.js';
 
@@ -25,7 +26,7 @@ export interface FrontOptions extends KnownTokens {
   /** Key of the HMAC over idempotent bodies; the same on every replica. */
   readonly hmacKey: Uint8Array;
   readonly policyDir?: string | null;
-  readonly backupStatusFile?: string | undefined;
+  readonly dailyBackups?: DailyBackups | undefined;
   /** The browser-facing origin. Null: the listen address. */
   readonly publicUrl: string | null;
   readonly modules: HttpSettings;

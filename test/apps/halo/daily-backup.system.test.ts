@@ -1,7 +1,15 @@
 /** `halo backup --keep` beside a real `halo up`, and what the overview makes of it. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
@@ -112,6 +120,20 @@ t.test('an overdue backup is a problem, also after a restart, until turned off',
   setup.edit(STATUS, () => '');
   await expectProblem(t, 'backup_failed', /status.json is damaged/);
   rmSync(at(STATUS));
+  await expectProblem(t);
+});
+
+t.test('with the key, a setup that ran two days ago needs a daily backup', async (t) => {
+  const firstRun = new Date(Date.now() - 49 * 3_600_000);
+  utimesSync(at('halos/secrets/gateway-token'), firstRun, firstRun);
+  await setup.stop();
+  await setup.up();
+  await expectProblem(t);
+  setup.edit('halos/server.env', (text) => text.replace('# HALO_EXPECT', 'HALO_EXPECT'));
+  await setup.stop();
+  await setup.up();
+  await expectProblem(t, 'backup_missing');
+  matches(t, await daily(), { code: 0 });
   await expectProblem(t);
 });
 

@@ -20,6 +20,32 @@ t.test('a late or running backup is no problem, but a missed or killed one is', 
   t.strictSame(codesAfter(5, { unfinishedSinceMs: 0 }), ['backup_failed']);
 });
 
+t.test('an expected backup is missing after two days without a verified one', async (t) => {
+  const codesAfter = (hours: number, status: BackupStatus) =>
+    backupProblems(status, hours * HOUR_MS, 0).map(({ code }) => code);
+  t.strictSame(codesAfter(47, {}), []);
+  t.strictSame(codesAfter(49, {}), ['backup_missing']);
+  t.strictSame(codesAfter(-49, {}), ['backup_missing'], 'a wrong clock');
+  t.strictSame(codesAfter(49, { succeededAtMs: 48 * HOUR_MS }), []);
+  t.strictSame(codesAfter(49, { failure: 'no space' }), ['backup_failed']);
+  t.strictSame(backupProblems({}, 49 * HOUR_MS), [], 'unless none is expected');
+});
+
+t.test('only a service expects backups, and an older one is told about the key', async (t) => {
+  const isExpected = async ({ directory }: Setup) =>
+    (await readServerOptions(directory, {})).dailyBackups?.expectedSinceMs !== undefined;
+  t.equal(await isExpected(await new Setup(t).init()), false, 'a trial');
+  await t.test('a service', async (t) => {
+    const service = await new Setup(t).init(...DOMAIN);
+    t.equal(await isExpected(service), true);
+    service.edit('server.env', (text) => text.replace('BACKUPS=true', 'BACKUPS=false'));
+    t.strictSame([await isExpected(service), await service.missing()], [false, []]);
+    service.edit('server.env', (text) => text.replace(/^HALO_EXPECT_BACKUPS=.*/m, ''));
+    t.equal(await isExpected(service), false);
+    t.strictSame(await service.missing(), ['server.env: HALO_EXPECT_BACKUPS']);
+  });
+});
+
 t.test('the new backup is kept after the clock was set back', async (t) => {
   const folder = t.testdir();
   const series = await Series.of(folder, folder);
@@ -32,13 +58,15 @@ t.test('the new backup is kept after the clock was set back', async (t) => {
 
 t.test('a setup on PostgreSQL expects no daily backup', async (t) => {
   const setup = await new Setup(t).init(...DOMAIN);
-  const watched = async () => (await readServerOptions(setup.directory, {})).backupStatusFile;
+  const watched = async () =>
+    (await readServerOptions(setup.directory, {})).dailyBackups?.statusFile;
   for (const kind of ['service', 'timer']) rmSync(setup.path(`systemd/halos-backup.${kind}`));
   t.equal(await watched(), setup.path('data/daily-backup/status.json'));
   t.equal((await setup.missing()).length, 2);
   setup.edit('server.env', (text) =>
     text
       .replace(/^HALO_DATA_DIR=.*/m, 'HALO_DATABASE_URL_FILE=secrets/url')
+      .replace(/^HALO_EXPECT_BACKUPS=.*/m, '')
       .replace('# HALO_AUDIT_ARCHIVE_DIR', 'HALO_AUDIT_ARCHIVE_DIR'),
   );
   t.equal(await watched(), undefined);

@@ -40,6 +40,8 @@ const PLACEMENTS: Readonly<Record<string, Placement>> = {
   'sign-in-links': elsewhere,
   // A pod cannot write its policy.
   'policy-edits': elsewhere,
+  // It applies only to the file backend of a setup.
+  'expect-backups': elsewhere,
   listen: elsewhere,
   'metrics-listen': elsewhere,
   'gateway-listen': elsewhere,

@@ -37,6 +37,7 @@ interface Missing extends Partial<MissingPart> {
 }
 
 const EXAMPLE_DOMAIN = 'halo.example.com';
+const FILE_BACKEND_VARIABLES = new Set(['HALO_DATA_DIR', 'HALO_EXPECT_BACKUPS']);
 
 /** Returns the exit code: 1 if the setup lacks something. */
 export function checkSetup(
@@ -148,7 +149,7 @@ function missingParts(
   if (file.startsWith('systemd/')) return missingAssignments(template, own);
   if (file !== ENVIRONMENT_FILE) return missingLines(template, own);
   const parts = missingAssignments(template, own);
-  return parts.filter(({ key }) => !setup.usesDatabase() || key !== 'HALO_DATA_DIR');
+  return parts.filter(({ key }) => !setup.usesDatabase() || !FILE_BACKEND_VARIABLES.has(key));
 }
 
 /** A secret is never read. It can be wherever the variable that names it points. */

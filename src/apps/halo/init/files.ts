@@ -103,6 +103,9 @@ ${prefix}HALO_TRUSTED_PROXIES=127.0.0.1/32
 # Without it, streams are cut after 25 seconds.
 ${prefix}HALO_SHUTDOWN_GRACE=${SHUTDOWN_GRACE}
 
+# With the file backend, the overview reports a service that has no daily backup after two days.
+${prefix}HALO_EXPECT_BACKUPS=true
+
 # Older audit records move to compressed files in data/server/archive. PostgreSQL needs a directory
 # of your choice for them. They are kept permanently, unless you set an age to delete them at.
 HALO_AUDIT_ARCHIVE_AFTER=7d

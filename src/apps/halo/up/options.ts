@@ -1,10 +1,10 @@
 /** The options of `halo up`: its flags, then the environment, then the setup's `server.env`. */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { type GatewayOptions, readGatewayOptions } from '#apps/gateway/options.js';
-import { BACKUP_STATUS_FILE } from '#apps/server/backup-status.js';
+import { BACKUP_STATUS_FILE, type DailyBackups } from '#apps/server/backup-status.js';
 import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '#apps/server/options.js';
 import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#cli/api/local-server.js';
 import { EnvironmentFileError, readAssignments } from '#cli/files/environment-file.js';
@@ -17,11 +17,13 @@ import {
 } from '#cli/options/option-table.js';
 import type { Console } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { systemClock } from '#runtime/time/clock.js';
 
 const SPECS = [
   ...SERVE_OPTIONS,
   { name: 'gateway-listen', value: 'HOST:PORT', help: '' },
   { name: 'egress-listen', value: 'HOST:PORT', help: '' },
+  { name: 'expect-backups', help: '' },
 ];
 /** No other gateway takes new calls meanwhile, so a longer wait is the setup's choice. */
 const LONE_GATEWAY_GRACE = '25s';
@@ -94,16 +96,26 @@ export async function readUpOptions(
     on: () => false,
   });
   const { readyFile } = server;
-  const backupStatusFile = isSingle ? join(directory, BACKUP_STATUS_FILE) : undefined;
   // The first `halo up` writes the gateway's token, outside the storage.
-  const needsData = !flags.on('new-storage') && existsSync(gateway.gatewayTokenFile);
+  const { gatewayTokenFile } = gateway;
+  const firstRunMs = existsSync(gatewayTokenFile) ? statSync(gatewayTokenFile).mtimeMs : undefined;
+  const needsData = !flags.on('new-storage') && firstRunMs !== undefined;
+  const backups: DailyBackups = {
+    statusFile: join(directory, BACKUP_STATUS_FILE),
+    ...(on('expect-backups') && { expectedSinceMs: firstRunMs ?? systemClock.wallMs() }),
+  };
   const paths = SPECS.flatMap(({ name }) =>
     /-(file|dir)$/.test(name) && text(name) !== undefined ? [[name, text(name)]] : [],
   );
   return {
     directory,
     paths: Object.fromEntries(paths),
-    server: { ...server, dev: false, readyFile: null, backupStatusFile },
+    server: {
+      ...server,
+      dev: false,
+      readyFile: null,
+      dailyBackups: isSingle ? backups : undefined,
+    },
     gateway,
     readyFile,
     needsData,

@@ -1,14 +1,19 @@
 /** The overview's check of the daily backup. */
 import type { View } from '#http/schema/view.js';
-import { HOUR_MS } from '#runtime/time/units.js';
-import { BACKUP_STATUS_FILE, type BackupStatus, readBackupStatus } from '../backup-status.js';
+import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
+import {
+  BACKUP_STATUS_FILE,
+  type BackupStatus,
+  type DailyBackups,
+  readBackupStatus,
+} from '../backup-status.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 declare module '#http/routes/route.js' {
   interface RouteContext {
-    /** Only `halo up` with the file backend has one. */
-    readonly backupStatusFile: string | undefined;
+    /** Only `halo up` with the file backend has them. */
+    readonly dailyBackups: DailyBackups | undefined;
   }
 }
 
@@ -18,17 +23,35 @@ type Problem = View<typeof overviewProblem>;
 const RUN_MAX_MS = 4 * HOUR_MS;
 /** A day has up to 25 hours. */
 const AGE_MAX_MS = 25 * HOUR_MS + RUN_MAX_MS;
+/** A new service gets two nights, so that one without its timer is not yet a problem. */
+const FIRST_WITHIN_MS = 2 * DAY_MS;
 const TURN_OFF = `If you have turned backups off, delete ${BACKUP_STATUS_FILE}.`;
 
+const MISSING: Problem = {
+  code: 'backup_missing',
+  severity: 'warning',
+  title: 'No daily backup has been made',
+  detail:
+    'This service is more than two days old, and `halo backup --keep` has verified no backup.',
+  nextStep:
+    'Run `systemctl enable --now halos-backup.timer`. If you back up in another way, set ' +
+    'HALO_EXPECT_BACKUPS=false in server.env, and restart.',
+};
+
 export async function checkBackups({
-  backupStatusFile,
+  dailyBackups,
   clock,
 }: OverviewContext): Promise<{ problems: Problem[] }> {
-  const status = backupStatusFile ? await readBackupStatus(backupStatusFile) : undefined;
-  return { problems: status === undefined ? [] : backupProblems(status, clock.wallMs()) };
+  if (dailyBackups === undefined) return { problems: [] };
+  const status = (await readBackupStatus(dailyBackups.statusFile)) ?? {};
+  return { problems: backupProblems(status, clock.wallMs(), dailyBackups.expectedSinceMs) };
 }
 
-export function backupProblems(status: BackupStatus, nowMs: number): Problem[] {
+export function backupProblems(
+  status: BackupStatus,
+  nowMs: number,
+  expectedSinceMs = nowMs,
+): Problem[] {
   const { succeededAtMs, unfinishedSinceMs = nowMs } = status;
   const last =
     succeededAtMs === undefined
@@ -46,8 +69,10 @@ export function backupProblems(status: BackupStatus, nowMs: number): Problem[] {
       },
     ];
   }
-  // A time in the future, from a wrong clock, must not hide a timer that has stopped.
-  if (Math.abs(nowMs - (succeededAtMs ?? nowMs)) <= AGE_MAX_MS) return [];
+  // A time in the future, from a wrong clock, must not hide a timer that does not run.
+  const ageOf = (timeMs: number): number => Math.abs(nowMs - timeMs);
+  if (succeededAtMs === undefined) return ageOf(expectedSinceMs) > FIRST_WITHIN_MS ? [MISSING] : [];
+  if (ageOf(succeededAtMs) <= AGE_MAX_MS) return [];
   return [
     {
       code: 'backup_overdue',

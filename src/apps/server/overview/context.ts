@@ -9,6 +9,6 @@ export type OverviewContext = Pick<
   | 'readiness'
   | 'settings'
   | 'policyDir'
-  | 'backupStatusFile'
+  | 'dailyBackups'
   | 'adminTokens'
 >;
