@@ -20,6 +20,7 @@ type Frame = Snapshot | Delta | { type: 'heartbeat'; version: number };
 
 /** Three missed heartbeats. */
 const SILENCE_MAX_MS = 15_000;
+const FRAME_BYTES_MAX = 32 * 1024 * 1024;
 const PAUSE_MIN_MS = 250;
 const PAUSE_MAX_MS = 15_000;
 
@@ -31,11 +32,27 @@ function keyOf({ kind, id }: Target): string {
   return `${kind}/${id}`;
 }
 
+/** A real gateway also checks the types of the fields. */
+function parse(text: string): Frame | undefined {
+  try {
+    return JSON.parse(text) as Frame;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns false if the frame does not continue the list. `pages` is an unfinished snapshot. */
 function apply(frame: Frame, pages: Snapshot[]): boolean {
-  if (frame.type === 'snapshot') return applySnapshot(frame, pages);
-  if (frame.type === 'delta') return pages.length === 0 && applyDelta(frame);
-  return pages.length > 0 || frame.version === list?.version;
+  switch (frame.type) {
+    case 'snapshot':
+      return applySnapshot(frame, pages);
+    case 'delta':
+      return pages.length === 0 && applyDelta(frame);
+    case 'heartbeat':
+      return pages.length > 0 || frame.version === list?.version;
+    default:
+      return false;
+  }
 }
 
 function applySnapshot(page: Snapshot, pages: Snapshot[]): boolean {
@@ -73,15 +90,17 @@ function follow(): Promise<number> {
   const since = list === undefined ? '' : `?since=${list.epoch}.${list.version}`;
   const socket = new WebSocket(`${url}/api/v1/kill-list/stream${since}`, 'halo.kill-list.v1', {
     headers: { authorization: `Bearer ${token}` },
+    maxPayload: FRAME_BYTES_MAX,
   });
   const silence = setTimeout(() => socket.terminate(), SILENCE_MAX_MS);
   const pages: Snapshot[] = [];
   let acknowledged = '';
   // `ws` responds to pings automatically.
-  socket.on('message', (data) => {
+  socket.on('message', (data, isBinary) => {
     if (socket.readyState !== WebSocket.OPEN) return;
     silence.refresh();
-    if (!apply(JSON.parse(String(data)) as Frame, pages)) return socket.terminate();
+    const frame = isBinary ? undefined : parse(String(data));
+    if (!frame || !apply(frame, pages)) return socket.terminate();
     const position = `${list?.epoch}.${list?.version}`;
     if (pages.length > 0 || position === acknowledged) return;
     acknowledged = position;

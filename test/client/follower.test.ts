@@ -22,6 +22,7 @@ import {
   startScripted,
 } from '../fixtures/mocks/kill-list.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
+import { LARGEST_DELTA } from './fixtures/kill-list-vectors.js';
 
 keepAlive(t);
 
@@ -127,6 +128,14 @@ for (const [what, frames] of [
     t.equal(follower.copy.version, 9);
   });
 }
+
+t.test('it accepts the largest delta that a server can send', async (t) => {
+  const { server, follower } = await open(t);
+  const connection = await server.connection(0);
+  for (const frame of LARGEST_DELTA.frames) connection.send(frame);
+  await until(() => connection.acked.includes(2) || connection.closed() !== undefined);
+  t.equal(follower.copy.since, LARGEST_DELTA.since);
+});
 
 t.test('a new epoch replaces the list', async (t) => {
   const { server, follower } = await open(t);

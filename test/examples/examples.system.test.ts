@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import { VECTORS } from '../client/fixtures/kill-list-vectors.js';
+import { LARGEST_DELTA, VECTORS } from '../client/fixtures/kill-list-vectors.js';
 import { CHECKOUT_PATH } from '../docs/checkout-path.js';
 import { writeFiles } from '../fixtures/hooks/starter.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
@@ -130,7 +130,7 @@ t.test('the follower acknowledges kills, also after the server restarts', async 
   t.match(await sh('halo gateway list'), /example-follower .* current/);
 });
 
-for (const { name, frames, reconnects, since, killed } of VECTORS.streams) {
+for (const { name, frames, reconnects, since, killed } of [...VECTORS.streams, LARGEST_DELTA]) {
   t.test(`the follower passes the vector: ${name}`, async (t) => {
     const server = await startScripted();
     t.teardown(() => server.close());
