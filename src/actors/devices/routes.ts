@@ -1,7 +1,7 @@
 import { optional } from 'superstruct';
 import type { PageQuery } from '#http/routes/paging.js';
 import { cursorInvalid } from '#http/routes/paging.js';
-import type { Answer } from '#http/routes/route.js';
+import type { ViewAnswer } from '#http/routes/route.js';
 import {
   administrator,
   asAdmin,
@@ -81,7 +81,7 @@ export async function listedDevices(
   ask: Ask,
   query: PageQuery,
   filter: Omit<ListDevices, 'limit' | 'after'>,
-): Promise<Answer> {
+): Promise<ViewAnswer<typeof devicePage>> {
   const { limit, after: from } = devicePages.parse(query);
   // Only in an order by last use does a cursor have a third part, which is a time.
   const thirdPart = filter.sort?.endsWith('seen') ? /^\d{1,15}$/ : /^$/;

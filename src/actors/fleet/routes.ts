@@ -2,7 +2,7 @@ import { array, optional } from 'superstruct';
 import { COVERAGE_STATES } from '#coding-agents/coverage.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_EPOCH_POSITION, cursorInvalid, type PageQuery, paging } from '#http/routes/paging.js';
-import { type Answer, defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
+import { defineRoute, type Route, type RouteContext, type ViewAnswer } from '#http/routes/route.js';
 import { fields, name, opaque, userName, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -35,13 +35,13 @@ const UNAVAILABLE: Reason = {
 };
 
 /** The posture, or `unknown` if the current state cannot be read. */
-async function postureResponse(query: Promise<unknown>, { clock }: RouteContext): Promise<Answer> {
+async function postureOrUnknown<Posture>(query: Promise<Posture>, { clock }: RouteContext) {
   try {
-    return { status: 200, view: await query };
+    return await query;
   } catch (error) {
     if (!(error instanceof CodedError && UNREADABLE.includes(error.code))) throw error;
-    const unknown = { posture: 'unknown', release: 'unknown', reasons: [UNAVAILABLE] };
-    return { status: 200, view: { ...unknown, asOfMs: clock.wallMs() } };
+    const asOfMs = clock.wallMs();
+    return { posture: 'unknown', release: 'unknown', reasons: [UNAVAILABLE], asOfMs } as const;
   }
 }
 
@@ -68,7 +68,7 @@ async function listed(
   ask: Ask,
   query: PageQuery,
   filter: Omit<ListFleetDevices, 'limit' | 'after'>,
-): Promise<Answer> {
+): Promise<ViewAnswer<typeof fleetDevicePage>> {
   const { limit, after: from } = pages.parse(query);
   if (from?.id !== undefined) throw cursorInvalid();
   const { items, next, epoch } = await ask(fleet).devices({
@@ -156,7 +156,7 @@ const getDevicePosture = defineRoute({
     }
     const isOwner = caller.kind === 'person' && !mayActAs(caller.roles, 'viewer');
     const query = ask(fleet).devicePosture(isOwner ? { id, ofUser: caller.user } : { id });
-    return await postureResponse(query, context);
+    return { status: 200, view: await postureOrUnknown(query, context) };
   },
 });
 
@@ -175,8 +175,10 @@ const getUserPosture = defineRoute({
       body: userPosture,
     },
   ],
-  handle: ({ path }, context) =>
-    postureResponse(context.ask(fleet).userPosture(path.user), context),
+  handle: async ({ path }, context) => ({
+    status: 200,
+    view: await postureOrUnknown(context.ask(fleet).userPosture(path.user), context),
+  }),
 });
 
 export const fleetRoutes: readonly Route[] = [

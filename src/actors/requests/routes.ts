@@ -3,6 +3,7 @@ import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import {
+  type Answer,
   defineRoute,
   principalOf,
   type Route,
@@ -112,10 +113,7 @@ const createRequest = defineRoute({
   },
 });
 
-export function creationResponse({ isNew, request }: CreatedRequest): {
-  status: number;
-  view: RequestView;
-} {
+export function creationResponse({ isNew, request }: CreatedRequest): Answer<RequestView, 201> {
   if (isNew) return { status: 201, view: request };
   const { id } = request;
   const advice = request.raise === undefined ? '' : ' To change it, withdraw it in My access.';
@@ -349,7 +347,7 @@ function rolesOf(caller: RouteCaller): readonly Role[] {
 export function decisionResponse(
   { isDone, request, ref }: DecidedRequest,
   otherwise: typeof httpProblems.already_decided | typeof requestProblems.not_in_force,
-): { status: number; view: RequestView; ref?: string } {
+): Answer<RequestView, 200> {
   if (isDone) return { status: 200, view: request, ...(ref === undefined ? {} : { ref }) };
   const { status, decision, endedAtMs } = request;
   const { by, reason, atMs } = decision ?? {};

@@ -117,7 +117,7 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   }
 
   /** Sends the handler's result, or 304 if the route has entity tags and the client's matches. */
-  respond(answer: Answer): void {
+  respond(answer: Answer<unknown>): void {
     const { exchange, route } = this;
     const { status, view } = answer;
     let body = view === undefined ? answer.body : view;

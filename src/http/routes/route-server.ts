@@ -237,7 +237,10 @@ export class RouteServer {
 }
 
 /** The reads run together, so that the result is as fresh as it can be. */
-async function recheck(late: LateAnswer, lookUp: () => Promise<Authenticated>): Promise<Answer> {
+async function recheck(
+  late: LateAnswer<unknown>,
+  lookUp: () => Promise<Authenticated>,
+): Promise<Answer<unknown>> {
   const lookingUp = lookUp().catch((error: unknown) => {
     // An error such as `store_unavailable` would tell the caller that nothing was committed.
     if (!(error instanceof TokenUnknown)) throw new HttpProblem(httpProblems.stale);

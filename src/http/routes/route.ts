@@ -23,6 +23,7 @@ import {
 import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { ResponseHeaders } from '../response/response.js';
+import type { Described, ResponseView } from '../schema/view.js';
 import type { Dialect } from './dialect.js';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -78,11 +79,11 @@ export interface RouteInput<Path, Query, Body> {
   matches(entityTag: string): boolean;
 }
 
-/** A handler's result, with one of `view`, `body` or `stream`. */
-export interface Answer {
-  readonly status: number;
+/** A handler's result, with one of `view`, `body` or `stream`. By default, it has no view. */
+export interface Answer<View = never, Status extends number = number> {
+  readonly status: Status;
   /** An actor's data. Only the fields in the response schema are sent, with times as text. */
-  readonly view?: unknown;
+  readonly view?: View;
   /** Serialized as JSON. A Buffer is sent as is. */
   readonly body?: unknown;
   /** For routes with `caching`: the tag, including quotes. Default: a hash of the body. */
@@ -93,13 +94,19 @@ export interface Answer {
   /** The audit ref, for the access log and, except on frequent routes, `x-halo-evidence`. */
   readonly ref?: string;
   /** For a result that is costly to repeat. Without it, a late response fails with `stale`. */
-  readonly whenLate?: LateAnswer;
+  readonly whenLate?: LateAnswer<View, Status>;
 }
 
+/** A result whose view matches the response schema `Body`. */
+export type ViewAnswer<Body extends Described, Status extends number = 200> = Answer<
+  ResponseView<Body>,
+  Status
+>;
+
 /** What a late result needs, besides a new lookup of its caller, to be sent after all. */
-export interface LateAnswer {
+export interface LateAnswer<View = never, Status extends number = number> {
   /** Reads again whatever else may have been revoked meanwhile. Waits for no write. */
-  recheck(): Promise<Answer>;
+  recheck(): Promise<Answer<View, Status>>;
   /** Called if the caller has lost its access. */
   undo(): void;
 }
@@ -206,7 +213,10 @@ export interface Route {
    * catch-up reads start together with the caller's lookup. Not for routes with sessions or gzip.
    */
   readsAhead?(body: never, context: RouteContext): readonly ActorContract[];
-  handle(call: RouteInput<never, never, never>, context: RouteContext): Answer | Promise<Answer>;
+  handle(
+    call: RouteInput<never, never, never>,
+    context: RouteContext,
+  ): Answer<unknown> | Promise<Answer<unknown>>;
 }
 
 /**
@@ -230,7 +240,16 @@ export interface AuthenticationRoute {
 /** Far larger than a typical body (a few 256-character fields), but still cheap to buffer. */
 export const BODY_BYTES_MAX = 64 * 1024;
 
-interface TypedRoute<Path, Query, Body>
+type TypedShape = Omit<ResponseShape, 'body'> & { readonly body?: Described };
+
+/** The results that a handler may return: one with a view needs a status that has a schema. */
+type AnswerOf<Shape extends TypedShape> =
+  | Answer
+  | (Shape extends { readonly body: infer Body extends Described }
+      ? ViewAnswer<Body, Shape['status']>
+      : never);
+
+interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
   extends Omit<
     Route,
     'pathParameters' | 'query' | 'body' | 'answers' | 'problems' | 'readsAhead' | 'handle'
@@ -245,24 +264,28 @@ interface TypedRoute<Path, Query, Body>
     readonly acceptsGzip?: boolean;
     readonly isForm?: boolean;
   };
-  readonly answers: readonly (Omit<ResponseShape, 'body'> & { readonly body?: object })[];
+  readonly answers: Shapes;
   /** The kind of actor call. Default: `nothing` for `anyone`, `read` for GET, else `mutation`. */
   readonly asks?: ActorCallKind;
   /** The route's own errors. Those of any actor call are added automatically. */
   readonly problems?: readonly Problem[];
   readsAhead?(body: Body, context: RouteContext): readonly ActorContract[];
-  handle(call: RouteInput<Path, Query, Body>, context: RouteContext): Answer | Promise<Answer>;
+  handle(
+    call: RouteInput<Path, Query, Body>,
+    context: RouteContext,
+  ): NoInfer<AnswerOf<Shapes[number]> | Promise<AnswerOf<Shapes[number]>>>;
 }
 
 /** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
 type ActorCallKind = 'nothing' | 'read' | 'mutation';
 
 /** Infers the handler's types from the schemas, then erases them for the route table. */
-export function defineRoute<Path = undefined, Query = undefined, Body = undefined>({
-  asks,
-  problems = [],
-  ...route
-}: TypedRoute<Path, Query, Body>): Route {
+export function defineRoute<
+  Path = undefined,
+  Query = undefined,
+  Body = undefined,
+  const Shapes extends readonly TypedShape[] = [],
+>({ asks, problems = [], ...route }: TypedRoute<Path, Query, Body, Shapes>): Route {
   const { callers, method } = route;
   const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
   const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];

@@ -7,7 +7,7 @@ import { instantMs, timeText } from '#runtime/time/instant.js';
 import type { TimeLeaf } from './schema.js';
 
 /** `TYPE` is the type that the struct validates. */
-interface Described {
+export interface Described {
   readonly TYPE: unknown;
   readonly type: string;
   readonly schema: unknown;
@@ -41,6 +41,31 @@ type NameIn<
   Name extends keyof Fields,
 > = Fields[Name]['schema'] extends TimeLeaf ? `${Name & string}Ms` : Name;
 type Flat<T> = { [Name in keyof T]: T[Name] };
+
+/**
+ * What `bodyOf` can turn into a response. Unlike in a `View`, a field that the response omits may
+ * be undefined or null, and no list needs to be mutable.
+ */
+export type ResponseView<S extends Described> = S['schema'] extends TimeLeaf
+  ? number | Absent<S['TYPE']>
+  : S['schema'] extends Described
+    ? ReadonlyArray<ResponseView<S['schema']>> | Absent<S['TYPE']>
+    : S['schema'] extends Shape
+      ? ResponseFields<S['schema']> | Absent<S['TYPE']>
+      : DeepReadonly<S['TYPE']>;
+
+type ResponseFields<Fields extends Shape> = Flat<
+  {
+    readonly [Name in keyof Fields as undefined extends Fields[Name]['TYPE']
+      ? never
+      : NameIn<Fields, Name>]: ResponseView<Fields[Name]>;
+  } & {
+    readonly [Name in keyof Fields as undefined extends Fields[Name]['TYPE']
+      ? NameIn<Fields, Name>
+      : never]?: ResponseView<Fields[Name]> | null;
+  }
+>;
+type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;
 
 type Convert = (value: unknown) => unknown;
 /** One direction of the conversion: how it maps times and their field names. */

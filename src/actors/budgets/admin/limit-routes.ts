@@ -4,7 +4,7 @@ import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, instant, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
-import { viewOf } from '#http/schema/view.js';
+import { type ResponseView, viewOf } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {
@@ -253,7 +253,7 @@ function subjectIn({ name, subject }: Readonly<Record<'name' | 'subject', string
   return { budget: name, subject };
 }
 
-function subjectView({ own, ...view }: SubjectView): object {
+function subjectView({ own, ...view }: SubjectView): ResponseView<typeof explainedSubject> {
   return { ...view, remaining: Math.max(0, view.limit - view.used), ownLimit: own };
 }
 

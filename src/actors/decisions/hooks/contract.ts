@@ -2,6 +2,7 @@
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
+import type { CodingAgent } from '#coding-agents/names.js';
 import type { HookSettings } from '#policy/files/halos-file.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import { read, write } from '#runtime/actors/contract.js';
@@ -17,6 +18,7 @@ export interface HookSession {
 
 /** A tool call on a device. The strictest result of its requests applies. */
 export interface HookCall extends HookSession {
+  readonly agent: CodingAgent;
   readonly tool: string;
   readonly directory: string;
   readonly repository?: string | undefined;
@@ -89,7 +91,7 @@ export interface FindMandates {
 
 /** A denied call, as its user sees it before confirming it. */
 export interface CallToConfirm {
-  readonly agent: string;
+  readonly agent: CodingAgent;
   readonly device: string;
   readonly tool: string;
   readonly directory: string;

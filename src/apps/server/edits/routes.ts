@@ -73,7 +73,7 @@ const previewEdit = defineRoute({
     const plan = await planOf(body.change, context.ask);
     const { file, summary, before: digest } = plan.checked;
     const consequences = await consequencesOf(plan, context);
-    const answer = { status: 200, view: { file, summary, digest, consequences, ...plan } };
+    const answer = { status: 200, view: { file, summary, digest, consequences, ...plan } } as const;
     // The checks can take longer than an authentication stays fresh.
     return { whenLate: { recheck: async () => answer, undo: () => undefined }, ...answer };
   },
@@ -154,9 +154,10 @@ const listRoles = defineRoute({
   asks: 'nothing',
   answers: [{ status: 200, description: 'By role.', body: fields({ items: array(roleHolder) }) }],
   handle: (_call, { settings }) => {
-    const { ofGroups: group, ofUsers: user } = settings.of(rolesFile);
-    const all = Object.entries({ group, user }).flatMap(([kind, holders]) =>
-      [...holders].flatMap(([name, roles]) => roles.map((role) => ({ role, kind, name }))),
+    const { ofGroups, ofUsers } = settings.of(rolesFile);
+    const holders = { group: ofGroups, user: ofUsers };
+    const all = (['group', 'user'] as const).flatMap((kind) =>
+      [...holders[kind]].flatMap(([name, roles]) => roles.map((role) => ({ role, kind, name }))),
     );
     const items = all.sort((one, other) => ROLES.indexOf(other.role) - ROLES.indexOf(one.role));
     return { status: 200, view: { items } };

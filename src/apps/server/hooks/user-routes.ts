@@ -3,6 +3,7 @@
 import { array } from 'superstruct';
 import { summariesOf } from '#actors/calls/records/review.js';
 import { decisions } from '#actors/decisions/contract.js';
+import type { Confirmation } from '#actors/decisions/hooks/contract.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { approvalPages, waitingBodies } from '#actors/decisions/routes.js';
 import { pendingApproval } from '#actors/decisions/schemas.js';
@@ -43,7 +44,7 @@ const confirmCall = defineRoute({
     const { ref } = call.path;
     const found = await ask(decisions).confirmation({ ref, user: caller.by.id });
     const recorded = await ask(decisions).confirm({ ref, call: found.call, ...caller });
-    const status = found.status === 'used' ? 'used' : 'confirmed';
+    const status: Confirmation['status'] = found.status === 'used' ? 'used' : 'confirmed';
     return { status: 200, view: { ...found, status }, ...(recorded && { ref: recorded }) };
   },
 });

@@ -63,7 +63,12 @@ const listUsers = defineRoute({
       ask(sessions).accessOf(names),
     ]);
     const hidden = mayActAs(rolesOf(caller), 'admin') ? {} : { sessions: undefined };
-    const items = names.map((user, at) => ({ user, ...standings[at], ...access[at], ...hidden }));
+    const items = names.map((user, at) => {
+      const standing = standings[at];
+      const rights = access[at];
+      if (!standing || !rights) throw new Error('an actor left out a user of the page');
+      return { user, ...standing, ...rights, ...hidden };
+    });
     return { status: 200, view: { items, next } };
   },
 });

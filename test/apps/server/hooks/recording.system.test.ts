@@ -53,7 +53,7 @@ async function hookOn(
     const call = localCall('codex', tool, input, { ...workspace, ...device });
     const principal = { type: 'Agent', id: 'codex' };
     const requests = call.actions.map((action) => localRequest(principal, action, directory));
-    const session = { device: 'dev_1', user: 'ann', agent: 'codex', session: 's' };
+    const session = { device: 'dev_1', user: 'ann', agent: 'codex', session: 's' } as const;
     return decide(ask, {
       request: requests[0]!,
       caller: { type: 'device', id: 'dev_1', user: 'ann' },
