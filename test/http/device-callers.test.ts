@@ -1,9 +1,11 @@
 /** The pipeline verifies a device before the handler runs, unless the route does that itself. */
 import t from 'tap';
 import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
+import { GROUP_PERIOD_MS } from '#actors/fleet/report-pacer.js';
 import { ROUTES } from '#apps/server/routes.js';
 import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
 import { digestOf } from '#identity/secrets.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import {
   CREDENTIAL,
@@ -12,6 +14,7 @@ import {
   freshSecret,
   REVOKED_CREDENTIAL,
   startFront,
+  until,
 } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';
 import { goodBody, pathOf } from './fixtures/http-bodies.js';
@@ -45,6 +48,33 @@ t.test('every route for devices verifies the credential with one actor call', as
     const kinds = front.actor.calls.slice(before).map(({ kind }) => kind);
     t.equal(kinds.filter((kind) => VERIFYING_CALLS.includes(kind)).length, 1, route.operationId);
   }
+});
+
+t.test('a paced report is verified with its group, which shares one catch-up read', async (t) => {
+  // No other timer of the server has this delay.
+  const waitMs = 37;
+  let nowMs = Math.round(systemClock.monotonicMs());
+  let releaseGroup: (() => void) | undefined;
+  const clock: Clock = {
+    ...systemClock,
+    monotonicMs: () => nowMs,
+    schedule: (callback, delayMs) => {
+      if (delayMs !== waitMs) return systemClock.schedule(callback, delayMs);
+      releaseGroup = callback;
+      return { cancel: () => undefined };
+    },
+  };
+  const front = await startFront({ clock });
+  t.teardown(() => front.close());
+  const route = DEVICE_ROUTES.find(({ operationId }) => operationId === 'putFleetReport')!;
+  const verified = () => front.actor.calls.filter(({ kind }) => kind === 'authenticate').length;
+  await send(front, route, UNISSUED);
+  nowMs += GROUP_PERIOD_MS - waitMs;
+  const paced = send(front, route, CREDENTIAL);
+  await until(() => releaseGroup !== undefined || verified() > 1);
+  t.equal(verified(), 1);
+  releaseGroup?.();
+  t.strictSame([(await paced).status, verified()], [200, 2]);
 });
 
 t.test('a handler that checks nothing runs only for a verified device', async (t) => {

@@ -8,6 +8,7 @@ import { silentLog } from '#runtime/log/log.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { until } from '../../fixtures/http/http-front.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
+import { rejectsWith } from '../../fixtures/match.js';
 
 keepAlive(t);
 
@@ -77,5 +78,5 @@ t.test('closing ends the wait', async (t) => {
   const watch = watchOf(t, await startServer(t, UNREADY));
   const waiting = watch.firstServer();
   watch.close();
-  await t.rejects(waiting, { name: 'AbortError' });
+  await rejectsWith(t, waiting, { name: 'AbortError' });
 });

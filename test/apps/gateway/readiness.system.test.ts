@@ -14,6 +14,7 @@ import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build
 const BUDGETS = { budgets: [{ name: 'spend', unit: 'microusd', period: '30d', limit: 1e9 }] };
 const POLICY = {
   'schema.cedarschema': 'entity Agent; action run appliesTo { principal: Agent, resource: Agent };',
+  'one.cedar': '@id("one") permit (principal == Agent::"one", action, resource);',
   'budgets.yaml': JSON.stringify(BUDGETS),
 };
 
