@@ -24,13 +24,15 @@ import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { RequestHeader } from '../request/header-names.js';
 import type { ResponseHeaders } from '../response/response.js';
+import type { Described, ResponseView } from '../schema/view.js';
 import type { Dialect } from './dialect.js';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 /**
- * The authenticated caller. The handler's actor call verifies a device credential. A gateway token
- * is already verified, unless `tokenDigest` is set: see `Route.verifiesGatewayToken`.
+ * The caller, which is authenticated before the handler runs. The two exceptions need a route's
+ * consent: an `unverified-device` (`Route.verifiesDeviceCredential`), and a gateway that has a
+ * `tokenDigest` (`Route.verifiesGatewayToken`).
  */
 export type RouteCaller =
   | { readonly kind: 'none' }
@@ -39,7 +41,8 @@ export type RouteCaller =
   | { readonly kind: 'agent'; readonly name: string; readonly user: string | undefined }
   | { readonly kind: 'usage'; readonly device: string }
   | { readonly kind: 'scim'; readonly name: string }
-  | { readonly kind: 'device'; readonly credentialDigest: string }
+  | DeviceCaller
+  | { readonly kind: 'unverified-device'; readonly credentialDigest: string }
   | { readonly kind: 'gateway'; readonly id: string; readonly tokenDigest?: string };
 
 /** A signed-in user, authenticated before the handler runs. */
@@ -52,7 +55,15 @@ export interface UserCaller {
   readonly temporary?: TemporaryRoles;
 }
 
-/** A request that has passed every check that needs no actor. */
+/** An enrolled device that is neither revoked nor killed. It acts for its user. */
+export interface DeviceCaller {
+  readonly kind: 'device';
+  readonly id: string;
+  readonly user: string;
+  readonly credentialDigest: string;
+}
+
+/** A request that has passed authentication and validation. */
 export interface RouteInput<Path, Query, Body> {
   readonly path: Path;
   readonly query: Query;
@@ -69,11 +80,11 @@ export interface RouteInput<Path, Query, Body> {
   matches(entityTag: string): boolean;
 }
 
-/** A handler's result, with one of `view`, `body` or `stream`. */
-export interface Answer {
-  readonly status: number;
+/** A handler's result, with one of `view`, `body` or `stream`. By default, it has no view. */
+export interface Answer<View = never, Status extends number = number> {
+  readonly status: Status;
   /** An actor's data. Only the fields in the response schema are sent, with times as text. */
-  readonly view?: unknown;
+  readonly view?: View;
   /** Serialized as JSON. A Buffer is sent as is. */
   readonly body?: unknown;
   /** For routes with `caching`: the tag, including quotes. Default: a hash of the body. */
@@ -84,13 +95,19 @@ export interface Answer {
   /** The audit ref, for the access log and, except on frequent routes, `x-halo-evidence`. */
   readonly ref?: string;
   /** For a result that is costly to repeat. Without it, a late response fails with `stale`. */
-  readonly whenLate?: LateAnswer;
+  readonly whenLate?: LateAnswer<View, Status>;
 }
 
+/** A result whose view matches the response schema `Body`. */
+export type ViewAnswer<Body extends Described, Status extends number = 200> = Answer<
+  ResponseView<Body>,
+  Status
+>;
+
 /** What a late result needs, besides a new lookup of its caller, to be sent after all. */
-export interface LateAnswer {
+export interface LateAnswer<View = never, Status extends number = number> {
   /** Reads again whatever else may have been revoked meanwhile. Waits for no write. */
-  recheck(): Promise<Answer>;
+  recheck(): Promise<Answer<View, Status>>;
   /** Called if the caller has lost its access. */
   undo(): void;
 }
@@ -148,6 +165,13 @@ export interface Route {
    * `token_unknown`. A cached gateway then needs no separate lookup.
    */
   readonly verifiesGatewayToken?: boolean;
+  /**
+   * The handler gets an `unverified-device`, and must have an actor verify its `credentialDigest`
+   * before anything else happens. The route lists the errors of that check itself.
+   */
+  readonly verifiesDeviceCredential?: true;
+  /** A killed device's error includes the kill's reason, if the gateways' settings allow that. */
+  readonly showsKillReason?: true;
   /** Every result has its audit `ref`, so the handler's writes need not be watched for one. */
   readonly returnsRef?: boolean;
   /** The response grants nothing, so it is sent however long ago the token was verified. */
@@ -190,7 +214,10 @@ export interface Route {
    * catch-up reads start together with the caller's lookup. Not for routes with sessions or gzip.
    */
   readsAhead?(body: never, context: RouteContext): readonly ActorContract[];
-  handle(call: RouteInput<never, never, never>, context: RouteContext): Answer | Promise<Answer>;
+  handle(
+    call: RouteInput<never, never, never>,
+    context: RouteContext,
+  ): Answer<unknown> | Promise<Answer<unknown>>;
 }
 
 /**
@@ -214,7 +241,16 @@ export interface AuthenticationRoute {
 /** Far larger than a typical body (a few 256-character fields), but still cheap to buffer. */
 export const BODY_BYTES_MAX = 64 * 1024;
 
-interface TypedRoute<Path, Query, Body>
+type TypedShape = Omit<ResponseShape, 'body'> & { readonly body?: Described };
+
+/** The results that a handler may return: one with a view needs a status that has a schema. */
+type AnswerOf<Shape extends TypedShape> =
+  | Answer
+  | (Shape extends { readonly body: infer Body extends Described }
+      ? ViewAnswer<Body, Shape['status']>
+      : never);
+
+interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
   extends Omit<
     Route,
     'pathParameters' | 'query' | 'body' | 'answers' | 'problems' | 'readsAhead' | 'handle'
@@ -229,24 +265,28 @@ interface TypedRoute<Path, Query, Body>
     readonly acceptsGzip?: boolean;
     readonly isForm?: boolean;
   };
-  readonly answers: readonly (Omit<ResponseShape, 'body'> & { readonly body?: object })[];
+  readonly answers: Shapes;
   /** The kind of actor call. Default: `nothing` for `anyone`, `read` for GET, else `mutation`. */
   readonly asks?: ActorCallKind;
   /** The route's own errors. Those of any actor call are added automatically. */
   readonly problems?: readonly Problem[];
   readsAhead?(body: Body, context: RouteContext): readonly ActorContract[];
-  handle(call: RouteInput<Path, Query, Body>, context: RouteContext): Answer | Promise<Answer>;
+  handle(
+    call: RouteInput<Path, Query, Body>,
+    context: RouteContext,
+  ): NoInfer<AnswerOf<Shapes[number]> | Promise<AnswerOf<Shapes[number]>>>;
 }
 
 /** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
 type ActorCallKind = 'nothing' | 'read' | 'mutation';
 
 /** Infers the handler's types from the schemas, then erases them for the route table. */
-export function defineRoute<Path = undefined, Query = undefined, Body = undefined>({
-  asks,
-  problems = [],
-  ...route
-}: TypedRoute<Path, Query, Body>): Route {
+export function defineRoute<
+  Path = undefined,
+  Query = undefined,
+  Body = undefined,
+  const Shapes extends readonly TypedShape[] = [],
+>({ asks, problems = [], ...route }: TypedRoute<Path, Query, Body, Shapes>): Route {
   const { callers, method } = route;
   const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
   const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];
