@@ -323,13 +323,13 @@ const imports: RuleExamples[] = [
     rule: 'actor-folders',
     bad: [
       actorFolder('module', 'state', 'actor'),
-      actorFolder('module', 'contract', 'actor'),
       actorFolder('module', 'contract', 'state'),
       actorFolder('contract', 'state', 'actor'),
       src('', 'src/actors/secrets.ts'),
     ],
     good: [
       actorFolder('module', 'contract', 'state', 'actor', 'idempotency'),
+      actorFolder('module', 'contract', 'actor'),
       src('', 'src/identity/secrets.ts'),
     ],
   },

@@ -146,9 +146,7 @@ const actorFolders: TreeRule = {
     }));
     const incomplete = [...folders].flatMap((folder) => {
       const needed = OUTSIDE_SERVER.test(folder) ? ACTOR_FILES : ['module.ts', ...ACTOR_FILES];
-      const missing = needed.filter(
-        (file) => !paths.has(`${folder}/${file}`) && !paths.has(`${folder}/views/${file}`),
-      );
+      const missing = needed.filter((file) => !paths.has(`${folder}/${file}`));
       if (missing.length === 0) return [];
       return [{ path: folder, line: 1, message: `an actor's folder lacks ${missing.join(', ')}` }];
     });
