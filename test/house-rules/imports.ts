@@ -67,7 +67,7 @@ const FOUNDATION = ['runtime', 'audit', 'storage', 'policy'];
 const FOR_ACTORS = [
   ...FOUNDATION,
   'storage/writes',
-  'audit/summaries',
+  'summaries',
   'audit/verifier',
   'cli',
   'client',
@@ -87,7 +87,6 @@ const FOR_COMMANDS = [...FOR_SERVERS, 'pricing', 'apps'];
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   audit: ['runtime'],
-  'audit/summaries': ['runtime', 'policy', 'cli', 'client', 'coding-agents', 'http'],
   'audit/verifier': ['audit'],
   policy: ['runtime', 'audit'],
   storage: ['runtime', 'audit'],
@@ -101,6 +100,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   http: [...FOUNDATION, 'storage/writes', 'identity', 'http/outbound'],
   delivery: [...FOUNDATION, 'storage/writes', 'cli', 'http', 'http/outbound'],
   startup: [...FOUNDATION, 'cli', 'identity', 'http', 'http/outbound'],
+  summaries: ['runtime', 'policy', 'cli', 'client', 'coding-agents', 'http'],
   actors: FOR_ACTORS,
   'apps/console': [],
   'apps/server': FOR_SERVERS,
@@ -151,7 +151,7 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
     'src/actors/decisions/approval-lines.ts',
     'src/actors/devices/windows-enrollment.ts',
     'src/actors/kill-list/ack-status.ts',
-    'src/audit/summaries/sentences.ts',
+    'src/summaries/sentences.ts',
     'src/coding-agents/coverage.ts',
     'src/coding-agents/hooks/sender.ts',
     'src/coding-agents/names.ts',

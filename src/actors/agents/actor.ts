@@ -26,7 +26,7 @@ import {
   teamsLedBy,
   teamsOf,
   unconfirmedTeamsOf,
-} from '../directory/views/teams.js';
+} from '../directory/teams.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
 import { identify } from './identify.js';

@@ -2,7 +2,7 @@
 
 import type { Caller, Identified } from '#client/admissions/admission-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';

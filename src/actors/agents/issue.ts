@@ -8,8 +8,8 @@ import { type Random, uuidV7 } from '#runtime/random.js';
 import { deviceParty, eventTime, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { decisionProblems } from '../decisions/problems.js';
+import { confirmedTeamsOf } from '../directory/teams.js';
 import { userIn } from '../directory/views/state.js';
-import { confirmedTeamsOf } from '../directory/views/teams.js';
 import {
   ACTOR_AUDIENCE,
   actOf,

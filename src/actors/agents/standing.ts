@@ -3,7 +3,7 @@
 import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import { isEnded } from '../devices/generations.js';
-import { userBlockOf } from '../directory/views/user-block.js';
+import { userBlockOf } from '../directory/user-block.js';
 import { hasEnded } from '../sessions/views/state.js';
 import type { Root } from './claims.js';
 import type { Revocation, Standing } from './contract.js';

@@ -6,7 +6,7 @@ import type { Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { isEnded } from '../devices/generations.js';
-import { confirmedTeamsOf } from '../directory/views/teams.js';
+import { confirmedTeamsOf } from '../directory/teams.js';
 import { isListed } from './issue.js';
 import { type Personal, workloadsFile } from './settings.js';
 import type { AgentsState } from './state.js';

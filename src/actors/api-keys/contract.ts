@@ -1,5 +1,5 @@
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';

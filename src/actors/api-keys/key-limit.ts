@@ -1,6 +1,6 @@
 /** A key's own limit, which is its override in a budget with `per: key`. */
 import { httpProblems } from '#http/problems/problems.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { roundedText } from '#runtime/text/dollars.js';

@@ -12,6 +12,7 @@ import {
   requirePermanentAdmin,
   temporaryRoles,
 } from '#http/routes/route.js';
+import type { View } from '#http/schema/info.js';
 import {
   fields,
   integerBetween,
@@ -21,7 +22,6 @@ import {
   userName,
   word,
 } from '#http/schema/schema.js';
-import type { View } from '#http/schema/view.js';
 import { mayActAs } from '#identity/roles.js';
 import { LISTED_MODELS_MAX, MODEL_PATTERN } from '#policy/files/teams-file.js';
 import { canonicalUser } from '#policy/request/user-name.js';

@@ -1,8 +1,8 @@
 /** What the API keys actor knows of a key, in addition to its record. */
 import type { StoredKey } from '#identity/api-keys.js';
 import { DAY_MS } from '#runtime/time/units.js';
+import { KeyStanding } from '../budgets/key-standing.js';
 import { unexpired } from '../budgets/key-subjects.js';
-import { KeyStanding } from '../directory/views/key-standing.js';
 import type { KnownKey, SecretUse } from './contract.js';
 
 /** An expired key stays listed, so that its user can see why calls fail. */

@@ -1,6 +1,6 @@
 import type { Party } from '#audit/format/event.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '#storage/evidence-store.js';
 import type { PartyFilter } from './reading/party-filter.js';

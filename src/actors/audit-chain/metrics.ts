@@ -1,5 +1,5 @@
 import type { MetricFamily, Sample } from '#http/metrics/families.js';
-import { bodyOf } from '#http/schema/view.js';
+import { bodyOf } from '#http/schema/info.js';
 import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
 import { type AuditFacts, auditChainer } from './contract.js';
 import { auditProblems } from './problems.js';

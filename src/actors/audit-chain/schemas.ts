@@ -1,6 +1,6 @@
 import { array, optional, record, string, unknown } from 'superstruct';
-import { callSummary } from '#audit/summaries/schemas.js';
 import { count, fields, integerBetween, name, share, time, word } from '#http/schema/schema.js';
+import { callSummary } from '#summaries/schemas.js';
 
 export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
   record(string(), unknown());

@@ -4,12 +4,12 @@
  * neither mention a channel nor add a link.
  */
 
-import { type DecisionData, summaryOf } from '#audit/summaries/summary.js';
 import { fromJson } from '#runtime/json.js';
 import { fixedDollars } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { DAY_MS } from '#runtime/time/units.js';
+import { type DecisionData, summaryOf } from '#summaries/summary.js';
 import { EXCEPTION_KIND } from '../requests/exception-kind.js';
 
 /** Older records are skipped, because a new sink starts at the beginning of the audit log. */

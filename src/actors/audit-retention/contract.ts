@@ -1,6 +1,6 @@
 import type { Party } from '#audit/format/event.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ReserveStatus } from '#storage/disk-reserve.js';
 import type { EvidenceName } from '../audit-chain/contract.js';

@@ -21,7 +21,6 @@ import type { StreamRead } from '#storage/writes/actor-hooks.js';
 import type { Decide, SettingsEnvironment, Writes } from '#storage/writes/actor-parts.js';
 import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import { KeyStanding } from '../directory/views/key-standing.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { GATEWAYS_STREAM, GatewaysState, requireLiveGateway } from '../gateways/views/state.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
@@ -41,6 +40,7 @@ import {
 import { bitmapRows } from './finished-ids.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
 import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
+import { KeyStanding } from './key-standing.js';
 import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';

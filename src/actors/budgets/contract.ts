@@ -1,7 +1,7 @@
 import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';

@@ -10,7 +10,7 @@ import {
   teamsLedBy,
   teamsOf,
   unconfirmedTeamsOf,
-} from '../directory/views/teams.js';
+} from '../directory/teams.js';
 import { type KeySource, withKeys } from './key-subjects.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
 import type { KnownBudgets } from './subjects.js';

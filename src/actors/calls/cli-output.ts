@@ -1,6 +1,5 @@
 /** The tables and CSV of `halo spend` and `halo calls`. */
 
-import { summaryText } from '#audit/summaries/summary-text.js';
 import type { Received } from '#cli/api/read-response.js';
 import {
   below,
@@ -16,6 +15,7 @@ import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
+import { summaryText } from '#summaries/summary-text.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 

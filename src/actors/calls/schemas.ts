@@ -2,7 +2,6 @@
 
 import { array, optional, type Struct } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
-import { callSummary, LISTED_COMMAND_MAX } from '#audit/summaries/schemas.js';
 import { CALL_KINDS, REASON_LENGTH_MAX } from '#client/calls/call-record.js';
 import { CALL_RULES_MAX, RULE_ID } from '#client/calls/call-rules.js';
 import { quickCheck, quickStruct } from '#http/schema/quick-check.js';
@@ -20,6 +19,7 @@ import {
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
+import { callSummary, LISTED_COMMAND_MAX } from '#summaries/schemas.js';
 
 /** $100,000, or far more tokens than a call has. A day's sums then stay exact. */
 const AMOUNT_MAX = 1e11;

@@ -1,6 +1,6 @@
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { RejectedFeature } from '#client/rejected-features.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';

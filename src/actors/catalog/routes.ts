@@ -5,7 +5,7 @@ import { PROCESS_HEADER, parseProcessHeader } from '#client/process/process-head
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf } from '../devices/requester.js';
 import { catalogs, type NoteStatus, type Publish } from './contract.js';
 import {
   catalog,

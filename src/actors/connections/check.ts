@@ -1,7 +1,7 @@
 /** Runs the steps of connecting that need no user. It registers no client, and stores nothing. */
 
 import type { OutboundClient } from '#http/outbound/client.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { reasonOf } from './oauth/failure.js';
 import type { OAuthRequests } from './oauth/requests.js';
 import type { Authority } from './oauth/types.js';

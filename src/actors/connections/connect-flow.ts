@@ -2,7 +2,7 @@
 import type { Party } from '#audit/format/event.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { UserCaller } from '#http/routes/route.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';

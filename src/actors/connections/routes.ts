@@ -10,7 +10,7 @@ import {
 } from '#http/routes/route.js';
 import { fields, textLike, userName } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import { CALLBACK_PATH, PAGE_PATH } from './connect-flow.js';
 import { connectionProblems } from './problems.js';

@@ -7,8 +7,8 @@ import { fromJson } from '#runtime/json.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
 import { type DirectoryState, directoryView } from '../directory/views/state.js';
-import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { ConnectionKey, StoredConnection } from './contract.js';
 
 /** One document per user, with all of their connections. */

@@ -37,7 +37,7 @@ import { directoryView } from '../directory/views/state.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { GATEWAYS_STREAM } from '../gateways/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
-import { REQUESTS_STREAM } from '../requests/views/record.js';
+import { REQUESTS_STREAM } from '../requests/record.js';
 import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
 import { type DecisionView, decisions, type GetDecision } from './contract.js';

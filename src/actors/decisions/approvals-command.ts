@@ -1,4 +1,3 @@
-import { summaryText } from '#audit/summaries/summary-text.js';
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -6,6 +5,7 @@ import type { CommandOutput } from '#cli/program/command.js';
 import { blockText, type Column, factsOfRow, tableText } from '#cli/program/console.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { visibleJson } from '#runtime/text/invisible.js';
+import { summaryText } from '#summaries/summary-text.js';
 import { linesOf } from './approval-lines.js';
 import { exactRequest, pendingApproval } from './schemas.js';
 

@@ -9,8 +9,8 @@ import { problemError } from '#runtime/problem.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { AccessRequest } from '../requests/record.js';
 import { backingGrants, cappedBy } from '../requests/views/grants.js';
-import type { AccessRequest } from '../requests/views/record.js';
 import type {
   Decide,
   DecideApproval,

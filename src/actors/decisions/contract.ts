@@ -1,6 +1,5 @@
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
-import type { CallSummary, RecordedSummary } from '#audit/summaries/summary.js';
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { TemporaryRoles } from '#identity/roles.js';
 import type { HookSettings } from '#policy/files/halos-file.js';
@@ -13,7 +12,8 @@ import { actor, read, task, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
-import type { Requester } from '../devices/views/requester.js';
+import type { CallSummary, RecordedSummary } from '#summaries/summary.js';
+import type { Requester } from '../devices/requester.js';
 import type { Posture } from '../fleet/contract.js';
 import type { AgentCredential } from './credential.js';
 import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';

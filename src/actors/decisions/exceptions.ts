@@ -3,8 +3,8 @@
 import type { Policy } from '#policy/policy.js';
 import type { Verdict } from '#policy/verdict.js';
 import { EXCEPTIONS_PATH } from '../requests/exception-kind.js';
+import type { AccessRequest } from '../requests/record.js';
 import { allowsException, requestsFile } from '../requests/settings.js';
-import type { AccessRequest } from '../requests/views/record.js';
 
 export function usesException({ exceptions = [] }: Verdict): boolean {
   return exceptions.length > 0;

@@ -6,8 +6,8 @@ import type { PolicyRequest } from '#policy/request/request.js';
 import { namesOf } from '#policy/request/resource-aliases.js';
 import { resourceGroups, serverTypeOf } from '#policy/request/resource-groups.js';
 import type { Followed } from '#runtime/streams/followed.js';
+import { isDeprovisioned } from '../directory/user-block.js';
 import type { DirectoryState } from '../directory/views/state.js';
-import { isDeprovisioned } from '../directory/views/user-block.js';
 import type { KillEntry, KillTarget } from '../kill-list/contract.js';
 import type { KillListState } from '../kill-list/views/state.js';
 

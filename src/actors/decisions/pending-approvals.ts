@@ -1,9 +1,9 @@
 /** Pending approvals: found through their documents and described from their audit records. */
 
-import { shortened, summaryOfRecord } from '#audit/summaries/summary.js';
 import { problemError } from '#runtime/problem.js';
 import type { FoundEvidence } from '#storage/evidence-store.js';
 import type { Store, StoredDocument } from '#storage/store.js';
+import { shortened, summaryOfRecord } from '#summaries/summary.js';
 import type { ListWaiting, WaitingApproval, WaitingPage } from './contract.js';
 import { type DecodedDecision, decodedDecision } from './decision-events.js';
 import { decisionProblems } from './problems.js';

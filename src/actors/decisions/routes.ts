@@ -17,7 +17,7 @@ import { ARGUMENTS_BYTES_MAX, checkedArguments } from '#policy/request/arguments
 import { canonicalRequest } from '#policy/request/request.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf } from '../devices/requester.js';
 import { settle } from './approval-flow.js';
 import { type ApprovalView, decisions, type Settled, type WaitingApproval } from './contract.js';
 import { credentialOf, resourceIdOf } from './credential.js';

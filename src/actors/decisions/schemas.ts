@@ -1,7 +1,7 @@
 import { array, boolean, enums, optional, string } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
-import { callSummary } from '#audit/summaries/schemas.js';
 import { fields, jsonObject, name, opaque, textLike, time, yesOrNo } from '#http/schema/schema.js';
+import { callSummary } from '#summaries/schemas.js';
 
 export const DECISIONS = enums(['allow', 'deny', 'needs_approval']);
 

@@ -19,8 +19,8 @@ import type { Views } from '#storage/writes/storage-types.js';
 import { type DirectoryState, directoryView } from '../directory/views/state.js';
 import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { GatewaysState } from '../gateways/views/state.js';
+import { ROLE_KIND } from '../requests/record.js';
 import { Grants } from '../requests/views/grants.js';
-import { ROLE_KIND } from '../requests/views/record.js';
 import type { ApprovalView, DecisionCaller, PolicyFacts } from './contract.js';
 import { KillHistory } from './kill-history.js';
 

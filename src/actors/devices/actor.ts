@@ -28,8 +28,8 @@ import type { Reads, StorageEnvironment, StreamParts } from '#storage/writes/act
 import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { signInDueAtMs, type TeamViews } from '../directory/teams.js';
 import { directoryView, userIn } from '../directory/views/state.js';
-import { signInDueAtMs, type TeamViews } from '../directory/views/teams.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { listByLastSeen } from './by-last-seen.js';

@@ -1,5 +1,5 @@
 import type { Party } from '#audit/format/event.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import {
   type ForgetCredentials,
   packAuthentication,

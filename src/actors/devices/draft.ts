@@ -3,8 +3,8 @@ import type { Random } from '#runtime/random.js';
 import type { BatchEvidence } from '#storage/writes/batch-audit.js';
 import type { BatchValues } from '#storage/writes/batch-values.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { isDeprovisioned } from '../directory/user-block.js';
 import { userIn } from '../directory/views/state.js';
-import { isDeprovisioned } from '../directory/views/user-block.js';
 import {
   type Generations,
   type IssuedToken,

@@ -3,8 +3,8 @@
 import { countWhile, KeyIndex, type PrefixPage } from '#runtime/collections/key-index.js';
 import { TEXT_END as END, hasPart } from '#runtime/collections/part-index.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { userBlockOf } from '../directory/user-block.js';
 import { userIn } from '../directory/views/state.js';
-import { userBlockOf } from '../directory/views/user-block.js';
 import type { DeviceStatus, FoundDevice, ListDevices, UserDeviceStatus } from './contract.js';
 import { countUnrevoked, revocationOf } from './generations.js';
 import { ID_PREFIX, matchesText } from './text-match.js';

@@ -13,12 +13,12 @@
 import type { Followed } from '#runtime/streams/followed.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import type { DirectoryState } from '../directory/views/state.js';
 import {
   isDeprovisioned,
   isIdentityKilled,
   wasDeprovisionedSince,
-} from '../directory/views/user-block.js';
+} from '../directory/user-block.js';
+import type { DirectoryState } from '../directory/views/state.js';
 import type { Device, DevicesState, EndedTokens, Revocation } from './views/state.js';
 
 /** The state that determines generations: the view, or a write batch's overlay of it. */

@@ -22,11 +22,11 @@ import { decideUsers } from './decide.js';
 import { blockingNames, identityOf } from './linked-users.js';
 import { findGroups, findPeople } from './scim/find.js';
 import { hasUnseededPeople } from './scim/identity-binding.js';
+import { viewOfGroup, viewOfPerson } from './scim/info.js';
 import { scimProblems } from './scim/problems.js';
 import { SCIM_STREAM } from './scim/records.js';
-import { viewOfGroup, viewOfPerson } from './scim/views.js';
+import { isIdentityKilled } from './user-block.js';
 import { DIRECTORY_STREAM, directoryView, userIn } from './views/state.js';
-import { isIdentityKilled } from './views/user-block.js';
 
 const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
 

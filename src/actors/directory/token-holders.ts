@@ -10,7 +10,7 @@ import type { Route, RouteCaller } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { directory } from './contract.js';
-import type { UserBlock } from './views/user-block.js';
+import type { UserBlock } from './user-block.js';
 
 /** Keeps the last known state recent, also for a token that is not in use. */
 const REFRESH_MS = 2_000;

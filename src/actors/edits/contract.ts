@@ -1,5 +1,5 @@
 import type { Infer } from 'superstruct';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { SettingsByFile } from '#policy/files/settings-file.js';
 import { actor, read, task, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';

@@ -2,7 +2,7 @@
 import type { Party } from '#audit/format/event.js';
 import type { FindingReport } from '#client/secret-findings.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { finding, RESOLUTIONS } from './schemas.js';

@@ -6,7 +6,7 @@ import { asAdmin, defineRoute, onlyUser, type Route } from '#http/routes/route.j
 import { fields, userName, yesOrNo } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf } from '../devices/requester.js';
 import { secretFindings } from './contract.js';
 import { isFindingId } from './ids.js';
 import { findingProblems } from './problems.js';

@@ -1,6 +1,6 @@
 import type { CoverageState } from '#coding-agents/coverage.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
 import type { OutdatedDevices } from './outdated.js';

@@ -6,7 +6,7 @@ import { fields, instant, instantMs, jsonObject, name } from '#http/schema/schem
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
-import { requesterOf, verifyDevice } from '../devices/views/requester.js';
+import { requesterOf, verifyDevice } from '../devices/requester.js';
 import {
   DEVICE_REPORTER,
   fleet,

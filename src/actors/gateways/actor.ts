@@ -39,10 +39,10 @@ import {
 import { GatewaysWithCreators } from './creators.js';
 import { decideGateways, GatewaysDraft } from './decide.js';
 import { type ConnectionSummary, OpenConnections } from './open-connections.js';
+import { processViews } from './processes/info.js';
 import { parseProcessLines } from './processes/process-lines.js';
 import { readRosters } from './processes/roster.js';
 import { RosterWriter } from './processes/roster-writer.js';
-import { processViews } from './processes/views.js';
 import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway } from './views/state.js';
 
 export interface GatewaysEnvironment extends StorageEnvironment {

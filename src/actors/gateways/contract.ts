@@ -1,6 +1,6 @@
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { OutageReport } from '#client/usage/outage-files.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { TemporaryRoles } from '#identity/roles.js';
 import { actor, broadcast, type Client, read, task, write } from '#runtime/actors/contract.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';

@@ -8,8 +8,8 @@
 import type { Followed } from '#runtime/streams/followed.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import type { CreatedCredential } from '../directory/receipt.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
 import { type DirectoryState, directoryView, userIn } from '../directory/views/state.js';
-import { wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { CreateGateway } from './contract.js';
 import { type Gateway, GatewaysState, type TokenCreator } from './views/state.js';
 

@@ -3,7 +3,7 @@ import { optional } from 'superstruct';
 import { OUTAGE_CALLERS_MAX } from '#client/usage/outage-files.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { count, fields, listOf, name, opaque, time } from '#http/schema/schema.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf } from '../devices/requester.js';
 import { gateways } from './contract.js';
 
 /** Longer than any name, so that no caller makes a report invalid. */

@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Members } from '#policy/files/teams-file.js';
 import { actor, broadcast, type Client, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';

@@ -1,8 +1,8 @@
 import { optional } from 'superstruct';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { viewOf } from '#http/schema/info.js';
 import { fields, instant, name, userName } from '#http/schema/schema.js';
 import { validated } from '#http/schema/validation.js';
-import { viewOf } from '#http/schema/view.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
 import { type KillTarget, killList } from './contract.js';
 import { killListProblems } from './problems.js';

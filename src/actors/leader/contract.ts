@@ -1,5 +1,5 @@
 import type { Party } from '#audit/format/event.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { Loss } from '#storage/lost-writes.js';
 import type { VacuumBlocker } from '#storage/store.js';

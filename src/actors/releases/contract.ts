@@ -1,5 +1,5 @@
 import type { ReleaseConfig, Variant } from '#client/releases/assignment.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';

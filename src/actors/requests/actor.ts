@@ -36,9 +36,9 @@ import { EXCEPTION_KIND } from './exception-kind.js';
 import { requestProblems } from './problems.js';
 import { accessProposals, withProposals } from './proposal.js';
 import { isForLead } from './raises.js';
+import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
 import { allowsException, type Offer, type RequestSettings, requestsFile } from './settings.js';
 import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
-import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './views/record.js';
 
 export interface RequestsEnvironment
   extends SettingsEnvironment,

@@ -6,8 +6,8 @@ import { problemError } from '#runtime/problem.js';
 import type { DecideRequest } from './contract.js';
 import type { RequestsDraft } from './draft.js';
 import { requestProblems } from './problems.js';
+import { type AccessRequest, holdersOf, ROLE_KIND } from './record.js';
 import { backingGrants } from './views/grants.js';
-import { type AccessRequest, holdersOf, ROLE_KIND } from './views/record.js';
 
 /**
  * Separation of duties: neither the requester nor the recipient may decide, even with an admin

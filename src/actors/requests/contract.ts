@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Role, TemporaryRoles } from '#identity/roles.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';

@@ -7,7 +7,7 @@ import { SECOND_MS } from '#runtime/time/units.js';
 import type { Writes } from '#storage/writes/actor-parts.js';
 import { eventTime, isAdministrator, SERVER } from '#storage/writes/audit-event-kinds.js';
 import { directoryProblems } from '../directory/problems.js';
-import { wasDeprovisionedSince } from '../directory/views/user-block.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
 import { backingOf, dependencyOn, requireHeld, requireOther } from './approver-checks.js';
 import type {
   CreatedRequest,
@@ -32,9 +32,9 @@ import {
   raiseEndsAtMs,
   revertRaise,
 } from './raises.js';
+import { type AccessRequest, ROLE_KIND } from './record.js';
 import { SECONDS_DEFAULT } from './settings.js';
 import { cappedBy } from './views/grants.js';
-import { type AccessRequest, ROLE_KIND } from './views/record.js';
 
 /** The most items that an error message lists. */
 const ITEMS_NAMED_MAX = 20;

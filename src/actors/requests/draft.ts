@@ -10,14 +10,9 @@ import { userIn } from '../directory/views/state.js';
 import type { RequestView } from './contract.js';
 import { type NotificationEvent, notify } from './notifications.js';
 import { accessProposals, proposalKeyOf, proposalOf, proposes } from './proposal.js';
+import { type AccessRequest, type RequestState, requestRecord, requestStateOf } from './record.js';
 import type { RequestSettings } from './settings.js';
 import { type RequestsState, unrecordedEnds, viewOf } from './state.js';
-import {
-  type AccessRequest,
-  type RequestState,
-  requestRecord,
-  requestStateOf,
-} from './views/record.js';
 
 /** An ended request stays listed at least this long, until its slot is reused. */
 export const KEPT_MS = 30 * DAY_MS;

@@ -10,7 +10,7 @@ import { checkPolicy } from '#policy/validation/check-policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import type { YamlEditor, YamlPath } from '#runtime/yaml/yaml-editor.js';
 import type { AccessChange } from './proposal.js';
-import { ROLE_KIND } from './views/record.js';
+import { ROLE_KIND } from './record.js';
 
 type Entry = Readonly<Record<string, unknown>>;
 

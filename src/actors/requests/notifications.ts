@@ -2,8 +2,9 @@
  * Notifications for the webhook in `requests.yaml`. Each is a document committed together with its
  * event, so there is exactly one per decision. It is deleted after delivery.
  */
+
+import { bodyOf } from '#http/schema/info.js';
 import { timeText } from '#http/schema/schema.js';
-import { bodyOf } from '#http/schema/view.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { RequestView } from './contract.js';

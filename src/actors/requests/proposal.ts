@@ -10,8 +10,8 @@ import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import type { RequestView } from './contract.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
+import { type AccessRequest, ROLE_KIND } from './record.js';
 import type { Offer } from './settings.js';
-import { type AccessRequest, ROLE_KIND } from './views/record.js';
 
 export type AccessChange = Pick<AccessRequest, 'user' | 'kind' | 'item'>;
 

@@ -18,8 +18,8 @@ import { BudgetWriter } from '../budgets/writer.js';
 import type { DecideRequest, WithRaisedRow } from './contract.js';
 import type { RequestsDraft } from './draft.js';
 import { requestProblems } from './problems.js';
+import type { AccessRequest, Raise } from './record.js';
 import { SECONDS_MAX } from './settings.js';
-import type { AccessRequest, Raise } from './views/record.js';
 
 export type RaiseRequest = AccessRequest & { readonly raise: Raise };
 

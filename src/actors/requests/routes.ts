@@ -25,7 +25,7 @@ import { fieldProblem } from '#http/schema/validation.js';
 import { mayActAs, type Role } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
-import { requesterOf } from '../devices/views/requester.js';
+import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import type { CountEnded } from '../directory/receipt.js';
 import {

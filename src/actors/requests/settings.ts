@@ -7,7 +7,7 @@ import type { SettingsFile } from '#policy/files/settings-file.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
-import { ROLE_KIND } from './views/record.js';
+import { ROLE_KIND } from './record.js';
 
 /** One hour, which covers most work that needs elevated access. */
 export const SECONDS_DEFAULT = 3_600;

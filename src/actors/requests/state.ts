@@ -20,7 +20,7 @@ import {
   isGranted,
   requestStateOf,
   UNDECIDED_MAX_MS,
-} from './views/record.js';
+} from './record.js';
 
 /** Only `applyRecord` and the shared views change it. */
 export class RequestsState {

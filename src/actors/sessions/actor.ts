@@ -27,13 +27,13 @@ import type { Reads, SettingsEnvironment, StreamParts } from '#storage/writes/ac
 import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { isUserKilled } from '../directory/user-block.js';
 import { SIGN_INS_STREAM } from '../directory/views/sign-ins.js';
 import { directoryView } from '../directory/views/state.js';
-import { isUserKilled } from '../directory/views/user-block.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
+import { REQUESTS_STREAM } from '../requests/record.js';
 import type { TimedRoles } from '../requests/views/grants.js';
-import { REQUESTS_STREAM } from '../requests/views/record.js';
 import {
   type ListSessions,
   packPerson,

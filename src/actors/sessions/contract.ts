@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import {
   type ForgetCredentials,
   packAuthentication,

@@ -14,7 +14,7 @@ import { SERVER, userParty } from '#storage/writes/audit-event-kinds.js';
 import { bindingProblems } from '../directory/binding-problems.js';
 import { blockingNames } from '../directory/linked-users.js';
 import { directoryProblems } from '../directory/problems.js';
-import { isUserKilled } from '../directory/views/user-block.js';
+import { isUserKilled } from '../directory/user-block.js';
 import type { SessionsDraft } from './draft.js';
 import { sessionProblems } from './problems.js';
 import { providerUserKey, type SessionsState } from './views/state.js';

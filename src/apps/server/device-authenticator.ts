@@ -1,7 +1,7 @@
 /** Authenticates devices for the route pipeline. Forward auth has its own request path. */
 import { withKillReason } from '#actors/catalog/kill-reasons.js';
 import { deviceProblems } from '#actors/devices/problems.js';
-import { verifyDevice } from '#actors/devices/views/requester.js';
+import { verifyDevice } from '#actors/devices/requester.js';
 import type { BearerAuthenticator } from '#http/callers/authenticators.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';

@@ -6,7 +6,7 @@ import { policyFacts } from '#actors/decisions/metrics.js';
 import type { ActorFigures, PublishStatus, ReplicaStatus } from '#actors/leader/contract.js';
 import { actorFigures } from '#actors/leader/schemas.js';
 import type { Readiness } from '#http/routes/probe-routes.js';
-import { bodyOf } from '#http/schema/view.js';
+import { bodyOf } from '#http/schema/info.js';
 import type { HistogramSnapshot } from '#runtime/histogram.js';
 import type { PlacedActor } from '#runtime/threads/supervisor.js';
 import type { Clock } from '#runtime/time/clock.js';

@@ -1,6 +1,6 @@
 /**
  * How a module declares its flags of `halo-server serve`, and which threads receive their values.
- * See docs/internals/adding-a-stream.md.
+ * See docs/internals/adding-an-actor.md.
  */
 import type { Keyring } from '#audit/format/keyring.js';
 import type { Log } from '#runtime/log/log.js';

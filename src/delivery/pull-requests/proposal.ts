@@ -4,8 +4,8 @@
  */
 import { enums, optional } from 'superstruct';
 import type { Received } from '#cli/api/read-response.js';
+import type { View } from '#http/schema/info.js';
 import { fields, opaque } from '#http/schema/schema.js';
-import type { View } from '#http/schema/view.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 

@@ -10,8 +10,8 @@ import { checkedIdempotencyKey, idempotencyOf } from '../request/idempotency-key
 import { parseJsonBody } from '../request/json-body.js';
 import { decodedQuery, decodedSegment, parseFormBody } from '../request/url.js';
 import { entityTag, matchesEntityTag } from '../response/entity-tag.js';
+import { bodyOf } from '../schema/info.js';
 import { queryValues, validated } from '../schema/validation.js';
-import { bodyOf } from '../schema/view.js';
 import { AUDIT_REF_HEADER } from './audit-ref.js';
 import { acceptsBackground, withoutBackground } from './background.js';
 import type { Exchange } from './exchange.js';

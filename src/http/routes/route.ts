@@ -24,7 +24,7 @@ import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { RequestHeader } from '../request/header-names.js';
 import type { ResponseHeaders } from '../response/response.js';
-import type { Described, ResponseView } from '../schema/view.js';
+import type { Described, ResponseView } from '../schema/info.js';
 import type { Dialect } from './dialect.js';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';

@@ -1,6 +1,6 @@
 /**
  * What a module declares in its `module.ts`. Every thread loads these declarations, so they import
- * neither the actor, the routes nor the commands. See docs/internals/adding-a-stream.md.
+ * neither the actor, the routes nor the commands. See docs/internals/adding-an-actor.md.
  */
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import type { ActorContract, KindsOf } from '#runtime/actors/contract.js';

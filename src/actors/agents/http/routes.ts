@@ -1,8 +1,8 @@
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import type { View } from '#http/schema/info.js';
 import { fields, listOf, name, opaque, userName } from '#http/schema/schema.js';
-import type { View } from '#http/schema/view.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
 import { decisionProblems } from '../../decisions/problems.js';
 import { type Claims, userOf, words } from '../claims.js';

@@ -1,11 +1,12 @@
 /**
  * How `halo audit tail` prints a record: as a sentence on a terminal, and with its data elsewhere.
  */
-import { fieldOf, type Sentences, sentenceParts } from '#audit/summaries/sentences.js';
+
 import { textOf } from '#cli/api/api.js';
 import { blockText, printable } from '#cli/program/console.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { isRecord } from '#runtime/json.js';
+import { fieldOf, type Sentences, sentenceParts } from '#summaries/sentences.js';
 import type { Fields } from './source.js';
 
 export type LoadSentences = () => Promise<Sentences>;

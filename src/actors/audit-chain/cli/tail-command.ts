@@ -1,4 +1,3 @@
-import { summaryText } from '#audit/summaries/summary-text.js';
 import { ApiError } from '#cli/api/api.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
@@ -6,6 +5,7 @@ import { ProgressLine } from '#cli/program/progress-line.js';
 import { CodedError } from '#runtime/failure.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { summaryText } from '#summaries/summary-text.js';
 import { joinOmissions, type OmissionBody, omissionText } from '../reading/omissions.js';
 import { CALL_FILTERS, type RecordFilter } from './filter-options.js';
 import { chooseRecordText, type LoadSentences, type RecordText } from './record-text.js';

@@ -6,7 +6,7 @@ import { fields, integerOrNull, name } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isRecord, parseJson, parseObject } from '#runtime/json.js';
 import type { ChainedRecord, FoundEvidence } from '#storage/evidence-store.js';
-import { type Requester, requesterOf } from '../../devices/views/requester.js';
+import { type Requester, requesterOf } from '../../devices/requester.js';
 import { auditChainer, type CheckedEvidence, type EvidenceName } from '../contract.js';
 import { auditProblems } from '../problems.js';
 import { unavailable } from '../reading/period-export.js';

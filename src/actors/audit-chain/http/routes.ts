@@ -1,15 +1,10 @@
 import { optional } from 'superstruct';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
-import {
-  type CallSummary,
-  type RecordedSummary,
-  shortened,
-  summaryOfRecord,
-} from '#audit/summaries/summary.js';
 import { RULE_ID } from '#client/calls/call-rules.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
+import { bodyOf } from '#http/schema/info.js';
 import {
   count,
   fields,
@@ -20,12 +15,17 @@ import {
   textLike,
   userName,
 } from '#http/schema/schema.js';
-import { bodyOf } from '#http/schema/view.js';
 import { ENTITY_NAME, entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
+import {
+  type CallSummary,
+  type RecordedSummary,
+  shortened,
+  summaryOfRecord,
+} from '#summaries/summary.js';
 import { devices } from '../../devices/contract.js';
 import { type AuditPage, auditChainer } from '../contract.js';
 import { auditProblems } from '../problems.js';

@@ -1,6 +1,6 @@
 /** Describes the records that a search or an export lacks. */
 
-import { bodyOf } from '#http/schema/view.js';
+import { bodyOf } from '#http/schema/info.js';
 import { parseObject } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import type { Omission } from '../contract.js';

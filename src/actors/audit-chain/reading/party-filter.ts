@@ -1,10 +1,10 @@
 /** The filters that no index of the live log covers, so that records are scanned. */
 
-import { commandTargetsOf, type DecisionData, reasonsOf } from '#audit/summaries/summary.js';
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
+import { commandTargetsOf, type DecisionData, reasonsOf } from '#summaries/summary.js';
 import { ProgramFilter } from './program-filter.js';
 
 /** A record must match every field that is set. */

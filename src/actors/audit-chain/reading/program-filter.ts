@@ -1,8 +1,8 @@
 /** Finds a program anywhere in a recorded command line, as the hook would find it. */
 
-import { commandOf, type DecisionData } from '#audit/summaries/summary.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { shellCall } from '#coding-agents/shell/shell.js';
+import { commandOf, type DecisionData } from '#summaries/summary.js';
 
 /** The command is only parsed. No file is read. */
 const WORKSPACE = {

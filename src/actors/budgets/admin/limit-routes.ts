@@ -2,9 +2,9 @@ import { array, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { type ResponseView, viewOf } from '#http/schema/info.js';
 import { fields, instant, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
-import { type ResponseView, viewOf } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {

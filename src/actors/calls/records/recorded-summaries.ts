@@ -1,7 +1,7 @@
 /** Reads the summaries of calls from their audit records, in the calls actor. */
 
-import { type RecordedSummary, shortened, summaryOfRecord } from '#audit/summaries/summary.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
+import { type RecordedSummary, shortened, summaryOfRecord } from '#summaries/summary.js';
 
 export interface ReadSummaries {
   readonly refs: readonly string[];

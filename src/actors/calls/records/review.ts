@@ -1,8 +1,8 @@
 /** Lists calls with their summaries, and searches their masked text. For auditors' routes. */
 
-import type { CallSummary, RecordedSummary } from '#audit/summaries/summary.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import type { CallSummary, RecordedSummary } from '#summaries/summary.js';
 import { explain } from '../../decisions/summaries/explain.js';
 import { calls, type ListCalls, type RecordedCall } from '../contract.js';
 import type { CallPosition } from './call-store.js';

@@ -1,6 +1,6 @@
 /** The calls actor's calls and types for the self-reported usage of subscription seats. */
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import { REPORT_DEADLINE_MS } from '../records/call-store.js';
 import type { SEAT_DIMENSIONS, SEAT_GROUPINGS, seatReport, usageToken } from './schemas.js';

@@ -1,10 +1,10 @@
 /** What the routes of reports share: whose calls they cover, and for which days. */
 
 import { optional } from 'superstruct';
-import { shortText } from '#audit/summaries/summary.js';
 import type { RouteCaller } from '#http/routes/route.js';
 import { integerBetween, userName, word } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { shortText } from '#summaries/summary.js';
 import type { RecordedCall } from '../contract.js';
 import { TOTALS_DAYS } from '../records/call-store.js';
 import { date, dimensions } from '../schemas.js';

@@ -9,7 +9,7 @@ import type { CommandGroup } from '#cli/program/command.js';
 import { type CommandOutput, type CommandSpec, Offline } from '#cli/program/command.js';
 import { type Column, factsText, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { bodyOf } from '#http/schema/view.js';
+import { bodyOf } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { named, type WithDecisions } from '../commands.js';
 import { decisions } from '../contract.js';

@@ -1,6 +1,6 @@
 import type { Party } from '#audit/format/event.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { mandate, mandateSigner, registeredMandate } from './schemas.js';

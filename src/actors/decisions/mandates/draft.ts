@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { PolicyRequest } from '#policy/request/request.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';

@@ -3,7 +3,7 @@ import { BY_KEY, paging } from '#http/routes/paging.js';
 import { defineRoute, principalOf, type Route, type RouteInput } from '#http/routes/route.js';
 import { fields, name, opaque, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
-import { requesterOf } from '../../devices/views/requester.js';
+import { requesterOf } from '../../devices/requester.js';
 import { decisions } from '../contract.js';
 import type { MandateCaller } from './contract.js';
 import { mandateProblems } from './problems.js';

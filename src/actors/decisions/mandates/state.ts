@@ -5,7 +5,7 @@ import type { Policy } from '#policy/policy.js';
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
-import { isDeprovisioned } from '../../directory/views/user-block.js';
+import { isDeprovisioned } from '../../directory/user-block.js';
 import { rolesFile, rolesOf } from '../../sessions/settings.js';
 import { killedParty } from '../kill-history.js';
 import type { DecisionsState } from '../state.js';

@@ -1,7 +1,7 @@
 /** Completes the summaries of one response. */
 
-import type { CallSummary, RecordedSummary } from '#audit/summaries/summary.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import type { CallSummary, RecordedSummary } from '#summaries/summary.js';
 import { requests } from '../../requests/contract.js';
 import { decisions } from '../contract.js';
 

@@ -1,10 +1,10 @@
 /** Adds to summaries what their audit records lack: the rules' messages, and who approved. */
 
-import type { CallSummary, RecordedSummary } from '#audit/summaries/summary.js';
 import type { Policy } from '#policy/policy.js';
 import { messagesIn } from '#policy/rule-messages.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Store } from '#storage/store.js';
+import type { CallSummary, RecordedSummary } from '#summaries/summary.js';
 import { archivedPolicy } from '../policy-history.js';
 import { approvalKeys, approvalOf, type PolicyHolder } from '../state.js';
 

@@ -14,8 +14,8 @@ import { decodeEnvelope, encodeEnvelope, type Format } from '#storage/envelope.j
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
+import { isUserKilled } from '../../directory/user-block.js';
 import { type DirectoryState, directoryView } from '../../directory/views/state.js';
-import { isUserKilled } from '../../directory/views/user-block.js';
 import type { KillTarget } from '../../kill-list/contract.js';
 import { KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
 

@@ -6,9 +6,9 @@ import { formerNames } from '../views/user-groups.js';
 import type { ChangeGroup, CreateGroup, DeleteEntry, GroupView } from './calls.js';
 import type { GroupChange, MembersEdit } from './http/parse-group.js';
 import { valueInvalid } from './http/values.js';
+import { viewOfGroup } from './info.js';
 import { scimProblems } from './problems.js';
 import type { KnownGroup, KnownPerson } from './records.js';
-import { viewOfGroup } from './views.js';
 
 /** Users per audit record. One record for a whole company would take megabytes. */
 const USERS_PER_EVENT = 100;

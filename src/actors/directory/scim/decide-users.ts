@@ -8,9 +8,9 @@ import type { ChangePerson, CreatePerson, DeleteEntry, PersonView } from './call
 import { edited } from './edits.js';
 import { valueInvalid } from './http/values.js';
 import { bindPerson, type Claim, mayBeNewUser, seedPerson } from './identity-binding.js';
+import { viewOfPerson } from './info.js';
 import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
-import { viewOfPerson } from './views.js';
 
 /** Attributes are kept in memory for up to 100,000 users, so each user's must be small. */
 const ATTRIBUTES_LENGTH_MAX = 32 * 1024;

@@ -7,9 +7,9 @@ import { attributeOf, PERSON_ATTRIBUTES } from './attributes.js';
 import type { FindEntries, FindGroups, Found, GroupView, PersonView } from './calls.js';
 import { isSame } from './edits.js';
 import { type Condition, filterInvalid } from './http/filters.js';
+import { viewOfGroup, viewOfPerson } from './info.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { Resources } from './resources.js';
-import { viewOfGroup, viewOfPerson } from './views.js';
 
 interface Matcher<One> {
   readonly matches: (one: One) => boolean;

@@ -7,7 +7,7 @@ import { problemError } from '#runtime/problem.js';
 import type { CombinedDraft, DirectoryView } from '../combined-draft.js';
 import { isByAdministrator } from '../draft.js';
 import { blockingNames } from '../linked-users.js';
-import { isDeprovisioned, isUserKilled } from '../views/user-block.js';
+import { isDeprovisioned, isUserKilled } from '../user-block.js';
 import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
 

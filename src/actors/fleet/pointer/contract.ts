@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
 import type { pointerStatus } from './schemas.js';

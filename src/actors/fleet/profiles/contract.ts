@@ -1,7 +1,7 @@
 /** The fleet actor's calls for profiles. Callers pass in the state of the profiles' release. */
 
 import type { ProfileOffer } from '#coding-agents/profiles/delivery.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { read } from '#runtime/actors/contract.js';
 import type { Staging } from '../../releases/contract.js';
 import type { fleetProfiles, profileDevice, userProfiles } from './schemas.js';

@@ -7,7 +7,7 @@ import { valueIn } from '#coding-agents/profiles/entries.js';
 import type { Membership, UserProfile } from '#coding-agents/profiles/user-profile.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import type { Clock } from '#runtime/time/clock.js';
-import { teamsOf, unconfirmedTeamsOf } from '../../directory/views/teams.js';
+import { teamsOf, unconfirmedTeamsOf } from '../../directory/teams.js';
 import { scan } from '../inventory.js';
 import type { Snapshot } from '../posture.js';
 import { assignVersion, profileOf, stableVersion } from './assignment.js';

@@ -7,7 +7,7 @@ import {
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, listOf, name, yesOrNo } from '#http/schema/schema.js';
 import { problemError } from '#runtime/problem.js';
-import { requesterOf } from '../../devices/views/requester.js';
+import { requesterOf } from '../../devices/requester.js';
 import { gateways } from '../contract.js';
 import { gatewayProblems } from '../problems.js';
 import { forgottenProcess } from '../schemas.js';

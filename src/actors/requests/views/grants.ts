@@ -13,7 +13,7 @@ import {
   isGranted,
   ROLE_KIND,
   requestStateOf,
-} from './record.js';
+} from '../record.js';
 
 export interface TimedRoles {
   readonly roles: readonly Role[];

@@ -17,12 +17,12 @@ import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#stora
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { Views } from '#storage/writes/storage-types.js';
+import { isDeprovisioned } from '../../directory/user-block.js';
 import { type DirectoryState, directoryView } from '../../directory/views/state.js';
-import { isDeprovisioned } from '../../directory/views/user-block.js';
 import { groupsView, type UserGroups } from '../../directory/views/user-groups.js';
 import { KILL_LIST_STREAM, KillListState } from '../../kill-list/views/state.js';
+import { REQUESTS_STREAM } from '../../requests/record.js';
 import { Grants } from '../../requests/views/grants.js';
-import { REQUESTS_STREAM } from '../../requests/views/record.js';
 import { SharedNames } from '../shared-names.js';
 
 export const SESSIONS_STREAM = 'sessions';

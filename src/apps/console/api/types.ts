@@ -28,7 +28,7 @@ import type { overview } from '#apps/server/overview/schemas.js';
 import type { policyRules, policySummary, policyTrial } from '#apps/server/policy/schemas.js';
 import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
 import type { me } from '#apps/server/self-service/schemas.js';
-import type { callSummary } from '#audit/summaries/schemas.js';
+import type { callSummary } from '#summaries/schemas.js';
 
 export type AccessRequest = typeof accessRequest.TYPE & { readonly stoppedCall?: CallSummary };
 export type ExportPlan = typeof exportPlan.TYPE;

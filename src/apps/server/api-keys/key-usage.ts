@@ -6,7 +6,7 @@ import { type listedApiKey, USAGE_DAYS } from '#actors/api-keys/schemas.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { calls } from '#actors/calls/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import { HOUR_MS } from '#runtime/time/units.js';

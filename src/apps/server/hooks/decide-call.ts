@@ -11,7 +11,7 @@ import { killMessage } from '#actors/catalog/kill-reasons.js';
 import { type Decided, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { messageWithLink } from '#actors/decisions/exceptions.js';
-import type { Requester } from '#actors/devices/views/requester.js';
+import type { Requester } from '#actors/devices/requester.js';
 import type { KillTarget } from '#actors/kill-list/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { rulesOf } from '#client/calls/call-rules.js';

@@ -6,7 +6,7 @@ import { agents } from '#actors/agents/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
-import { requesterOf } from '#actors/devices/views/requester.js';
+import { requesterOf } from '#actors/devices/requester.js';
 import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { httpProblems } from '#http/problems/problems.js';

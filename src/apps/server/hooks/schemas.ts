@@ -3,7 +3,6 @@ import { damagedFiles } from '#actors/calls/schemas.js';
 import { APPROVERS_MAX } from '#actors/decisions/hooks/approvers.js';
 import { madeDecision } from '#actors/decisions/schemas.js';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
-import { callSummary } from '#audit/summaries/schemas.js';
 import {
   ACTIONS_MAX,
   ARGS_MAX,
@@ -26,6 +25,7 @@ import {
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
+import { callSummary } from '#summaries/schemas.js';
 import { actionFacts, project } from './facts.js';
 
 export const client = word(CODING_AGENTS, 'The client, which is also the name of its agent.');

@@ -1,7 +1,7 @@
 /** Overview problems from the replicas' own verification of the audit log. */
 import { brokenLogNextStep } from '#actors/audit-chain/verification/broken-log.js';
 import type { ReplicaStatus } from '#actors/leader/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { overviewProblem } from './schemas.js';
 

@@ -1,5 +1,5 @@
 /** The overview's check of the daily backup. */
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import {
   BACKUP_STATUS_FILE,

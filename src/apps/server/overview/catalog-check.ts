@@ -4,7 +4,7 @@ import { type Catalog, catalogs } from '#actors/catalog/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { matches } from '#client/admissions/hold-plan.js';
 import { ALIAS_SUFFIX } from '#client/catalog.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { OverviewContext } from './context.js';
 import { onHosts } from './host-list.js';

@@ -13,7 +13,7 @@ import type { ReplicaStatus } from '#actors/leader/contract.js';
 import { releases } from '#actors/releases/contract.js';
 import { requests } from '#actors/requests/contract.js';
 import { deliveriesOf } from '#delivery/outbox/status.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Role } from '#identity/roles.js';
 import { verificationProblems } from './audit-check.js';
 import { checkBackups } from './backup-check.js';

@@ -1,6 +1,6 @@
 /** The overview's problems about the database: lost writes, and a blocked vacuum. */
 import { leader } from '#actors/leader/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { CodedError } from '#runtime/failure.js';
 import type { VacuumBlocker } from '#storage/store.js';
 import type { OverviewContext } from './context.js';

@@ -1,6 +1,6 @@
 /** The overview problem about secrets that have reached a model provider. */
 import { secretFindings } from '#actors/findings/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 

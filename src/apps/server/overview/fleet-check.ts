@@ -2,7 +2,7 @@
 import { fleet } from '#actors/fleet/contract.js';
 import type { FleetFacts } from '#actors/fleet/metrics.js';
 import type { PointerStatus } from '#actors/fleet/pointer/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';

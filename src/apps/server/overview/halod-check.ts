@@ -1,6 +1,6 @@
 /** The overview's problem about devices whose `halod` is older than the server. */
 import { fleet } from '#actors/fleet/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 

@@ -2,7 +2,7 @@
 
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { BUDGET_EXAMPLE, findKeyBudget } from '#actors/api-keys/key-limit.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { keyLabel } from '#identity/api-keys.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { MINUTE_MS } from '#runtime/time/units.js';

@@ -1,7 +1,7 @@
 /** Overview problems about names in kills, limits and the policy directory that match nothing. */
 
 import { budgets } from '#actors/budgets/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { type NameResult, nounOf } from '#policy/names/name-check.js';
 import { isNameKind, type Named } from '#policy/names/references.js';
 import type { Ask } from '#runtime/actors/contract.js';

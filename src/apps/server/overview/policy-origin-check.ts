@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { type PolicyOrigin, readOrigin } from '../policy/policy-origin.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';

@@ -1,6 +1,6 @@
 /** Reports replicas that have had no policy in common for five minutes. */
 import type { ReplicaStatus } from '#actors/leader/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { POLICY_SPREAD_MS } from '../policy/recent-policies.js';
 import { replicaName } from './replicas.js';
 import type { overviewProblem } from './schemas.js';

@@ -1,7 +1,7 @@
 /** The overview's problems about outdated prices. */
 import { calls, type SpendReport } from '#actors/calls/contract.js';
 import { catalogs, type ProcessPrices } from '#actors/catalog/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { MICROUSD_PER_DOLLAR, roundedText } from '#runtime/text/dollars.js';
 import { DAY_MS } from '#runtime/time/units.js';

@@ -1,7 +1,7 @@
 /** Overview problems for the providers that gateways report as failing. */
 
 import type { Catalog } from '#actors/catalog/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { onHosts } from './host-list.js';
 import type { overviewProblem } from './schemas.js';
 

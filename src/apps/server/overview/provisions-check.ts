@@ -4,7 +4,7 @@ import { connectionsFile } from '#actors/connections/settings.js';
 import { decisions } from '#actors/decisions/contract.js';
 import type { Provisions, ReplicaStatus } from '#actors/leader/contract.js';
 import { isLoopback } from '#cli/options/option-values.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import { replicaName } from './replicas.js';
 import type { overviewProblem } from './schemas.js';

@@ -2,7 +2,7 @@
 import { leader, type ReplicaStatus, type Replicas } from '#actors/leader/contract.js';
 import { replicaList } from '#actors/leader/schemas.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';

@@ -1,5 +1,5 @@
 /** The overview's problems about the file backend's disk reserve. */
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { ReserveStatus } from '#storage/disk-reserve.js';
 import type { overviewProblem } from './schemas.js';
 

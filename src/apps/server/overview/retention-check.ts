@@ -1,6 +1,6 @@
 /** The overview's checks of audit retention and of free disk space. */
 import { type DiskSpace, retention } from '#actors/audit-retention/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import { reserveProblems } from './reserve-check.js';
 import type { overviewProblem } from './schemas.js';

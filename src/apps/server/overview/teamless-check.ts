@@ -2,7 +2,7 @@
 import { agents } from '#actors/agents/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { calls } from '#actors/calls/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { OverviewContext } from './context.js';

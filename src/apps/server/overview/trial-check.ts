@@ -1,5 +1,5 @@
 import { decisions } from '#actors/decisions/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 

@@ -5,7 +5,7 @@ import type { Decide } from '#actors/decisions/contract.js';
 import { Evaluation, normalizeCall } from '#actors/decisions/evaluation.js';
 import { evaluateActions } from '#actors/decisions/hooks/evaluation.js';
 import { DecisionsState } from '#actors/decisions/state.js';
-import { teamsOf } from '#actors/directory/views/teams.js';
+import { teamsOf } from '#actors/directory/teams.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { loadConfigFile, USAGE_ERRORS } from '#cli/files/config-file.js';
 import type { CommandOutput } from '#cli/program/command.js';

@@ -2,10 +2,10 @@
 
 import { array, optional, string } from 'superstruct';
 import { RULE_OUTCOMES } from '#actors/calls/rules/rule-counts.js';
-import { callSummary } from '#audit/summaries/schemas.js';
 import { RESULTS } from '#coding-agents/hooks/requests.js';
 import { count, fields, name, time, word, yesOrNo } from '#http/schema/schema.js';
 import { RULE_CHANGES, RULE_EFFECTS } from '#policy/rules.js';
+import { callSummary } from '#summaries/schemas.js';
 
 export const hookMode = fields({
   mode: word(['observe', 'enforce'], 'With `observe`, hooks enforce only kills and revocations.'),

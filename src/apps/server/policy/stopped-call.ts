@@ -5,9 +5,9 @@ import { summariesOf } from '#actors/calls/records/review.js';
 import type { RequestView } from '#actors/requests/contract.js';
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
 import type { RequestDetails, RequestReader } from '#actors/requests/routes.js';
-import type { CallSummary } from '#audit/summaries/summary.js';
 import { mayActAs } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import type { CallSummary } from '#summaries/summary.js';
 import { stoppedCallField } from './schemas.js';
 
 export const STOPPED_CALL: RequestDetails = { fields: stoppedCallField, add: withStoppedCall };

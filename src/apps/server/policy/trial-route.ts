@@ -4,13 +4,13 @@ import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
 import type { Example, Tally, TrialCounts } from '#actors/calls/rules/trial-counts.js';
 import { decisions } from '#actors/decisions/contract.js';
-import { shortText } from '#audit/summaries/summary.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute } from '#http/routes/route.js';
+import type { View } from '#http/schema/info.js';
 import { fields, name } from '#http/schema/schema.js';
-import type { View } from '#http/schema/view.js';
 import { mayActAs } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { shortText } from '#summaries/summary.js';
 import { rolesOf } from '../self-service/me-routes.js';
 import { policyTrial, type trialExample } from './schemas.js';
 

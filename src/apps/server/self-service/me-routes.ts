@@ -17,8 +17,8 @@ import {
   type RouteCaller,
   type UserCaller,
 } from '#http/routes/route.js';
+import type { View } from '#http/schema/info.js';
 import { fields, name, opaque, time } from '#http/schema/schema.js';
-import type { View } from '#http/schema/view.js';
 import type { Role } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';

@@ -8,7 +8,7 @@ import { rollingMs } from '#actors/budgets/periods.js';
 import { type Finding, secretFindings } from '#actors/findings/contract.js';
 import { type RequestView, requests } from '#actors/requests/contract.js';
 import { OPEN_FINDINGS_MAX, providersText, USER_MESSAGE } from '#client/secret-findings.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';

@@ -3,7 +3,7 @@ import { agents } from '#actors/agents/contract.js';
 import { type BudgetView, budgets } from '#actors/budgets/contract.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
 import { devices } from '#actors/devices/contract.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import type { ownBudget } from './schemas.js';

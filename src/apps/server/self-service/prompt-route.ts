@@ -1,7 +1,7 @@
 /** The route that `halod prompt` calls when a user sends a prompt to a coding agent. */
 import { array, optional } from 'superstruct';
 import { recordRepository } from '#actors/calls/records/record-call.js';
-import { requesterOf } from '#actors/devices/views/requester.js';
+import { requesterOf } from '#actors/devices/requester.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name, opaque } from '#http/schema/schema.js';
 import { client, session } from '../hooks/schemas.js';

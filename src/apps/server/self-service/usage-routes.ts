@@ -7,7 +7,7 @@ import { usageToken } from '#actors/calls/seats/schemas.js';
 import { catalogs } from '#actors/catalog/contract.js';
 import { devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
-import { requesterOf } from '#actors/devices/views/requester.js';
+import { requesterOf } from '#actors/devices/requester.js';
 import { isLoopback } from '#cli/options/option-values.js';
 import { BASE_URL_HEADER, OTLP_PATH, readExport } from '#coding-agents/claude-code/usage-events.js';
 import { TokenUnknown } from '#http/callers/failed-attempts.js';

@@ -1,6 +1,6 @@
 import t from 'tap';
+import { processViews } from '#actors/gateways/processes/info.js';
 import { RENEW_MS, Roster } from '#actors/gateways/processes/roster.js';
-import { processViews } from '#actors/gateways/processes/views.js';
 import {
   PROCESSES_MAX,
   parseProcessHeader,

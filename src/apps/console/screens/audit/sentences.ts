@@ -1,8 +1,8 @@
 /** Audit records as sentences, with the templates of this build's modules. */
-import { type Sentences, sentenceParts } from '#audit/summaries/sentences.js';
+import { type Sentences, sentenceParts } from '#summaries/sentences.js';
 import type { AuditRecord } from '../../api/types.js';
 
-export { fieldOf, initiator } from '#audit/summaries/sentences.js';
+export { fieldOf, initiator } from '#summaries/sentences.js';
 
 /** Set by the bundler. */
 declare const AUDIT_SENTENCES: Sentences;

@@ -2,8 +2,8 @@
 
 import { type Teams, teamsWith } from '#policy/files/teams-file.js';
 import type { Followed } from '#runtime/streams/followed.js';
-import type { KillListState } from '../../kill-list/views/state.js';
-import type { UserGroups } from './user-groups.js';
+import type { KillListState } from '../kill-list/views/state.js';
+import type { UserGroups } from './views/user-groups.js';
 
 export interface TeamViews {
   readonly groups: Followed<UserGroups>;

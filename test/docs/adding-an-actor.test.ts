@@ -1,4 +1,4 @@
-/** The example in docs/internals/adding-a-stream.md matches code that compiles and works. */
+/** The example in docs/internals/adding-an-actor.md matches code that compiles and works. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -22,7 +22,7 @@ import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 const fixtureText = (name: string) => readFileSync(`test/fixtures/labels/${name}.ts`, 'utf8');
 
 t.test('the page shows the code that is run here', async (t) => {
-  const page = readFileSync('docs/internals/adding-a-stream.md', 'utf8');
+  const page = readFileSync('docs/internals/adding-an-actor.md', 'utf8');
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
   t.strictSame(
     shown,

@@ -1,8 +1,8 @@
 /** One struct describes both the message between threads and the HTTP response. */
 import { array, nullable, optional } from 'superstruct';
 import t from 'tap';
+import { bodyOf, type View, viewOf } from '#http/schema/info.js';
 import { fields, instant, name, time } from '#http/schema/schema.js';
-import { bodyOf, type View, viewOf } from '#http/schema/view.js';
 
 const grant = fields({
   id: name('Its id.'),

@@ -1,9 +1,9 @@
 /** Whether a user is blocked: deprovisioned in the user directory, or on the kill list. */
 
 import type { Followed } from '#runtime/streams/followed.js';
-import type { KillListState } from '../../kill-list/views/state.js';
-import type { DirectoryUser } from '../contract.js';
-import type { DirectoryState } from './state.js';
+import type { KillListState } from '../kill-list/views/state.js';
+import type { DirectoryUser } from './contract.js';
+import type { DirectoryState } from './views/state.js';
 
 export interface UserBlock {
   readonly cause: 'deprovisioned' | 'killed';

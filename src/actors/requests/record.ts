@@ -7,9 +7,9 @@ import { DAY_MS } from '#runtime/time/units.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import type { DirectoryState } from '../../directory/views/state.js';
-import { isDeprovisioned, wasDeprovisionedSince } from '../../directory/views/user-block.js';
-import type { RequestStatus } from '../contract.js';
+import { isDeprovisioned, wasDeprovisionedSince } from '../directory/user-block.js';
+import type { DirectoryState } from '../directory/views/state.js';
+import type { RequestStatus } from './contract.js';
 
 /** One record per slot; see `RequestsDraft.takeSlot`. */
 export const REQUESTS_STREAM = 'requests';

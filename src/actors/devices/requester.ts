@@ -1,6 +1,6 @@
 import type { DeviceCaller, RouteCaller } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { allowedId, allowedUser, devices } from '../contract.js';
+import { allowedId, allowedUser, devices } from './contract.js';
 
 /** The authenticated caller, as actors take it. A device acts for its user. */
 export type Requester =

@@ -3,8 +3,8 @@ import { type KeyRecords, keysView, type StoredKey } from '#identity/api-keys.js
 import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { Views } from '#storage/writes/storage-types.js';
-import { type DirectoryState, directoryView } from './state.js';
-import { wasDeprovisionedSince } from './user-block.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
+import { type DirectoryState, directoryView } from '../directory/views/state.js';
 
 export class KeyStanding {
   /** For the actor's `shares`. */

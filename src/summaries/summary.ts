@@ -4,7 +4,7 @@
  */
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { exactTargetsIn } from '#coding-agents/hooks/facts.js';
-import type { View } from '#http/schema/view.js';
+import type { View } from '#http/schema/info.js';
 import type { Result } from '#policy/verdict.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { type callSummary, LISTED_COMMAND_MAX } from './schemas.js';
