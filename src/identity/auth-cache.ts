@@ -4,8 +4,10 @@ import type { Position, SharedRevision, Store } from '#storage/store.js';
 
 /** An actor's confirmation, after a catch-up read, that cached authentications are still valid. */
 export interface StillAllowed {
-  /** Identifies the actor's view. Entries cached from another view must be authenticated again. */
-  readonly view: string;
+  /**
+   * Identifies the actor's instance. Entries cached from another one must be authenticated again.
+   */
+  readonly incarnation: string;
   /** The confirmation holds as long as this revision is unchanged. */
   readonly revision?: SharedRevision;
   /** The confirmation also holds for this long from the start of its catch-up read. */
@@ -35,12 +37,12 @@ export function unpackAuthentication(text: string): string {
   return text.slice(1);
 }
 
-/** `view` must be unique to this instance of the actor's state. */
-export function stillAllowed(store: Store, view: string, position: Position): StillAllowed {
+/** `incarnation` must be unique to this instance of the actor. */
+export function stillAllowed(store: Store, incarnation: string, position: Position): StillAllowed {
   const revision = store.revisionOf?.(position);
   // Only shared storage has a commit wait (`StreamHandlers`), and a lease is unsafe without one.
   const leaseMs = store.isShared ? READ_LEASE_MS : 0;
-  return { view, leaseMs, ...(revision === undefined ? {} : { revision }) };
+  return { incarnation, leaseMs, ...(revision === undefined ? {} : { revision }) };
 }
 
 /** Beyond this many, HTTP threads clear their whole cache, which is cheaper than a long list. */

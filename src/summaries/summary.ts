@@ -4,12 +4,12 @@
  */
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { exactTargetsIn } from '#coding-agents/hooks/facts.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Result } from '#policy/verdict.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { type callSummary, LISTED_COMMAND_MAX } from './schemas.js';
 
-export type CallSummary = View<typeof callSummary>;
+export type CallSummary = Info<typeof callSummary>;
 type Allowance = NonNullable<CallSummary['allowedBy']>[number];
 
 /** It still lacks the rules' messages, and the names of approvers. */

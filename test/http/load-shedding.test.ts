@@ -362,7 +362,8 @@ t.test('time spent rejecting does not reduce the allowance', async (t) => {
 t.test('a device with a cached authentication is served even while shedding', async (t) => {
   const clock = new HeldClock();
   const respond = ({ kind }: { kind: string }): { answer: unknown } => ({
-    answer: kind === 'stillAllowed' ? { view: 'v' } : packAllowed(DEVICE_ID, 'ann', 'lasting'),
+    answer:
+      kind === 'stillAllowed' ? { incarnation: 'v' } : packAllowed(DEVICE_ID, 'ann', 'lasting'),
   });
   const front = await startOverloaded({ clock, respond });
   t.teardown(() => front.close());

@@ -104,8 +104,8 @@ t.test('requests in flight complete before their connections close', async (t) =
   t.equal(drained, false, 'waits for in-flight requests');
   t.ok(Math.min(...pausesMs) >= 50, `no busy polling: ${pausesMs}`);
   for (const { kind, sink } of front.actor.calls) {
-    const view = { items: [], epoch: '0123456789abcdef' };
-    sink.answered(kind === 'list' ? view : packAllowed(DEVICE_ID, 'ann'), 0);
+    const info = { items: [], epoch: '0123456789abcdef' };
+    sink.answered(kind === 'list' ? info : packAllowed(DEVICE_ID, 'ann'), 0);
   }
   const answeredMs = Date.now();
   await draining;

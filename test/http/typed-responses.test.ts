@@ -21,7 +21,7 @@ type Definition = Parameters<
 >[0];
 type Result = Awaited<ReturnType<Definition['handle']>>;
 type Rejected<Given> = Given extends Result ? never : Given;
-type WithLabel<Label> = { status: 200; view: { items: Label[] } };
+type WithLabel<Label> = { status: 200; info: { items: Label[] } };
 
 /** Each of these is `never`, and so lacks a value, as soon as a handler may return it. */
 export const WRONG_RESULTS: [
@@ -29,18 +29,18 @@ export const WRONG_RESULTS: [
   unlistedWord: Rejected<WithLabel<{ color: 'blue'; createdAtMs: 0 }>>,
   timeAsText: Rejected<WithLabel<{ color: 'red'; createdAt: '' }>>,
   wrongOptionalField: Rejected<WithLabel<{ color: 'red'; createdAtMs: 0; note: 0 }>>,
-  statusWithoutSchema: Rejected<{ status: 204; view: { items: [] } }>,
-  undeclaredStatus: Rejected<{ status: 201; view: { items: [] } }>,
+  statusWithoutSchema: Rejected<{ status: 204; info: { items: [] } }>,
+  undeclaredStatus: Rejected<{ status: 201; info: { items: [] } }>,
 ] = [
-  { status: 200, view: { items: [{ color: 'red' }] } },
-  { status: 200, view: { items: [{ color: 'blue', createdAtMs: 0 }] } },
-  { status: 200, view: { items: [{ color: 'red', createdAt: '' }] } },
-  { status: 200, view: { items: [{ color: 'red', createdAtMs: 0, note: 0 }] } },
-  { status: 204, view: { items: [] } },
-  { status: 201, view: { items: [] } },
+  { status: 200, info: { items: [{ color: 'red' }] } },
+  { status: 200, info: { items: [{ color: 'blue', createdAtMs: 0 }] } },
+  { status: 200, info: { items: [{ color: 'red', createdAt: '' }] } },
+  { status: 200, info: { items: [{ color: 'red', createdAtMs: 0, note: 0 }] } },
+  { status: 204, info: { items: [] } },
+  { status: 201, info: { items: [] } },
 ];
 
-t.test('a view that compiles is sent as its schema describes', async (t) => {
+t.test('an info that compiles is sent as its schema describes', async (t) => {
   const stored = { color: 'red', createdAtMs: 0, note: null, secret: 'kept' } as const;
   const route = defineRoute({
     operationId: 'listLabels',
@@ -49,7 +49,7 @@ t.test('a view that compiles is sent as its schema describes', async (t) => {
     path: '/labels',
     callers: ['anyone'],
     answers: ANSWERS,
-    handle: () => ({ status: 200, view: { items: [stored] } }),
+    handle: () => ({ status: 200, info: { items: [stored] } }),
   });
   const front = await startFront({ routes: [route] });
   t.teardown(() => front.close());

@@ -6,7 +6,7 @@
 import type { Claims } from '#actors/agents/claims.js';
 import { agents, type Exchange } from '#actors/agents/contract.js';
 import { agentAuthenticatingActor } from '#actors/agents/http/authentication.js';
-import { allowedId, allowedUser, type DeviceView, devices } from '#actors/devices/contract.js';
+import { allowedId, allowedUser, type DeviceInfo, devices } from '#actors/devices/contract.js';
 import type { KillEntry, KillListClient } from '#actors/kill-list/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { limiter } from '#actors/limiter/contract.js';
@@ -83,10 +83,10 @@ export interface AnswerValue {
   readonly token?: string;
   readonly expiresAtMs?: number;
   readonly credential?: string;
-  readonly device?: DeviceView;
+  readonly device?: DeviceInfo;
   /** The authenticated device. */
   readonly allowed?: { readonly id: string; readonly user: string };
-  readonly items?: readonly DeviceView[];
+  readonly items?: readonly DeviceInfo[];
   readonly next?: number;
   readonly epoch?: string;
   readonly version?: number;

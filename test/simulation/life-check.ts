@@ -1,5 +1,5 @@
 /** Checks all responses about one device against the reference model. */
-import type { DeviceView } from '#actors/devices/contract.js';
+import type { DeviceInfo } from '#actors/devices/contract.js';
 import { READ_DEADLINE_MS } from '#runtime/actors/actor.js';
 import { FRESHNESS_MAX_MS, READ_LEASE_MS } from '#runtime/streams/freshness.js';
 import { type Step, unexplained } from './explain.js';
@@ -34,7 +34,7 @@ export function deviceName(life: number, suffix: string): string {
 }
 
 /** The number of the lifecycle that the device belongs to. */
-export function lifeOf(view: DeviceView): number {
+export function lifeOf(view: DeviceInfo): number {
   return Number(view.name.split('/')[0]);
 }
 

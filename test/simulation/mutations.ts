@@ -132,9 +132,9 @@ export const MUTATIONS: readonly Mutation[] = [
     put: '',
   },
   {
-    name: 'cache: a confirmation from another view is accepted',
+    name: 'cache: a confirmation from another incarnation is accepted',
     file: 'http/forward-auth/credential-cache.js',
-    find: /if \(view !== this\.view\) \{/,
+    find: /if \(incarnation !== this\.incarnation\) \{/,
     put: 'if (false) {',
   },
   {

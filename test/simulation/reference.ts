@@ -3,7 +3,7 @@
  * credentials and revocation. It is sequential and shares no code with the actors. Where the
  * storage clock decides, it allows every outcome that the clock could have produced.
  */
-import type { DeviceView } from '#actors/devices/contract.js';
+import type { DeviceInfo } from '#actors/devices/contract.js';
 import type { AnswerValue, ClientRequest, KillSubject } from './forward-auth.js';
 import { UNSTORABLE } from './simulated-store.js';
 import type { Moment } from './store-time.js';
@@ -424,7 +424,7 @@ function learnExpiry(state: LifeState, expiresAtMs = 0): LifeState | undefined {
 /** Refines the state with a device view. An enrollment response never shows a revocation. */
 export function learnView(
   state: LifeState,
-  view: DeviceView,
+  view: DeviceInfo,
   user: string,
   enrolling = false,
 ): LifeState | undefined {

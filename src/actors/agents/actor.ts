@@ -82,15 +82,15 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
   const { store, random, settings } = environment;
   const incarnation = Buffer.from(random.bytes(8)).toString('hex');
   return {
-    check: (state, token, view) => {
-      const isLasting = token.exp * 1000 - view.storeTimeMs > NEAR_END_MS;
+    check: (state, token, context) => {
+      const isLasting = token.exp * 1000 - context.storeTimeMs > NEAR_END_MS;
       return (
-        rejectionOf(snapshotOf(state, view), token) ??
+        rejectionOf(snapshotOf(state, context), token) ??
         packAuthentication('', isLasting ? 'lasting' : 'once')
       );
     },
-    identify: (state, input, view) => identify(snapshotOf(state, view), settings, input),
-    personalScope: ({ groups, bindings: links }, { agent, user, device }, view) => {
+    identify: (state, input, context) => identify(snapshotOf(state, context), settings, input),
+    personalScope: ({ groups, bindings: links }, { agent, user, device }, context) => {
       const entry = settings.of(workloadsFile).personal.get(agent);
       const owner = settings.of(agentOwnersFile).get(agent);
       if (entry === undefined) return null;
@@ -98,31 +98,31 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
         settings.of(teamsFile),
         { groups, links },
         user,
-        view.storeTimeMs,
+        context.storeTimeMs,
       );
       const isOwner = owner?.user === user || owner?.device === device;
       return isOwner || isListed(entry, groups.inDirectory(user), teams) ? entry.scope : null;
     },
-    audiencesOf: (state, user, view) => audiencesOf(state, settings, user, view.storeTimeMs),
-    personalAgents: (state, user, view) =>
-      personalEntries(state, settings, user, view.storeTimeMs).map(({ agent }) => agent),
+    audiencesOf: (state, user, context) => audiencesOf(state, settings, user, context.storeTimeMs),
+    personalAgents: (state, user, context) =>
+      personalEntries(state, settings, user, context.storeTimeMs).map(({ agent }) => agent),
     teamsUnder: ({ groups, bindings: links }, { teams, users }) =>
       [...new Set([...users, ...groups.signIns.byUser.keys()])].map(
         (user) => [user, teamsOf(teams, { groups, links }, user)] as const,
       ),
     ledTeams: ({ groups, bindings: links }, user) =>
       teamsLedBy(settings.of(teamsFile), { groups, links }, user),
-    unconfirmedTeams: ({ groups, bindings: links }, user, view) =>
-      unconfirmedTeamsOf(settings.of(teamsFile), { groups, links }, user, view.storeTimeMs),
+    unconfirmedTeams: ({ groups, bindings: links }, user, context) =>
+      unconfirmedTeamsOf(settings.of(teamsFile), { groups, links }, user, context.storeTimeMs),
     signInDue: ({ groups, bindings: links }, user) => {
       const dueAtMs = signInDueAtMs(settings.of(teamsFile), { groups, links }, user);
       return Number.isFinite(dueAtMs) ? dueAtMs : null;
     },
-    teams: (state, { user }, view) => {
+    teams: (state, { user }, context) => {
       const teams = settings.of(teamsFile);
       const own = new Set(teamsOf(teams, { groups: state.groups, links: state.bindings }, user));
       const isKilled = (name: string) =>
-        killOf(snapshotOf(state, view), 'team', name) !== undefined;
+        killOf(snapshotOf(state, context), 'team', name) !== undefined;
       const isKnown = (group: string): boolean =>
         state.groups.has(group) || (!!teams.signInGroups && state.groups.signIns.has(group));
       return teams.all
@@ -146,8 +146,8 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
         .filter(({ jti, expiresAtMs }) => jti > after && storeTimeMs < expiresAtMs)
         .sort((one, other) => (one.jti < other.jti ? -1 : 1))
         .slice(0, limit),
-    list: (state, { after, limit, prefix = '', part = '' }, view) =>
-      summaries(snapshotOf(state, view), settings)
+    list: (state, { after, limit, prefix = '', part = '' }, context) =>
+      summaries(snapshotOf(state, context), settings)
         .filter(({ name }) => name > after && name.toLowerCase().startsWith(prefix))
         .filter(({ name }) => hasPart(name.toLowerCase(), part))
         .slice(0, limit),

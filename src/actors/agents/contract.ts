@@ -2,7 +2,7 @@
 
 import type { Caller, Identified } from '#client/admissions/admission-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
@@ -11,10 +11,10 @@ import type { KillTarget } from '../kill-list/contract.js';
 import type { Claims } from './claims.js';
 import type { agentSummary, revocation, teamSummary } from './schemas.js';
 
-export type Revocation = View<typeof revocation>;
-export type AgentSummary = View<typeof agentSummary>;
+export type Revocation = Info<typeof revocation>;
+export type AgentSummary = Info<typeof agentSummary>;
 
-export type TeamSummary = View<typeof teamSummary>;
+export type TeamSummary = Info<typeof teamSummary>;
 
 /** The upper limits that an entry of `workloads.yaml` sets on a token. */
 export interface Grant {

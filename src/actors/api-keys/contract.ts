@@ -1,5 +1,5 @@
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
@@ -7,14 +7,14 @@ import type {
   AdminBudgetChange,
   BudgetSubject,
   SetLimit,
-  SubjectView,
+  SubjectInfo,
 } from '../budgets/contract.js';
 import type { CreatedCredential, NamedKey } from '../directory/receipt.js';
 import type { apiKey, createdApiKey } from './schemas.js';
 
-export type ApiKey = View<typeof apiKey>;
+export type ApiKey = Info<typeof apiKey>;
 
-export type IssuedKey = View<typeof createdApiKey>;
+export type IssuedKey = Info<typeof createdApiKey>;
 
 export interface CreateKey
   extends ByAdmin,
@@ -103,8 +103,8 @@ export const apiKeys = actor(
     create: write<CreateKey, IssuedKey>({ replaysItself: true }),
     rotate: write<RotateKey, IssuedKey>({ replaysItself: true, revokes: true }),
     noteUse: write<SecretUse, void>(),
-    setLimit: write<SetLimit, SubjectView>({ operator: true }),
-    removeLimit: write<AdminBudgetChange, SubjectView>({ operator: true }),
+    setLimit: write<SetLimit, SubjectInfo>({ operator: true }),
+    removeLimit: write<AdminBudgetChange, SubjectInfo>({ operator: true }),
     /** Makes a key's record and its budget's row agree on its overrides. */
     copyLimits: write<BudgetSubject, void>(),
     revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true, usesReserve: true }),

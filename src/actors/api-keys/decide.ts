@@ -16,7 +16,7 @@ import { userIn } from '../directory/views/state.js';
 import type { ApiKey, CreateKey, IssuedKey, RevokeKey, RotateKey, SecretUse } from './contract.js';
 import type { KeysDraft } from './draft.js';
 import { apiKeyProblems } from './problems.js';
-import { creatorOf, keyView, lifetimeMsOf, recipientOf } from './state.js';
+import { creatorOf, keyInfo, lifetimeMsOf, recipientOf } from './state.js';
 
 /** Creating and listing scan the keys, which takes milliseconds at this size. */
 const KEYS_MAX = 100_000;
@@ -149,7 +149,7 @@ export function revoke(draft: KeysDraft, input: RevokeKey): ApiKey {
   draft.unit.evidence.record({ kind: 'api-key.revoked', by: input.by, data });
   const revoked = { ...key, isRevoked: true, oldSecret: undefined };
   draft.put(revoked);
-  return keyView(revoked, draft.unit.nowMs);
+  return keyInfo(revoked, draft.unit.nowMs);
 }
 
 export function noteUse(draft: KeysDraft, { id, digest, atMs }: SecretUse): void {
@@ -165,7 +165,7 @@ function issue(draft: KeysDraft, terms: Omit<StoredKey, 'digest'>): IssuedKey {
   const secret = mintSecret('key', draft.random);
   const key = { ...terms, digest: digestOf(secret) };
   draft.put(key);
-  return { key: secret, ...keyView(key, draft.unit.nowMs) };
+  return { key: secret, ...keyInfo(key, draft.unit.nowMs) };
 }
 
 function restrictionOf(models: StoredKey['models']): StoredKey['models'] {

@@ -1,11 +1,11 @@
 /** A key's own limit, which is its override in a budget with `per: key`. */
 import { httpProblems } from '#http/problems/problems.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
-import { type BudgetView, budgets, type LimitWriter } from '../budgets/contract.js';
+import { type BudgetInfo, budgets, type LimitWriter } from '../budgets/contract.js';
 import { budgetOfKey } from '../budgets/key-subjects.js';
 import { apiKeys } from './contract.js';
 import { apiKeyProblems } from './problems.js';
@@ -21,7 +21,7 @@ export interface CheckedLimit {
   readonly onlyLowers: boolean;
 }
 
-export async function findKeyBudget(ask: Ask): Promise<BudgetView | undefined> {
+export async function findKeyBudget(ask: Ask): Promise<BudgetInfo | undefined> {
   return budgetOfKey(await ask(budgets).list());
 }
 
@@ -62,9 +62,9 @@ export function limitWriterOf(ask: Ask, subject: string): LimitWriter {
 
 export async function standingIn(
   ask: Ask,
-  { name, period }: BudgetView,
+  { name, period }: BudgetInfo,
   id: string,
-): Promise<View<typeof keyBudget>> {
+): Promise<Info<typeof keyBudget>> {
   const { limit, used } = await ask(budgets).explain({ budget: name, subject: id });
   return { name, period, limit, used };
 }

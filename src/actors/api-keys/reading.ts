@@ -5,7 +5,7 @@ import type { Reads } from '#storage/writes/actor-parts.js';
 import { userIn } from '../directory/views/state.js';
 import type { apiKeys } from './contract.js';
 import { apiKeyProblems } from './problems.js';
-import { type ApiKeysState, creatorOf, keyView, lifetimeMsOf, recipientOf } from './state.js';
+import { type ApiKeysState, creatorOf, keyInfo, lifetimeMsOf, recipientOf } from './state.js';
 
 /** Enough to rotate a key after a vacation. */
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
@@ -29,11 +29,11 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
     if (isDue && !allowsExpired && state.isListed(key, nowMs)) {
       state.unsavedUses.set(digest, { id: key.id, digest, atMs: nowMs });
     }
-    return { key: keyView(key, nowMs), expiresAtMs, hasExpired, isOld: old !== undefined };
+    return { key: keyInfo(key, nowMs), expiresAtMs, hasExpired, isOld: old !== undefined };
   },
   get: (state, id, { storeTimeMs }) => {
     const key = state.keys.byId.get(id);
-    if (key !== undefined && state.isListed(key, storeTimeMs)) return keyView(key, storeTimeMs);
+    if (key !== undefined && state.isListed(key, storeTimeMs)) return keyInfo(key, storeTimeMs);
     return problemFailure(apiKeyProblems.api_key_not_found);
   },
   list: (state, { user, search, after, limit }, { storeTimeMs }) =>
@@ -43,7 +43,7 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
       .filter((key) => search === undefined || mentions(key, search.toLowerCase()))
       .sort((one, other) => (one.id < other.id ? -1 : 1))
       .slice(0, limit)
-      .map((key) => keyView(key, storeTimeMs)),
+      .map((key) => keyInfo(key, storeTimeMs)),
   names: ({ keys }, ids) =>
     ids.flatMap((id) => keys.byId.get(id) ?? []).map(({ id, name, user }) => ({ id, name, user })),
   createdBy: (state, creator, { storeTimeMs }) =>
@@ -77,18 +77,18 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
       )
       .sort((one, other) => one.expiresAtMs - other.expiresAtMs)
       .slice(0, REPORTED_MAX)
-      .map((key) => keyView(key, storeTimeMs)),
+      .map((key) => keyInfo(key, storeTimeMs)),
   stillCalled: (state, _none, { storeTimeMs }) =>
     state
       .listed(storeTimeMs)
       .filter(({ lastRejectedAtMs = 0 }) => storeTimeMs - lastRejectedAtMs < STILL_CALLS_MS)
       .slice(0, REPORTED_MAX)
-      .map((key) => keyView(key, storeTimeMs)),
+      .map((key) => keyInfo(key, storeTimeMs)),
   limited: (state, _none, { storeTimeMs }) =>
     state
       .working(storeTimeMs)
       .filter(({ limits }) => limits !== undefined)
-      .map((key) => keyView(key, storeTimeMs))
+      .map((key) => keyInfo(key, storeTimeMs))
       .filter(({ limitedIn }) => limitedIn !== undefined)
       .slice(0, REPORTED_MAX),
 };

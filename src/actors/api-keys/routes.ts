@@ -12,7 +12,7 @@ import {
   requirePermanentAdmin,
   temporaryRoles,
 } from '#http/routes/route.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import {
   fields,
   integerBetween,
@@ -124,7 +124,7 @@ const createKey = defineRoute({
     const wanted = { user, name, ttlSeconds, audiences, postureExempt, models, ...asAdmin(call) };
     const created = await ask(apiKeys).create(wanted);
     if (limit !== undefined) await applyLimit(ask, created.id, limit, wanted.by);
-    return { status: 201, view: created };
+    return { status: 201, info: created };
   },
 });
 
@@ -171,7 +171,7 @@ const rotateKey = defineRoute({
     const isTemporary = temporaryRoles(caller).temporary?.adminUntilMs !== undefined;
     const ofUser = isTemporary ? user : onlyUser(caller);
     const wanted = { id, ofUser, ttlSeconds, overlapSeconds, models, ...asAdmin(call) };
-    return { status: 200, view: await ask(apiKeys).rotate(wanted) };
+    return { status: 200, info: await ask(apiKeys).rotate(wanted) };
   },
 });
 
@@ -205,7 +205,7 @@ const pages = paging('API keys', BY_KEY);
 export type AddUsage = (
   ask: Ask,
   keys: readonly KnownKey[],
-) => Promise<View<typeof listedApiKey>[]>;
+) => Promise<Info<typeof listedApiKey>[]>;
 
 const listKeys = (withUsage: AddUsage): Route =>
   defineRoute({
@@ -243,7 +243,7 @@ const listKeys = (withUsage: AddUsage): Route =>
       });
       const page = pages.pageOf(found, limit, ({ id }) => id);
       const items = query.with === undefined ? page.items : await withUsage(ask, page.items);
-      return { status: 200, view: { ...page, items } };
+      return { status: 200, info: { ...page, items } };
     },
   });
 
@@ -258,7 +258,7 @@ const revokeKey = defineRoute({
   problems: [apiKeyProblems.api_key_not_found],
   handle: async (call, { ask }) => {
     const key = { id: call.path.id, ofUser: onlyUser(call.caller) };
-    return { status: 200, view: await ask(apiKeys).revoke({ ...key, ...asAdmin(call) }) };
+    return { status: 200, info: await ask(apiKeys).revoke({ ...key, ...asAdmin(call) }) };
   },
 });
 

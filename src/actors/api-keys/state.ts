@@ -40,7 +40,7 @@ export function lifetimeMsOf({ rotation, expiresAtMs, createdAtMs }: StoredKey):
 }
 
 /** Has no digests, because a response can be stored for a repeated request. */
-export function keyView(key: StoredKey, nowMs: number): KnownKey {
+export function keyInfo(key: StoredKey, nowMs: number): KnownKey {
   const {
     slot,
     digest,

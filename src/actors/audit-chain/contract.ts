@@ -1,14 +1,14 @@
 import type { Party } from '#audit/format/event.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '#storage/evidence-store.js';
 import type { PartyFilter } from './reading/party-filter.js';
 import type { omission, verification } from './schemas.js';
 
-export type Verification = View<typeof verification>;
+export type Verification = Info<typeof verification>;
 
-export type Omission = View<typeof omission>;
+export type Omission = Info<typeof omission>;
 
 export interface AuditPage {
   readonly records: readonly ChainedRecord[];

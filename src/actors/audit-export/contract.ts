@@ -1,8 +1,8 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read } from '#runtime/actors/contract.js';
 import type { sink } from './schemas.js';
 
-export type SinkStatus = View<typeof sink>;
+export type SinkStatus = Info<typeof sink>;
 /** The last attempt's error. Never contains record text or secrets. */
 export type SinkFailure = NonNullable<SinkStatus['lastError']>;
 /** The last time that a restore of the audit log was detected, and where delivery resumed. */

@@ -17,7 +17,7 @@ const listSinks = defineRoute({
   ],
   handle: async (_call, { ask }) => ({
     status: 200,
-    view: { items: await ask(auditExport).sinks() },
+    info: { items: await ask(auditExport).sinks() },
   }),
 });
 

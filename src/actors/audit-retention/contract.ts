@@ -1,6 +1,6 @@
 import type { Party } from '#audit/format/event.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ReserveStatus } from '#storage/disk-reserve.js';
 import type { EvidenceName } from '../audit-chain/contract.js';
@@ -8,8 +8,8 @@ import type { ArchiveIndex } from './reading/archive-index.js';
 import type { Span, SpanFilter } from './reading/spans.js';
 import type { archive, obstacle } from './schemas.js';
 
-export type Archive = View<typeof archive>;
-export type Obstacle = View<typeof obstacle>;
+export type Archive = Info<typeof archive>;
+export type Obstacle = Info<typeof obstacle>;
 
 export interface DiskSpace {
   /** What the disk holds, such as `the data directory`. */

@@ -19,7 +19,7 @@ const listArchives = defineRoute({
     const { limit, after = '' } = pages.parse(query);
     const found = await ask(retention).archives({ after, limit: limit + 1 });
     const obstacle = (await ask(retention).obstacle()) ?? undefined;
-    return { status: 200, view: { ...pages.pageOf(found, limit, ({ file }) => file), obstacle } };
+    return { status: 200, info: { ...pages.pageOf(found, limit, ({ file }) => file), obstacle } };
   },
 });
 
@@ -45,7 +45,7 @@ const acceptMovedArchives = defineRoute({
   problems: [httpProblems.outcome_unknown],
   handle: async ({ caller, body }, { ask }) => {
     const files = await ask(retention).acceptMoved({ by: administrator(caller), ...body });
-    return { status: 200, view: { files } };
+    return { status: 200, info: { files } };
   },
 });
 

@@ -103,14 +103,14 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
         apply: (state, record) => state.follow(record),
         prefetch: (batch) => checkedRows(batch, settings.of(budgetsFile)),
         reads: {
-          check: (state, request, view) => {
-            validateCaller(state, request, view.storeTimeMs);
-            return reader.check(request, view);
+          check: (state, request, context) => {
+            validateCaller(state, request, context.storeTimeMs);
+            return reader.check(request, context);
           },
           list: () => reader.list(),
           subjects: (_, request, { storeTimeMs }) => reader.subjects(request, storeTimeMs),
-          explain: (_, request, view) => reader.explain(request, view),
-          ranked: (_, request, view) => reader.ranked(request, view),
+          explain: (_, request, context) => reader.explain(request, context),
+          ranked: (_, request, context) => reader.ranked(request, context),
           findSubjects: (_, request, { storeTimeMs }) => reader.findSubjects(request, storeTimeMs),
           summaries: (_, _none, { storeTimeMs }) => reader.summaries(storeTimeMs),
           history: (_, request, { storeTimeMs }) => reader.history(request, storeTimeMs),

@@ -1,6 +1,6 @@
 import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
-import type { BudgetStatus, SubjectView } from './contract.js';
+import type { BudgetStatus, SubjectInfo } from './contract.js';
 import type { AlertKind, Charged, Count, CountedRow, SlotUse } from './count.js';
 import { type Slots, slotsAt } from './periods.js';
 import { type Budget, defaultLimit } from './settings.js';
@@ -160,7 +160,7 @@ export class BudgetUsage {
     return this.status(metered === undefined || this.budget.unit === 'requests' ? amount : 1);
   }
 
-  view(): SubjectView {
+  info(): SubjectInfo {
     const slots = this.activeSlots().map((slot) => {
       const [used, held] = this.count.slots[slot] ?? [0, 0];
       const fromMs = this.slots.startsAtMs(slot);
@@ -169,8 +169,8 @@ export class BudgetUsage {
     });
     const own = this.use.ownLimit(this.budget) ?? null;
     const label = this.budget.keys?.labelOf(this.subject);
-    const view = { subject: this.subject, ...this.status(), held: this.held, own, slots };
-    return label === undefined ? view : { label, ...view };
+    const info = { subject: this.subject, ...this.status(), held: this.held, own, slots };
+    return label === undefined ? info : { label, ...info };
   }
 
   protected charge(slot: string, used: number, held: number): void {

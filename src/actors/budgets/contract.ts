@@ -1,7 +1,7 @@
 import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
@@ -22,7 +22,7 @@ export interface BudgetSubject {
 }
 
 /** An amount in the budget's unit. */
-export type BudgetAmount = View<typeof budgetAmount>;
+export type BudgetAmount = Info<typeof budgetAmount>;
 
 /** A subject's status. Amounts are in the budget's unit. */
 export interface BudgetStatus {
@@ -121,7 +121,7 @@ export interface ReleaseAsAdmin extends ReleaseHold, ByAdmin {
 }
 
 /** A hold with its unsettled items. */
-export type OpenHold = Omit<View<typeof openHold>, 'gatewayName'> & {
+export type OpenHold = Omit<Info<typeof openHold>, 'gatewayName'> & {
   readonly gatewayName: string | undefined;
 };
 
@@ -162,7 +162,7 @@ export interface PurgedCounters {
 }
 
 /** Usage that already occurred. `atMs` is from the gateway's clock. */
-export type UsageRecord = Omit<View<typeof usageRecord>, 'hold'> & { readonly hold?: string };
+export type UsageRecord = Omit<Info<typeof usageRecord>, 'hold'> & { readonly hold?: string };
 
 /** A usage batch. It counts once, even if it is retried on another replica. */
 export interface AddUsage extends BudgetCaller {
@@ -199,8 +199,8 @@ export interface SetLimit extends AdminBudgetChange {
 
 /** An actor that changes limits. That of API keys also changes the key's record. */
 export interface LimitWriter {
-  setLimit(request: SetLimit): Promise<SubjectView>;
-  removeLimit(request: AdminBudgetChange): Promise<SubjectView>;
+  setLimit(request: SetLimit): Promise<SubjectInfo>;
+  removeLimit(request: AdminBudgetChange): Promise<SubjectInfo>;
 }
 
 export interface LimitOverride {
@@ -221,10 +221,10 @@ export interface AdjustUsage extends AdminBudgetChange {
   readonly reason: string;
 }
 
-export type BudgetView = View<typeof budget>;
+export type BudgetInfo = Info<typeof budget>;
 
 /** Usage within one slot. `held` is the part that unsettled holds charged. */
-export interface SlotView {
+export interface SlotInfo {
   /** Null if the slot is unbounded, as is `untilMs`. */
   readonly fromMs: number | null;
   readonly untilMs: number | null;
@@ -233,14 +233,14 @@ export interface SlotView {
 }
 
 /** A subject's full status, including its override and slots. */
-export interface SubjectView extends BudgetStatus {
+export interface SubjectInfo extends BudgetStatus {
   readonly subject: string;
   /** For an API key: its name and owner. */
   readonly label?: string;
   readonly held: number;
   readonly own: LimitOverride | null;
   /** The slots that count toward the limit, newest first. */
-  readonly slots: readonly SlotView[];
+  readonly slots: readonly SlotInfo[];
 }
 
 /** A page of a budget's subjects, ordered by name. */
@@ -249,7 +249,7 @@ export interface ListSubjects extends KeyPage {
 }
 
 /** A subject's position in a ranking by usage. */
-export type RankedSubject = View<typeof budgetSpend>['top'][number];
+export type RankedSubject = Info<typeof budgetSpend>['top'][number];
 
 /** A page of the subjects of a budget, highest usage first. */
 export interface RankSubjects {
@@ -259,7 +259,7 @@ export interface RankSubjects {
 }
 
 /** A budget's totals, and the subjects at or near their limit. */
-export interface BudgetSummary extends View<typeof budgetSpend> {
+export interface BudgetSummary extends Info<typeof budgetSpend> {
   readonly exhausted: { readonly count: number; readonly first: readonly string[] };
   readonly nearlyExhausted: BudgetSummary['exhausted'];
 }
@@ -275,7 +275,7 @@ export interface ReadHistory {
   readonly to?: string | undefined;
 }
 
-export type BudgetDay = View<typeof budgetDay>;
+export type BudgetDay = Info<typeof budgetDay>;
 
 /** Most calls throw `budget_unknown` for a budget that the policy does not define. */
 export const budgets = actor(
@@ -284,15 +284,15 @@ export const budgets = actor(
   {
     /** Reserves nothing. */
     check: read<CheckBudget, CheckedBudget>(),
-    list: read<void, readonly BudgetView[]>(),
-    subjects: read<ListSubjects, readonly SubjectView[]>(),
-    explain: read<BudgetSubject, SubjectView>(),
+    list: read<void, readonly BudgetInfo[]>(),
+    subjects: read<ListSubjects, readonly SubjectInfo[]>(),
+    explain: read<BudgetSubject, SubjectInfo>(),
     /** `rankedAs` is the usage by which a subject was ranked, possibly in a cached ranking. */
-    ranked: read<RankSubjects, readonly (SubjectView & { readonly rankedAs: number })[]>(),
+    ranked: read<RankSubjects, readonly (SubjectInfo & { readonly rankedAs: number })[]>(),
     /** Subjects whose names begin with `prefix`, in the same letter case. */
-    findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectView[]>(),
+    findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectInfo[]>(),
     summaries: read<void, readonly BudgetSummary[]>(),
-    history: read<ReadHistory, View<typeof budgetHistory>>(),
+    history: read<ReadHistory, Info<typeof budgetHistory>>(),
     hold: write<CreateHold, HoldResult>(),
     /** Results are in request order. */
     holdEach: write<CreateHolds, readonly BatchedHoldResult[]>(),
@@ -308,8 +308,8 @@ export const budgets = actor(
     /** Also works for a budget that the policy no longer has. */
     subjectNames: read<ListSubjects, readonly string[]>(),
     purge: write<PurgeCounters, PurgedCounters>(),
-    setLimit: write<SetLimit, SubjectView>({ operator: true }),
-    removeLimit: write<AdminBudgetChange, SubjectView>({ operator: true }),
+    setLimit: write<SetLimit, SubjectInfo>({ operator: true }),
+    removeLimit: write<AdminBudgetChange, SubjectInfo>({ operator: true }),
     adjust: write<AdjustUsage, { readonly applied: number; readonly used: number }>({
       operator: true,
     }),

@@ -68,7 +68,7 @@ export class Rankings {
       for (const { id, body } of documents) {
         const { subject, label, used, held, limit } = new UsageRow(id, body, nowMs)
           .of(budget)
-          .view();
+          .info();
         subjects.push({ subject, used, held, limit, ...(label && { label }) });
       }
       isFull = documents.length === PAGE;

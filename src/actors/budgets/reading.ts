@@ -7,15 +7,15 @@ import type { StorageTypes } from '#storage/writes/storage-types.js';
 import type { BudgetUsage } from './budget-usage.js';
 import type {
   BudgetAmount,
+  BudgetInfo,
   BudgetSubject,
   BudgetSummary,
-  BudgetView,
   budgets,
   CheckedBudget,
   ListSubjects,
   RankSubjects,
   ReadHistory,
-  SubjectView,
+  SubjectInfo,
 } from './contract.js';
 import { historyZone, readHistory } from './history.js';
 import { rollingMs } from './periods.js';
@@ -24,7 +24,7 @@ import type { Budget } from './settings.js';
 import { UsageRow, usageKey } from './state.js';
 import { type KnownBudgets, resolveSubject } from './subjects.js';
 
-type View = Omit<ReadContext<StorageTypes>, 'position'>;
+type Context = Omit<ReadContext<StorageTypes>, 'position'>;
 
 /** Coalesces the document reads of one event-loop iteration into one statement. */
 class SharedReads {
@@ -64,29 +64,37 @@ export class BudgetReader {
     this.rankings = new Rankings(store);
   }
 
-  check(request: BudgetAmount, view: View): CheckedBudget | Promise<CheckedBudget> {
-    return this.withUsage(request, view, (use, { unit, period }) => {
+  check(request: BudgetAmount, context: Context): CheckedBudget | Promise<CheckedBudget> {
+    return this.withUsage(request, context, (use, { unit, period }) => {
       const { limit, used, resetAtMs } = use.status(request.amount);
       const allowed = use.fits(request.amount);
       const length = rollingMs({ period }) ?? null;
-      return { allowed, atMs: view.storeTimeMs, unit, rollingMs: length, limit, used, resetAtMs };
+      return {
+        allowed,
+        atMs: context.storeTimeMs,
+        unit,
+        rollingMs: length,
+        limit,
+        used,
+        resetAtMs,
+      };
     });
   }
 
-  explain(request: BudgetSubject, view: View): SubjectView | Promise<SubjectView> {
-    return this.withUsage(request, view, (use) => use.view());
+  explain(request: BudgetSubject, context: Context): SubjectInfo | Promise<SubjectInfo> {
+    return this.withUsage(request, context, (use) => use.info());
   }
 
-  list(): readonly BudgetView[] {
-    return [...this.known().values()].map(budgetView);
+  list(): readonly BudgetInfo[] {
+    return [...this.known().values()].map(budgetInfo);
   }
 
   /** Ordered by name. */
-  async subjects(request: ListSubjects, nowMs: number): Promise<readonly SubjectView[]> {
+  async subjects(request: ListSubjects, nowMs: number): Promise<readonly SubjectInfo[]> {
     const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
     const { kind } = usageKey(budget.name, '');
     const documents = await this.store.listDocuments(kind, request.after, request.limit);
-    return documents.map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
+    return documents.map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).info());
   }
 
   async subjectNames({ budget, after, limit }: ListSubjects): Promise<readonly string[]> {
@@ -97,7 +105,7 @@ export class BudgetReader {
   async findSubjects(
     request: ListSubjects & { prefix: string },
     nowMs: number,
-  ): Promise<readonly SubjectView[]> {
+  ): Promise<readonly SubjectInfo[]> {
     const { prefix, after, limit } = request;
     const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
     const key = usageKey(budget.name, prefix);
@@ -105,16 +113,19 @@ export class BudgetReader {
     const longer = await this.store.listDocuments(key.kind, after || prefix, limit);
     return [...exact, ...longer.filter(({ id }) => id.startsWith(prefix))]
       .slice(0, limit)
-      .map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
+      .map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).info());
   }
 
-  async ranked(request: RankSubjects, view: View): Promise<ResultOf<typeof budgets, 'ranked'>> {
+  async ranked(
+    request: RankSubjects,
+    context: Context,
+  ): Promise<ResultOf<typeof budgets, 'ranked'>> {
     const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
-    const page = await this.rankings.page(budget, request, view.storeTimeMs);
+    const page = await this.rankings.page(budget, request, context.storeTimeMs);
     return Promise.all(
       page.map(({ subject, used }) =>
         this.reads.with(usageKey(budget.name, subject), (body) => ({
-          ...new UsageRow(subject, body, view.storeTimeMs).of(budget).view(),
+          ...new UsageRow(subject, body, context.storeTimeMs).of(budget).info(),
           rankedAs: used,
         })),
       ),
@@ -124,7 +135,7 @@ export class BudgetReader {
   async summaries(nowMs: number): Promise<readonly BudgetSummary[]> {
     const all: BudgetSummary[] = [];
     for (const budget of this.known().values()) {
-      all.push({ budget: budgetView(budget), ...(await this.rankings.summary(budget, nowMs)) });
+      all.push({ budget: budgetInfo(budget), ...(await this.rankings.summary(budget, nowMs)) });
     }
     return all;
   }
@@ -136,12 +147,12 @@ export class BudgetReader {
     });
     const only = request.subject === undefined ? {} : { subject };
     const days = await readHistory(this.store, budget, { ...request, ...only }, nowMs);
-    return { budget: budgetView(budget), zone: historyZone(budget), ...only, days };
+    return { budget: budgetInfo(budget), zone: historyZone(budget), ...only, days };
   }
 
   private withUsage<Result>(
     request: BudgetSubject,
-    { storeTimeMs, documents }: View,
+    { storeTimeMs, documents }: Context,
     project: (use: BudgetUsage, budget: Budget) => Result,
   ): Result | Promise<Result> {
     const { budget, subject } = resolveSubject(this.known(), request);
@@ -153,7 +164,7 @@ export class BudgetReader {
   }
 }
 
-function budgetView(whole: Budget): BudgetView {
+function budgetInfo(whole: Budget): BudgetInfo {
   const {
     zone,
     weekStart,

@@ -83,7 +83,7 @@ const checkBudget = defineRoute({
     const { allowed, limit, used, resetAtMs } = checked;
     const remaining = Math.max(0, limit - used);
     const headers = rateLimitHeaders(path.name, checked);
-    return { status: 200, headers, view: { allowed, limit, used, resetAtMs, remaining } };
+    return { status: 200, headers, info: { allowed, limit, used, resetAtMs, remaining } };
   },
 });
 
@@ -141,7 +141,7 @@ const makeHold = defineRoute({
     const { id, items, ttlSeconds, metered } = body;
     const { gateway, gatewayToken } = budgetCaller(caller);
     const hold = { gateway, gatewayToken, id, items, ttlMs: ttlMsOf(ttlSeconds), metered };
-    return { status: 200, view: await ask(budgets).hold(hold) };
+    return { status: 200, info: await ask(budgets).hold(hold) };
   },
 });
 
@@ -180,7 +180,7 @@ const makeHolds = defineRoute({
     });
     const { gateway, gatewayToken } = budgetCaller(caller);
     const made = await ask(budgets).holdEach({ gateway, gatewayToken, holds });
-    return { status: 200, view: { holds: made } };
+    return { status: 200, info: { holds: made } };
   },
 });
 

@@ -1,11 +1,11 @@
-import type { BudgetView, RankedSubject } from './contract.js';
+import type { BudgetInfo, RankedSubject } from './contract.js';
 
 /**
  * A limit of 0 is a deliberate block, so it counts as `ok`, not as `exhausted`. So does a prompt at
  * its cap, because the user's next message continues. Holds are estimates, and do not count.
  */
 export function subjectState(
-  { alertAt, per }: Pick<BudgetView, 'alertAt'> & { readonly per?: string | undefined },
+  { alertAt, per }: Pick<BudgetInfo, 'alertAt'> & { readonly per?: string | undefined },
   { used, held, limit }: Pick<RankedSubject, 'used' | 'held' | 'limit'>,
 ): 'ok' | 'nearly_exhausted' | 'exhausted' {
   const settled = used - held;

@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import {
   type CallFilter,
@@ -14,8 +14,8 @@ import type { CountTrial, TrialCounts } from './rules/trial-counts.js';
 import type { call, spendReport } from './schemas.js';
 import { seatCalls } from './seats/contract.js';
 
-export type RecordedCall = View<typeof call>;
-export type SpendReport = View<typeof spendReport>;
+export type RecordedCall = Info<typeof call>;
+export type SpendReport = Info<typeof spendReport>;
 
 export interface AddCalls {
   /** Deduplicates retries. Records sent without it must not be sent again. */

@@ -244,13 +244,13 @@ const listCalls = (scope: Scope): Route =>
         const items = found.items.map((one) => scope.shown(one, isWhole));
         const next = last && BY_TIME.write(last);
         const page = { items, next, searchedToMs: last?.atMs, unsearched };
-        return { status: 200, view: await withKeyNames(page, ask) };
+        return { status: 200, info: await withKeyNames(page, ask) };
       }
       const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
       const { items, next } = pages.pageOf(found, limit, (one) => one);
       const all = scope.isOwn ? items : await withSummaries(ask, items, isWhole);
       const page = { items: all.map((one) => scope.shown(one, isWhole)), next };
-      return { status: 200, view: await withKeyNames(page, ask) };
+      return { status: 200, info: await withKeyNames(page, ask) };
     },
   });
 
@@ -273,7 +273,7 @@ const listSessions = (scope: Scope): Route =>
     handle: async ({ query: { limit = SESSIONS_MAX, sort, ...given }, caller }, { ask }) => {
       const query = { filter: scope.limited(given, caller), limit };
       const items = await ask(calls)[sort === 'cost' ? 'costliestSessions' : 'sessions'](query);
-      return { status: 200, view: { items } };
+      return { status: 200, info: { items } };
     },
   });
 
@@ -288,7 +288,7 @@ const getReach = (scope: Scope): Route =>
     problems: [httpProblems.stale],
     handle: async (_call, { ask }) => {
       const { damagedFiles, ...reach } = await ask(calls).reach();
-      return { status: 200, view: scope.isOwn ? reach : { damagedFiles, ...reach } };
+      return { status: 200, info: scope.isOwn ? reach : { damagedFiles, ...reach } };
     },
   });
 

@@ -38,9 +38,10 @@ export function catalogActor(
     apply: (state, record) => state.follow(record),
     reads: {
       recordedPolicy: (_state, digest) => recordedPolicy(environment.store, history, digest),
-      prices: (state, _input, view) => listPrices(environment.store, state, view.storeTimeMs),
-      rejectedFeatures: (_state, _input, view) => listRejected(environment.store, view.storeTimeMs),
-      list: (state, _input, view) => listCatalogs(environment.store, state, view.storeTimeMs),
+      prices: (state, _input, context) => listPrices(environment.store, state, context.storeTimeMs),
+      rejectedFeatures: (_state, _input, context) =>
+        listRejected(environment.store, context.storeTimeMs),
+      list: (state, _input, context) => listCatalogs(environment.store, state, context.storeTimeMs),
     },
     draft: (gateways: Followed<GatewaysState>, unit: OpenUnitOfWork): ConfigDraft => ({
       gateways,

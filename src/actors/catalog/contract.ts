@@ -1,6 +1,6 @@
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { RejectedFeature } from '#client/rejected-features.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';
@@ -19,18 +19,18 @@ export interface HealthReport {
   readonly name: string;
   readonly host?: string;
   readonly problem: string | undefined;
-  readonly failing: View<typeof publication>['failing'];
+  readonly failing: Info<typeof publication>['failing'];
 }
 
 /** `failing` and `problem` summarize `reports`, which the API omits. */
-export interface Catalog extends View<typeof catalog> {
+export interface Catalog extends Info<typeof catalog> {
   readonly reports: readonly HealthReport[];
 }
 
 export interface Publish {
   readonly gateway: string;
   readonly identity?: ProcessIdentity | undefined;
-  readonly publication: View<typeof publication>;
+  readonly publication: Info<typeof publication>;
 }
 
 /** The current settings of a gateway, or of the server on `host`. */
@@ -55,13 +55,13 @@ export interface NotePolicy extends Pick<RecordedPolicy, 'recorded'> {
   readonly difference: Difference | undefined;
 }
 
-export type ProcessPrices = View<typeof processPrices>;
-export type FeatureSummary = View<typeof rejectedFeature>;
+export type ProcessPrices = Info<typeof processPrices>;
+export type FeatureSummary = Info<typeof rejectedFeature>;
 
 export interface NoteStatus {
   readonly gateway: string;
   readonly identity: ProcessIdentity | undefined;
-  readonly prices: View<typeof priceStatus> | undefined;
+  readonly prices: Info<typeof priceStatus> | undefined;
   readonly rejected: readonly RejectedFeature[];
 }
 

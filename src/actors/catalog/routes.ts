@@ -85,7 +85,7 @@ const getCatalog = defineRoute({
     const isOperator =
       caller.kind === 'admin' || (caller.kind === 'person' && mayActAs(caller.roles, 'viewer'));
     const items = isOperator ? all : all.map(({ problem: _, ...others }) => others);
-    return { status: 200, view: { items } };
+    return { status: 200, info: { items } };
   },
 });
 
@@ -133,7 +133,7 @@ const listPrices = defineRoute({
   ],
   handle: async (_call, { ask }) => ({
     status: 200,
-    view: { items: await ask(catalogs).prices() },
+    info: { items: await ask(catalogs).prices() },
   }),
 });
 
@@ -148,7 +148,7 @@ const listRejected = defineRoute({
   ],
   handle: async (_call, { ask }) => ({
     status: 200,
-    view: { items: await ask(catalogs).rejectedFeatures() },
+    info: { items: await ask(catalogs).rejectedFeatures() },
   }),
 });
 

@@ -1,14 +1,14 @@
 /** Runs the steps of connecting that need no user. It registers no client, and stores nothing. */
 
 import type { OutboundClient } from '#http/outbound/client.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { reasonOf } from './oauth/failure.js';
 import type { OAuthRequests } from './oauth/requests.js';
 import type { Authority } from './oauth/types.js';
 import type { connectionCheck } from './schemas.js';
 import type { DeclaredServer } from './settings.js';
 
-export type Check = View<typeof connectionCheck>;
+export type Check = Info<typeof connectionCheck>;
 
 /** Never rejects. */
 export async function checkSignIn(

@@ -2,7 +2,7 @@
 import type { Party } from '#audit/format/event.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { UserCaller } from '#http/routes/route.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
@@ -53,7 +53,7 @@ export class ConnectFlow {
   }
 
   /** The declared servers, then the user's connections to servers that are no longer declared. */
-  async list(user: string): Promise<View<typeof connection>[]> {
+  async list(user: string): Promise<Info<typeof connection>[]> {
     const declared = this.declared();
     const { items } = await this.services.ask(connections).ofUser(user);
     const names = new Set([...declared.keys(), ...items.map(({ server }) => server)]);

@@ -39,7 +39,7 @@ const listConnections = defineRoute({
   handle: async ({ caller }, { connections }) => {
     const requester = requesterOf(caller);
     const user = requester.type === 'device' ? requester.user : requester.id;
-    return { status: 200, view: { items: await connections.flow.list(user) } };
+    return { status: 200, info: { items: await connections.flow.list(user) } };
   },
 });
 
@@ -128,7 +128,7 @@ const checkConnections = defineRoute({
   answers: [{ status: 200, description: 'That server, or each one.', body: connectionChecks }],
   problems: [connectionProblems.connection_server_unknown],
   handle: async ({ query }, { connections }) => {
-    return { status: 200, view: { items: await connections.flow.check(query.server) } };
+    return { status: 200, info: { items: await connections.flow.check(query.server) } };
   },
 });
 

@@ -40,7 +40,7 @@ import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
 import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
-import { type DecisionView, decisions, type GetDecision } from './contract.js';
+import { type DecisionInfo, decisions, type GetDecision } from './contract.js';
 import { DecisionsDraft, decideRequests } from './decide.js';
 import { exactKey } from './exact-request.js';
 import { approversOf } from './hooks/approvers.js';
@@ -60,9 +60,9 @@ import { prepareAllow } from './prepare.js';
 import type { DecidingProcess } from './recording.js';
 import { SeenNames } from './seen-names.js';
 import {
+  approvalInfo,
   approvalKeys,
   approvalOf,
-  approvalView,
   CALL_INDEX_KIND,
   DecisionsState,
   PolicyHolder,
@@ -139,13 +139,13 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
 
   readonly reads: Reads<typeof decisions, DecisionsState> = {
     get: (_, input) => this.get(input),
-    prepare: (state, input, view) => {
-      const prepared = prepareAllow(state, input, view, this.process);
+    prepare: (state, input, context) => {
+      const prepared = prepareAllow(state, input, context, this.process);
       if (prepared === undefined) return new Escalate('decide', input);
       this.seen.noteDecision(input);
       const { trials } = this.environment;
       if (trials?.wantsCalls && 'ref' in prepared) {
-        trials.add([{ input, ref: prepared.ref, atMs: view.storeTimeMs, state }]);
+        trials.add([{ input, ref: prepared.ref, atMs: context.storeTimeMs, state }]);
       }
       return prepared;
     },
@@ -277,7 +277,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 
   /** Reads the decision from its audit record, and the approval from its document. */
-  private async get({ ref, caller }: GetDecision): Promise<DecisionView | null> {
+  private async get({ ref, caller }: GetDecision): Promise<DecisionInfo | null> {
     const { store } = this.environment;
     const decided = await decisionOf(store, ref);
     if (decided === undefined) return null;
@@ -288,7 +288,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     if (document === undefined) {
       return { decision, approval: { status: 'expired', expiresAtMs } };
     }
-    return { decision, approval: approvalView(approvalOf(document.body)) };
+    return { decision, approval: approvalInfo(approvalOf(document.body)) };
   }
 }
 

@@ -26,9 +26,9 @@ import { decisionProblems } from './problems.js';
 import {
   APPROVAL_KIND,
   type Approval,
+  approvalInfo,
   approvalKeys,
   approvalOf,
-  approvalView,
   CALL_APPROVAL_KIND,
   CALL_INDEX_KIND,
   type DecisionsState,
@@ -127,7 +127,7 @@ export class ApprovalsDraft {
     if (owners.some((owner) => names.includes(owner))) {
       throw problemError(decisionProblems.approval_own);
     }
-    if (approval.status !== 'pending') return { isDone: false, approval: approvalView(approval) };
+    if (approval.status !== 'pending') return { isDone: false, approval: approvalInfo(approval) };
     const capped = status === 'approved' ? this.capped(approval, input) : approval;
     return this.record(key, input, capped, status);
   }
@@ -137,7 +137,7 @@ export class ApprovalsDraft {
     const { key, approval } = this.find(input.ref);
     if (this.unit.nowMs >= approval.expiresAtMs)
       throw problemError(decisionProblems.approval_unknown);
-    if (!isOpen(approval)) return { isDone: false, approval: approvalView(approval) };
+    if (!isOpen(approval)) return { isDone: false, approval: approvalInfo(approval) };
     return this.record(key, input, approval, 'withdrawn');
   }
 
@@ -205,7 +205,7 @@ export class ApprovalsDraft {
     const note = { status, reason: masked.slice(0, NOTE_LENGTH_MAX).toWellFormed() };
     const settled: Approval = { ...approval, status, note, by: by.id, atMs: this.unit.nowMs };
     this.put(key, settled);
-    return { isDone: true, ref: recorded, approval: approvalView(settled) };
+    return { isDone: true, ref: recorded, approval: approvalInfo(settled) };
   }
 
   private find(ref: string): { readonly key: DocumentKey; readonly approval: Approval } {

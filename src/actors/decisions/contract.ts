@@ -142,7 +142,7 @@ export interface DecideApproval extends Settle {
   readonly users: readonly string[];
 }
 
-export interface ApprovalView {
+export interface ApprovalInfo {
   readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed' | 'expired';
   /** Who settled it, and when on the storage clock (ms since the Unix epoch). */
   readonly by?: string;
@@ -155,7 +155,7 @@ export interface Settled {
   readonly isDone: boolean;
   /** The new audit record; absent unless `isDone`. */
   readonly ref?: string;
-  readonly approval: ApprovalView;
+  readonly approval: ApprovalInfo;
 }
 
 /** `caller` is absent for an administrator, who may read every decision. */
@@ -164,9 +164,9 @@ export interface GetDecision {
   readonly caller?: { readonly type: string; readonly id: string };
 }
 
-export interface DecisionView {
+export interface DecisionInfo {
   readonly decision: DecisionOutcome;
-  readonly approval?: ApprovalView;
+  readonly approval?: ApprovalInfo;
 }
 
 export interface ListWaiting {
@@ -235,7 +235,7 @@ export const decisions = actor(
   { threadIndex: 1 },
   {
     /** Null if the ref is not a decision, or belongs to another caller. */
-    get: read<GetDecision, DecisionView | null>(),
+    get: read<GetDecision, DecisionInfo | null>(),
     /**
      * IDs of the devices whose users may not settle the approval. Fails with `approval_unknown`.
      */

@@ -19,7 +19,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import { requesterOf } from '../devices/requester.js';
 import { settle } from './approval-flow.js';
-import { type ApprovalView, decisions, type Settled, type WaitingApproval } from './contract.js';
+import { type ApprovalInfo, decisions, type Settled, type WaitingApproval } from './contract.js';
 import { credentialOf, resourceIdOf } from './credential.js';
 import { decide } from './decision-flow.js';
 import { mandateId } from './mandates/schemas.js';
@@ -298,7 +298,7 @@ function doneNow({ isDone, approval }: Settled): object {
   throw new HttpProblem(httpProblems.already_decided, { decision: body });
 }
 
-function approvalBody({ status, by, atMs, expiresAtMs }: ApprovalView): object {
+function approvalBody({ status, by, atMs, expiresAtMs }: ApprovalInfo): object {
   return { status, by, at: timeText(atMs), expiresAt: timeText(expiresAtMs) };
 }
 

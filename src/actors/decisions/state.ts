@@ -21,7 +21,7 @@ import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { GatewaysState } from '../gateways/views/state.js';
 import { ROLE_KIND } from '../requests/record.js';
 import { Grants } from '../requests/views/grants.js';
-import type { ApprovalView, DecisionCaller, PolicyFacts } from './contract.js';
+import type { ApprovalInfo, DecisionCaller, PolicyFacts } from './contract.js';
 import { KillHistory } from './kill-history.js';
 
 /** A document kind. The document's ID is the decision's ref. */
@@ -85,7 +85,7 @@ export function settlementText({ status, by, note }: Approval): string | undefin
   return `${status.charAt(0).toUpperCase()}${status.slice(1)} by ${by}: “${note.reason}”.`;
 }
 
-export function approvalView(approval: Approval): ApprovalView {
+export function approvalInfo(approval: Approval): ApprovalInfo {
   const { status, by, atMs, expiresAtMs } = approval;
   return {
     status,

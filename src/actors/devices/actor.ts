@@ -35,14 +35,14 @@ import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { listByLastSeen } from './by-last-seen.js';
 import {
   type ConfirmFirstUse,
+  type DeviceInfo,
   type DevicePage,
-  type DeviceView,
   devices,
   type ListDevices,
   packAllowed,
 } from './contract.js';
 import { checkCredential, killTargetsOf } from './credential-check.js';
-import { decideDevices, enrollmentTokenKvKey, viewOf } from './decide.js';
+import { decideDevices, enrollmentTokenKvKey, infoOf } from './decide.js';
 import { DevicesDraft } from './draft.js';
 import { DeviceFinder, standingOf } from './finder.js';
 import {
@@ -91,34 +91,34 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   private readonly tokens: TokenRows;
   private teamViews: TeamViews | undefined;
   private finder: DeviceFinder | undefined;
-  /** A random ID for the actor's state, which changes when the actor restarts. */
-  private readonly view: string;
+  /** A random ID of this instance, by which HTTP threads notice that the actor has restarted. */
+  private readonly incarnation: string;
 
   constructor(private readonly environment: DevicesEnvironment) {
     this.tokens = new TokenRows(environment.store.kv);
     this.lastSeen = new LastSeenTracker(environment.store, environment.clock);
-    this.view = Buffer.from(environment.random.bytes(8)).toString('hex');
+    this.incarnation = Buffer.from(environment.random.bytes(8)).toString('hex');
   }
 
   readonly reads: Reads<typeof devices, DevicesState> = {
-    authenticate: (state, digest, view) => this.authenticate(state, digest, view.storeTimeMs),
+    authenticate: (state, digest, context) => this.authenticate(state, digest, context.storeTimeMs),
     killTargets: (state, digest) => killTargetsOf(state, digest),
     stillAllowed: (_state, _none, { position }) =>
-      stillAllowed(this.environment.store, this.view, position),
-    mayEnroll: (state, input, view) => this.tokens.mayEnroll(state, input, view.storeTimeMs),
-    mayRotate: (state, input, view) => mayRotate(state, input, view.storeTimeMs),
-    list: (state, page, view) => this.list(state, page, view),
-    get: (state, id, view) => this.get(state, id, view.storeTimeMs),
-    named: async (state, { name, limit }, view) =>
-      this.views(state, await this.finderOf(state).named(name, limit), view.storeTimeMs),
+      stillAllowed(this.environment.store, this.incarnation, position),
+    mayEnroll: (state, input, context) => this.tokens.mayEnroll(state, input, context.storeTimeMs),
+    mayRotate: (state, input, context) => mayRotate(state, input, context.storeTimeMs),
+    list: (state, page, context) => this.list(state, page, context),
+    get: (state, id, context) => this.get(state, id, context.storeTimeMs),
+    named: async (state, { name, limit }, context) =>
+      this.infos(state, await this.finderOf(state).named(name, limit), context.storeTimeMs),
     unknownOf: ({ byId, byUser, directory }, { ids, users }) => ({
       ids: ids.filter((id) => !byId.has(id)),
       users: users.filter((user) => !byUser.has(user) && !userIn(directory, user).isProvisioned),
     }),
-    search: (state, page, view) => this.finderOf(state).search(page, view.storeTimeMs),
+    search: (state, page, context) => this.finderOf(state).search(page, context.storeTimeMs),
     userNames: (state, page) => this.finderOf(state).users.find(page, this.environment.clock),
-    standingOf: (state, users, view) =>
-      users.map((user) => standingOf(state, user, view.storeTimeMs)),
+    standingOf: (state, users, context) =>
+      users.map((user) => standingOf(state, user, context.storeTimeMs)),
     counts: ({ byId, revocations }) => ({
       devices: byId.size - revocations.size,
       revokedDevices: revocations.size,
@@ -199,7 +199,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     const { found, ...next } = page.sort?.endsWith('seen')
       ? await listByLastSeen(finder, this.lastSeen, page, storeTimeMs)
       : await finder.list(page, storeTimeMs);
-    const items = await this.views(state, found, storeTimeMs, staleMs !== undefined);
+    const items = await this.infos(state, found, storeTimeMs, staleMs !== undefined);
     return { items, epoch: position.epoch, ...next, ...(staleMs === undefined ? {} : { staleMs }) };
   }
 
@@ -208,28 +208,28 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     return this.finder;
   }
 
-  private async get(state: DevicesState, id: string, storeTimeMs: number): Promise<DeviceView> {
+  private async get(state: DevicesState, id: string, storeTimeMs: number): Promise<DeviceInfo> {
     const device = state.byId.get(id);
-    const [view] = device ? await this.views(state, [device], storeTimeMs) : [];
-    if (!view) throw problemError(deviceProblems.device_not_found);
-    return view;
+    const [info] = device ? await this.infos(state, [device], storeTimeMs) : [];
+    if (!info) throw problemError(deviceProblems.device_not_found);
+    return info;
   }
 
-  private async views(
+  private async infos(
     state: DevicesState,
     devices: readonly KnownDevice[],
     storeTimeMs: number,
     isStale = false,
-  ): Promise<readonly DeviceView[]> {
-    const views = devices.map((device) => ({
-      ...viewOf(device, revocationOf(state, device)),
+  ): Promise<readonly DeviceInfo[]> {
+    const infos = devices.map((device) => ({
+      ...infoOf(device, revocationOf(state, device)),
       ...(isKilled(state, device, storeTimeMs) ? { killed: true } : {}),
     }));
-    if (isStale) return views;
+    if (isStale) return infos;
     const seenAtMs = await this.lastSeen.lastSeenMs(devices.map((device) => device.id));
-    return views.map((view) => {
-      const lastSeenAtMs = seenAtMs.get(view.id);
-      return lastSeenAtMs === undefined ? view : { ...view, lastSeenAtMs };
+    return infos.map((info) => {
+      const lastSeenAtMs = seenAtMs.get(info.id);
+      return lastSeenAtMs === undefined ? info : { ...info, lastSeenAtMs };
     });
   }
 }

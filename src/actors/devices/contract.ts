@@ -1,5 +1,5 @@
 import type { Party } from '#audit/format/event.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import {
   type ForgetCredentials,
   packAuthentication,
@@ -69,7 +69,7 @@ export interface Enroll {
 
 /** The plaintext credential is not stored, so a retry gets a new one. */
 export interface Enrolled {
-  readonly device: DeviceView;
+  readonly device: DeviceInfo;
   readonly credential: string;
 }
 
@@ -135,7 +135,7 @@ export interface ListDevices extends AllowsStale {
 export type DeviceStatus = (typeof DEVICE_STATUSES)[number];
 
 /** A search result. `place` is the `after` of the page that follows it. */
-export interface FoundDevice extends Pick<DeviceView, 'id' | 'name'> {
+export interface FoundDevice extends Pick<DeviceInfo, 'id' | 'name'> {
   readonly state: DeviceStatus;
   readonly place: string;
 }
@@ -152,11 +152,11 @@ export interface UserDeviceStatus {
   readonly devices: number;
 }
 
-export type SelfEnrollment = View<typeof selfEnrollment>;
+export type SelfEnrollment = Info<typeof selfEnrollment>;
 
 /** The cursor is valid only within `epoch`. */
 export interface DevicePage {
-  readonly items: readonly DeviceView[];
+  readonly items: readonly DeviceInfo[];
   /** The `after` of the next page. Absent on the last one. */
   readonly next?: number;
   /** The `afterSeenMs` of the next page. */
@@ -166,7 +166,7 @@ export interface DevicePage {
   readonly epoch: string;
 }
 
-export type DeviceView = View<typeof device>;
+export type DeviceInfo = Info<typeof device>;
 
 /** The length of `dev_` plus a UUID. In a `packAllowed` result, the user name follows the ID. */
 const DEVICE_ID_LENGTH = 40;
@@ -209,9 +209,9 @@ export const devices = actor(
     /** Called before a device's own `rotate`, for the same reason. */
     mayRotate: read<MayRotate, true>(),
     list: read<ListDevices, DevicePage>(),
-    get: read<string, DeviceView>(),
+    get: read<string, DeviceInfo>(),
     /** The device with this ID, or else the first unrevoked ones with this name in any case. */
-    named: read<{ readonly name: string; readonly limit: number }, readonly DeviceView[]>(),
+    named: read<{ readonly name: string; readonly limit: number }, readonly DeviceInfo[]>(),
     /** Of these device IDs and user names, those that were never enrolled or provisioned. */
     unknownOf: read<DevicesAndUsers, DevicesAndUsers>(),
     /** Matches by name come first, then matches by ID. */
@@ -233,7 +233,7 @@ export const devices = actor(
     mintToken: write<MintToken, MintedToken>({ replaysItself: true }),
     voidTokens: write<VoidTokens, VoidedTokens>({ operator: true, usesReserve: true }),
     enroll: write<Enroll, Enrolled>({ replaysItself: true }),
-    revoke: write<Revoke, DeviceView>({ operator: true, revokes: true, usesReserve: true }),
+    revoke: write<Revoke, DeviceInfo>({ operator: true, revokes: true, usesReserve: true }),
     rotate: write<Rotate, Rotated>({ revokes: true, replaysItself: true }),
     /** Internal: see `Device.unconfirmed`. */
     confirmFirstUse: write<ConfirmFirstUse, string>(),

@@ -21,7 +21,7 @@ import { directoryProblems } from '../directory/problems.js';
 import {
   type Caller,
   type ConfirmFirstUse,
-  type DeviceView,
+  type DeviceInfo,
   type devices,
   type Enroll,
   type Enrolled,
@@ -183,7 +183,7 @@ function enroll(draft: DevicesDraft, input: Enroll): Enrolled {
     draft.values.change(idempotencyChange(key, { bodyHmac, superseded: true }, draft.nowMs));
   }
   rememberCredential(draft, input.idempotency, device);
-  return { device: viewOf(device, undefined), credential };
+  return { device: infoOf(device, undefined), credential };
 }
 
 function newDevice(draft: DevicesDraft, input: Enroll, token: TokenRow, digest: string): Device {
@@ -231,7 +231,7 @@ function enrollAgain(
   const renewed: Device = { ...device, digest: digestOf(credential) };
   draft.putDevice(renewed);
   rememberCredential(draft, input.idempotency, renewed);
-  return { device: viewOf(renewed, undefined), credential };
+  return { device: infoOf(renewed, undefined), credential };
 }
 
 /**
@@ -260,12 +260,12 @@ export function isTokenLive(validator: TokenValidator, row: TokenRow): boolean {
   return row.expiresAtMs > validator.nowMs && !isVoid && !validator.isTokenEnded(row);
 }
 
-function revoke(draft: DevicesDraft, input: Revoke): DeviceView {
+function revoke(draft: DevicesDraft, input: Revoke): DeviceInfo {
   const device = knownDevice(draft, input.id);
   if ((input.ofUser ?? device.user) !== device.user)
     throw problemError(deviceProblems.device_not_found);
   const revocation = draft.revocation(input.id) ?? newRevocation(draft, input, device);
-  return viewOf(device, revocation);
+  return infoOf(device, revocation);
 }
 
 function newRevocation(draft: DevicesDraft, input: Revoke, device: Device): Revocation {
@@ -379,7 +379,7 @@ function rememberCredential(
   } satisfies CredentialBefore);
 }
 
-export function viewOf(device: Device, revocation: Revocation | undefined): DeviceView {
+export function infoOf(device: Device, revocation: Revocation | undefined): DeviceInfo {
   const { id, user, name, platform, enrolledAtMs } = device;
   return {
     id,

@@ -172,7 +172,7 @@ const enroll = defineRoute({
     const enrolled = await ask(devices).enroll(request);
     return {
       status: 201,
-      view: enrolled,
+      info: enrolled,
     };
   },
 });

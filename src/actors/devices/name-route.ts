@@ -24,7 +24,7 @@ export const deviceNameRoute: Route = defineRoute({
   ],
   handle: async ({ path }, { ask }) => {
     const found = await ask(devices).named({ name: path.name, limit: NAMED_MAX + 1 });
-    const view = { items: found.slice(0, NAMED_MAX), more: found.length > NAMED_MAX };
-    return { status: 200, view };
+    const info = { items: found.slice(0, NAMED_MAX), more: found.length > NAMED_MAX };
+    return { status: 200, info };
   },
 });

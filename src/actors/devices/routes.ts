@@ -1,7 +1,7 @@
 import { optional } from 'superstruct';
 import type { PageQuery } from '#http/routes/paging.js';
 import { cursorInvalid } from '#http/routes/paging.js';
-import type { ViewAnswer } from '#http/routes/route.js';
+import type { InfoAnswer } from '#http/routes/route.js';
 import {
   administrator,
   asAdmin,
@@ -81,7 +81,7 @@ export async function listedDevices(
   ask: Ask,
   query: PageQuery,
   filter: Omit<ListDevices, 'limit' | 'after'>,
-): Promise<ViewAnswer<typeof devicePage>> {
+): Promise<InfoAnswer<typeof devicePage>> {
   const { limit, after: from } = devicePages.parse(query);
   // Only in an order by last use does a cursor have a third part, which is a time.
   const thirdPart = filter.sort?.endsWith('seen') ? /^\d{1,15}$/ : /^$/;
@@ -92,8 +92,8 @@ export async function listedDevices(
   if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
   const seen = nextSeenMs === undefined ? {} : { id: String(nextSeenMs) };
   const last = next === undefined ? undefined : { epoch, after: next, ...seen };
-  const view = { items, next: devicePages.nextOf(last) };
-  return { status: 200, view, headers: ageHeader(page.staleMs) };
+  const info = { items, next: devicePages.nextOf(last) };
+  return { status: 200, info, headers: ageHeader(page.staleMs) };
 }
 
 const getDevice = defineRoute({
@@ -108,7 +108,7 @@ const getDevice = defineRoute({
   caching: 'entity-tag',
   handle: async (call, { ask }) => ({
     status: 200,
-    view: await ask(devices).get(call.path.id),
+    info: await ask(devices).get(call.path.id),
   }),
 });
 
@@ -137,7 +137,7 @@ const revokeDevice = defineRoute({
       reason: call.body.reason,
       ...asAdmin(call),
     });
-    return { status: 200, view: revoked };
+    return { status: 200, info: revoked };
   },
 });
 

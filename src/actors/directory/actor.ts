@@ -22,7 +22,7 @@ import { decideUsers } from './decide.js';
 import { blockingNames, identityOf } from './linked-users.js';
 import { findGroups, findPeople } from './scim/find.js';
 import { hasUnseededPeople } from './scim/identity-binding.js';
-import { viewOfGroup, viewOfPerson } from './scim/info.js';
+import { infoOfGroup, infoOfPerson } from './scim/info.js';
 import { scimProblems } from './scim/problems.js';
 import { SCIM_STREAM } from './scim/records.js';
 import { isIdentityKilled } from './user-block.js';
@@ -53,12 +53,12 @@ export function directoryActor(environment: StorageEnvironment): ActorDefinition
       getPerson: ({ users, scim }, id) => {
         const person = scim.people.byId.get(id);
         if (person === undefined) return NOT_FOUND;
-        return viewOfPerson(scim, person, userIn(users, person.name).active);
+        return infoOfPerson(scim, person, userIn(users, person.name).active);
       },
       findPeople,
       getGroup: ({ scim }, { id, withMembers }) => {
         const group = scim.groups.byId.get(id);
-        return group === undefined ? NOT_FOUND : viewOfGroup(scim, group, withMembers);
+        return group === undefined ? NOT_FOUND : infoOfGroup(scim, group, withMembers);
       },
       findGroups,
     },

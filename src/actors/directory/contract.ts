@@ -13,8 +13,8 @@ import type {
   FindGroups,
   Found,
   GetGroup,
-  GroupView,
-  PersonView,
+  GroupInfo,
+  PersonInfo,
 } from './scim/calls.js';
 
 /** The most recent deprovisioning or reinstatement of a user. */
@@ -144,21 +144,21 @@ export const directory = actor(
     isRequired: read<void, boolean>(),
     require: write<RequireDirectory, RequiredDirectory>({ revokes: true }),
     /** The SCIM reads. Code: `directory_entry_not_found`. */
-    getPerson: read<string, PersonView>(),
-    findPeople: read<FindEntries, Found<PersonView>>(),
-    getGroup: read<GetGroup, GroupView>(),
-    findGroups: read<FindGroups, Found<GroupView>>(),
+    getPerson: read<string, PersonInfo>(),
+    findPeople: read<FindEntries, Found<PersonInfo>>(),
+    getGroup: read<GetGroup, GroupInfo>(),
+    findGroups: read<FindGroups, Found<GroupInfo>>(),
     /** Revokes nothing, so unlike the following writes it has no commit wait. */
-    createPerson: write<CreatePerson, PersonView>(),
-    createInactivePerson: write<CreatePerson, PersonView>({ revokes: true, usesReserve: true }),
-    changePerson: write<ChangePerson, PersonView>({
+    createPerson: write<CreatePerson, PersonInfo>(),
+    createInactivePerson: write<CreatePerson, PersonInfo>({ revokes: true, usesReserve: true }),
+    changePerson: write<ChangePerson, PersonInfo>({
       revokes: true,
       usesReserve: ['user.deprovisioned', 'user.renamed'],
     }),
     deletePerson: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
-    createGroup: write<CreateGroup, GroupView>({ revokes: true }),
+    createGroup: write<CreateGroup, GroupInfo>({ revokes: true }),
     /** Uses the disk reserve only if it removes a member. */
-    changeGroup: write<ChangeGroup, GroupView>({ revokes: true }),
+    changeGroup: write<ChangeGroup, GroupInfo>({ revokes: true }),
     deleteGroup: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
   },
 );

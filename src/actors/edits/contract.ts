@@ -1,5 +1,5 @@
 import type { Infer } from 'superstruct';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { SettingsByFile } from '#policy/files/settings-file.js';
 import { actor, read, task, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
@@ -9,7 +9,7 @@ export type PolicyChange = Infer<typeof policyChange>;
 export type TeamChange = Infer<typeof teamChange>;
 export type RoleChange = Infer<typeof roleChange>;
 export type BudgetChange = Infer<typeof budgetChange>;
-export type PolicyEdit = View<typeof policyEdit>;
+export type PolicyEdit = Info<typeof policyEdit>;
 
 /** A change, bound to the versions on which it was checked. */
 export interface CheckedChange {

@@ -1,5 +1,5 @@
 /** Takes a requested edit to its outcome: writes its file, or follows its pull request. */
-import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
+import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
@@ -61,8 +61,8 @@ export class EditProgress {
       // Also after a match, because the threads adopt a policy a moment apart.
       await delay(clock, POLL_MS);
     }
-    const [view = edit] = await this.withPullRequests([edit]);
-    return { inEffect, ...view };
+    const [info = edit] = await this.withPullRequests([edit]);
+    return { inEffect, ...info };
   }
 
   /** Ends the edits whose outcome has become clear. Any replica may do so. */
@@ -86,7 +86,7 @@ export class EditProgress {
       .filter(({ method }) => method === 'pull-request')
       .map(({ id }) => PROPOSALS.keyOf(id));
     const found = keys.length === 0 ? [] : await this.environment.store.documents(keys);
-    const byId = new Map(found.map(({ id, body }) => [id, fromJson(body) as PullRequestView]));
+    const byId = new Map(found.map(({ id, body }) => [id, fromJson(body) as PullRequestInfo]));
     return all.map((edit) => {
       const pullRequest = byId.get(edit.id);
       return pullRequest === undefined ? edit : { pullRequest, ...edit };
@@ -113,7 +113,7 @@ export class EditProgress {
     return settled;
   }
 
-  private async follow(edit: StoredEdit, status: PullRequestView | undefined): Promise<void> {
+  private async follow(edit: StoredEdit, status: PullRequestInfo | undefined): Promise<void> {
     const end = (failure?: string) => this.environment.ask(edits).end({ id: edit.id, failure });
     if (status?.state === 'pending') return;
     if (await this.isActive(edit)) return end();

@@ -2,12 +2,12 @@
 import type { Party } from '#audit/format/event.js';
 import type { FindingReport } from '#client/secret-findings.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { finding, RESOLUTIONS } from './schemas.js';
 
-export type Finding = View<typeof finding>;
+export type Finding = Info<typeof finding>;
 
 export interface NoteFinding extends Omit<FindingReport, 'digest'> {
   /** The finding's ID under each of the server's keys, beginning with the current one. */

@@ -67,7 +67,7 @@ const listFindings = defineRoute({
     const user = query.user === undefined ? own : canonicalUser(query.user);
     if (own !== undefined && user !== own) throw problemError(httpProblems.role_missing);
     const found = await ask(secretFindings).list({ user, after, limit: limit + 1 });
-    return { status: 200, view: pages.pageOf(found, limit, ({ id }) => id) };
+    return { status: 200, info: pages.pageOf(found, limit, ({ id }) => id) };
   },
 });
 
@@ -86,7 +86,7 @@ const closeFinding = defineRoute({
     const closing = { ...call.path, ...call.body, ofUser: onlyUser(call.caller) };
     return {
       status: 200,
-      view: await ask(secretFindings).close({ ...closing, ...asAdmin(call) }),
+      info: await ask(secretFindings).close({ ...closing, ...asAdmin(call) }),
     };
   },
 });

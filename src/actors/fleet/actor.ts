@@ -107,25 +107,25 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
 
   private readonly postureReads: Omit<Reads<typeof fleet, FleetState>, keyof typeof PROFILE_CALLS> =
     {
-      authenticate: (state, digest, view) => this.authenticate(this.at(state, view), digest),
+      authenticate: (state, digest, context) => this.authenticate(this.at(state, context), digest),
       stillAllowed: (_state, _none, { position }) =>
         stillAllowed(this.environment.store, this.incarnation, position),
-      devicePosture: (state, { id, ofUser }, view) => {
+      devicePosture: (state, { id, ofUser }, context) => {
         const device = state.devices.byId.get(id);
         const isVisible = device !== undefined && (ofUser ?? device.user) === device.user;
         if (!isVisible) return problemFailure(deviceProblems.device_not_found);
-        return this.policyAwaited() ?? postureOf(this.at(state, view), device);
+        return this.policyAwaited() ?? postureOf(this.at(state, context), device);
       },
-      userPosture: (state, user, view) =>
-        this.policyAwaited() ?? userPostureOf(this.at(state, view), user),
-      devices: async (state, page, view) => ({
-        ...(await listDevices(this.at(state, view), this.clock, page)),
-        epoch: view.position.epoch,
+      userPosture: (state, user, context) =>
+        this.policyAwaited() ?? userPostureOf(this.at(state, context), user),
+      devices: async (state, page, context) => ({
+        ...(await listDevices(this.at(state, context), this.clock, page)),
+        epoch: context.position.epoch,
       }),
       reports: (state, page) => this.reports(state, page),
-      summary: (state, _none, view) => summarize(this.at(state, view), this.clock),
+      summary: (state, _none, context) => summarize(this.at(state, context), this.clock),
       outdated: () => this.census.outdated,
-      pointer: (state, _none, view) => pointerStatusOf(this.at(state, view)) ?? null,
+      pointer: (state, _none, context) => pointerStatusOf(this.at(state, context)) ?? null,
     };
 
   readonly writes: Writes<typeof fleet, FleetDraft> = {
@@ -176,8 +176,12 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     } satisfies FleetFacts;
   }
 
-  private at(state: FleetState, view: Pick<ReadContext<StorageTypes>, 'storeTimeMs'>): Snapshot {
-    return { state, settings: this.environment.settings.of(postureFile), nowMs: view.storeTimeMs };
+  private at(state: FleetState, context: Pick<ReadContext<StorageTypes>, 'storeTimeMs'>): Snapshot {
+    return {
+      state,
+      settings: this.environment.settings.of(postureFile),
+      nowMs: context.storeTimeMs,
+    };
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { CoverageState } from '#coding-agents/coverage.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
 import type { OutdatedDevices } from './outdated.js';
@@ -18,13 +18,13 @@ import type {
 } from './schemas.js';
 
 export type Posture = (typeof POSTURES)[number];
-export type Reason = View<typeof reason>;
-export type Report = View<typeof report>;
-export type ReportReceipt = View<typeof reportReceipt>;
-export type DevicePosture = View<typeof devicePosture>;
-export type UserPosture = View<typeof userPosture>;
-export type FleetDevice = View<typeof fleetDevice>;
-export type FleetSummary = View<typeof fleetSummary>;
+export type Reason = Info<typeof reason>;
+export type Report = Info<typeof report>;
+export type ReportReceipt = Info<typeof reportReceipt>;
+export type DevicePosture = Info<typeof devicePosture>;
+export type UserPosture = Info<typeof userPosture>;
+export type FleetDevice = Info<typeof fleetDevice>;
+export type FleetSummary = Info<typeof fleetSummary>;
 
 /** The kind of report that posture is evaluated on. */
 export const DEVICE_KIND = 'device';

@@ -96,7 +96,7 @@ const putReport = defineRoute({
     await reportPacer.wait();
     const sent = { reporter: await reporterOf(caller, ask), kind, atMs: instantMs(at), data };
     const receipt = await ask(fleet).putReport(sent);
-    return { status: 200, view: { ...receipt, ...(await profileFields(receipt, context)) } };
+    return { status: 200, info: { ...receipt, ...(await profileFields(receipt, context)) } };
   },
 });
 
@@ -125,7 +125,7 @@ const listReports = defineRoute({
       reporter: isDeviceId ? DEVICE_REPORTER + query.reporter : query.reporter,
     };
     const found = await ask(fleet).reports({ ...filter, after, limit: limit + 1 });
-    return { status: 200, view: pages.pageOf(found, limit, reportKey) };
+    return { status: 200, info: pages.pageOf(found, limit, reportKey) };
   },
 });
 

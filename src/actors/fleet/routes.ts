@@ -2,7 +2,7 @@ import { array, optional } from 'superstruct';
 import { COVERAGE_STATES } from '#coding-agents/coverage.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_EPOCH_POSITION, cursorInvalid, type PageQuery, paging } from '#http/routes/paging.js';
-import { defineRoute, type Route, type RouteContext, type ViewAnswer } from '#http/routes/route.js';
+import { defineRoute, type InfoAnswer, type Route, type RouteContext } from '#http/routes/route.js';
 import { fields, name, opaque, userName, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -55,7 +55,7 @@ const getFleet = defineRoute({
     { status: 200, description: 'The counts, without revoked devices.', body: fleetSummary },
   ],
   caching: 'entity-tag',
-  handle: async (_call, { ask }) => ({ status: 200, view: await ask(fleet).summary() }),
+  handle: async (_call, { ask }) => ({ status: 200, info: await ask(fleet).summary() }),
 });
 
 /** Enough for the devices on one page of the console. */
@@ -68,7 +68,7 @@ async function listed(
   ask: Ask,
   query: PageQuery,
   filter: Omit<ListFleetDevices, 'limit' | 'after'>,
-): Promise<ViewAnswer<typeof fleetDevicePage>> {
+): Promise<InfoAnswer<typeof fleetDevicePage>> {
   const { limit, after: from } = pages.parse(query);
   if (from?.id !== undefined) throw cursorInvalid();
   const { items, next, epoch } = await ask(fleet).devices({
@@ -78,7 +78,7 @@ async function listed(
   });
   if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
   const last = next === undefined ? undefined : { epoch, after: next };
-  return { status: 200, view: { items, next: pages.nextOf(last) } };
+  return { status: 200, info: { items, next: pages.nextOf(last) } };
 }
 
 const listFleetDevices = defineRoute({
@@ -156,7 +156,7 @@ const getDevicePosture = defineRoute({
     }
     const isOwner = caller.kind === 'person' && !mayActAs(caller.roles, 'viewer');
     const query = ask(fleet).devicePosture(isOwner ? { id, ofUser: caller.user } : { id });
-    return { status: 200, view: await postureOrUnknown(query, context) };
+    return { status: 200, info: await postureOrUnknown(query, context) };
   },
 });
 
@@ -177,7 +177,7 @@ const getUserPosture = defineRoute({
   ],
   handle: async ({ path }, context) => ({
     status: 200,
-    view: await postureOrUnknown(context.ask(fleet).userPosture(path.user), context),
+    info: await postureOrUnknown(context.ask(fleet).userPosture(path.user), context),
   }),
 });
 

@@ -28,18 +28,18 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
 import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import {
+  type GatewayInfo,
   type GatewayList,
   type GatewayPosition,
   type GatewayReport,
   type GatewaysBroadcast,
-  type GatewayView,
   gateways,
   type ListGateways,
 } from './contract.js';
 import { GatewaysWithCreators } from './creators.js';
 import { decideGateways, GatewaysDraft } from './decide.js';
 import { type ConnectionSummary, OpenConnections } from './open-connections.js';
-import { processViews } from './processes/info.js';
+import { processInfos } from './processes/info.js';
 import { parseProcessLines } from './processes/process-lines.js';
 import { readRosters } from './processes/roster.js';
 import { RosterWriter } from './processes/roster-writer.js';
@@ -81,13 +81,13 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
   }
 
   readonly reads: Reads<typeof gateways, GatewaysWithCreators> = {
-    authenticate: (state, digest, view) => authenticate(state, digest, view.storeTimeMs),
-    list: (state, input, view) => this.list(state, input, view),
-    createdBy: (state, user, view) => state.createdBy(user, view.storeTimeMs),
+    authenticate: (state, digest, context) => authenticate(state, digest, context.storeTimeMs),
+    list: (state, input, context) => this.list(state, input, context),
+    createdBy: (state, user, context) => state.createdBy(user, context.storeTimeMs),
   };
 
   readonly tasks: Tasks<typeof gateways, [GatewaysWithCreators]> = {
-    report: (state, report, view) => this.report(state, report, view.position.epoch),
+    report: (state, report, context) => this.report(state, report, context.position.epoch),
   };
 
   emptyState(views: Views): GatewaysWithCreators {
@@ -183,10 +183,10 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
       // This replica's own connections count immediately, and also while nothing can be stored.
       const own = parseProcessLines(lines.get(gateway.id) ?? '');
       roster.setConnected(this.connections.start, epoch, own);
-      const processes = processViews(roster, epoch, summary?.replicas ?? []);
+      const processes = processInfos(roster, epoch, summary?.replicas ?? []);
       const { sharedAtMs } = roster;
       return {
-        ...viewOf(gateway, summary),
+        ...infoOf(gateway, summary),
         ...(processes.length > 0 && { processes }),
         ...(sharedAtMs !== undefined && { sharedWithoutIdentityAtMs: sharedAtMs }),
       };
@@ -225,7 +225,7 @@ function byAge(one: GatewayPosition, other: GatewayPosition): number {
   return one.createdAtMs - other.createdAtMs || tie;
 }
 
-function viewOf(gateway: Gateway, open: ConnectionSummary | undefined): GatewayView {
+function infoOf(gateway: Gateway, open: ConnectionSummary | undefined): GatewayInfo {
   const { id, name, createdAtMs, rotatedAtMs, creator } = gateway;
   return {
     id,

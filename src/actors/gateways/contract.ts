@@ -1,6 +1,6 @@
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { OutageReport } from '#client/usage/outage-files.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { TemporaryRoles } from '#identity/roles.js';
 import { actor, broadcast, type Client, read, task, write } from '#runtime/actors/contract.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';
@@ -70,8 +70,8 @@ export interface ForgetProcess extends ByAdmin {
   readonly process: string;
 }
 
-export type ForgottenProcess = View<typeof forgottenProcess>;
-export type ProcessView = View<typeof gatewayProcess>;
+export type ForgottenProcess = Info<typeof forgottenProcess>;
+export type ProcessInfo = Info<typeof gatewayProcess>;
 
 /** A gateway's sort key. It stays usable as a cursor after the gateway is removed. */
 export interface GatewayPosition {
@@ -89,11 +89,11 @@ export interface ListGateways extends AllowsStale {
   readonly after?: GatewayPosition;
 }
 
-export type GatewayView = View<typeof gateway>;
+export type GatewayInfo = Info<typeof gateway>;
 
 /** A page in creation order, with the kill list version to compare acknowledgments against. */
 export interface GatewayList {
-  readonly items: readonly GatewayView[];
+  readonly items: readonly GatewayInfo[];
   /** The cursor for the next page. Absent on the last one. */
   readonly next?: GatewayPosition;
   /** Set only if storage could not be read: the time since the last successful read. */

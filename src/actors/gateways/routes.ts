@@ -60,7 +60,7 @@ const createGateway = defineRoute({
       ...temporaryRoles(call.caller),
       ...tokenHolder(call.caller),
     });
-    return { status: 201, view: created };
+    return { status: 201, info: created };
   },
 });
 
@@ -92,8 +92,8 @@ const listGateways = defineRoute({
     const { items, next, epoch, version } = list;
     if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
     const last = next === undefined ? undefined : { epoch, after: next.createdAtMs, id: next.id };
-    const view = { items, next: gatewayPages.nextOf(last), epoch, version };
-    return { status: 200, view, headers: ageHeader(list.staleMs) };
+    const info = { items, next: gatewayPages.nextOf(last), epoch, version };
+    return { status: 200, info, headers: ageHeader(list.staleMs) };
   },
 });
 
@@ -135,7 +135,7 @@ const rotateGateway = defineRoute({
       ...temporaryRoles(call.caller),
       ...tokenHolder(call.caller),
     });
-    return { status: 200, view: rotated };
+    return { status: 200, info: rotated };
   },
 });
 
@@ -156,7 +156,7 @@ const removeGateway = defineRoute({
   problems: [gatewayProblems.gateway_not_found],
   handle: async (call, { ask }) => ({
     status: 200,
-    view: await ask(gateways).remove({ ...call.path, ...asAdmin(call) }),
+    info: await ask(gateways).remove({ ...call.path, ...asAdmin(call) }),
   }),
 });
 

@@ -51,9 +51,9 @@ export function killListActor(
       emptyState: (views: Views) => new LinkedKillList(views.use(bindingsView)),
       apply: (state, record) => state.apply(record),
       reads: {
-        version: (state, _, view) => versionOf(state, view),
-        list: (state, _, view) => ({
-          ...versionOf(state, view),
+        version: (state, _, context) => versionOf(state, context),
+        list: (state, _, context) => ({
+          ...versionOf(state, context),
           entries: [...state.entries.values()],
         }),
         firstOf: (state, targets, { storeTimeMs }) => {
@@ -68,9 +68,9 @@ export function killListActor(
         known.settle(draft.settled);
         members.markStored(draft.teams);
       },
-      broadcast: (state, view, routine) => {
-        known.observe(state, view.position.epoch, view.storeTimeMs);
-        return broadcastOf(state, view, routine);
+      broadcast: (state, context, routine) => {
+        known.observe(state, context.position.epoch, context.storeTimeMs);
+        return broadcastOf(state, context, routine);
       },
       due: (state, storeTimeMs) => {
         const lost = known.nextBatch();
@@ -93,13 +93,13 @@ function documentsOf({ kind, payload: kills }: WriteOf<typeof killList>): Docume
   return [...kills.map(({ entry }) => liftNoteKey(entry)), ...[...epochs].map(lossKey)];
 }
 
-function versionOf(state: KillListState, view: ReadContext<StorageTypes>): KillListVersion {
-  return { epoch: view.position.epoch, version: state.version, asOfMs: view.storeTimeMs };
+function versionOf(state: KillListState, context: ReadContext<StorageTypes>): KillListVersion {
+  return { epoch: context.position.epoch, version: state.version, asOfMs: context.storeTimeMs };
 }
 
 function broadcastOf(
   state: KillListState,
-  view: ReadContext<StorageTypes>,
+  context: ReadContext<StorageTypes>,
   routine: boolean,
 ): KillListBroadcast | undefined {
   const changes = state.pendingBroadcast.splice(0);
@@ -108,7 +108,7 @@ function broadcastOf(
     // If a record was replaced before it was read, signal a gap so that mirrors reload the list.
     const isContiguous = changes.every(({ version }, index) => version === first.version + index);
     const from = (isContiguous ? first.version : state.version) - 1;
-    return { type: 'changes', ...versionOf(state, view), from, changes };
+    return { type: 'changes', ...versionOf(state, context), from, changes };
   }
-  return routine ? { type: 'unchanged', ...versionOf(state, view) } : undefined;
+  return routine ? { type: 'unchanged', ...versionOf(state, context) } : undefined;
 }

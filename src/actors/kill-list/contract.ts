@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Members } from '#policy/files/teams-file.js';
 import { actor, broadcast, type Client, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
@@ -11,7 +11,7 @@ export interface KillTarget {
 }
 
 /** `by` identifies the administrator who created the kill. */
-export type KillEntry = View<typeof killEntry>;
+export type KillEntry = Info<typeof killEntry>;
 
 /** Creates a kill or changes its expiration. Changing only the reason has no effect. */
 export interface Kill extends KillTarget, ByAdmin {
@@ -49,7 +49,7 @@ export interface KnownKill {
   readonly seenAtMs: number;
 }
 
-export interface KillListView {
+export interface KillListInfo {
   readonly epoch: string;
   /** The number of changes so far. It is the same on every replica. */
   readonly version: number;
@@ -88,7 +88,7 @@ export const killList = actor(
     /** Reflects every change committed before the call. */
     version: read<void, KillListVersion>(),
     /** The whole list. Also reflects every change committed before the call. */
-    list: read<void, KillListView>(),
+    list: read<void, KillListInfo>(),
     /** The kill of the first of these targets that has one. */
     firstOf: read<readonly KillTarget[], KillEntry | null>(),
     kill: write<Kill, Killed>({ operator: true, revokes: true, usesReserve: true }),

@@ -1,6 +1,6 @@
 import { optional } from 'superstruct';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
-import { viewOf } from '#http/schema/info.js';
+import { infoOf } from '#http/schema/info.js';
 import { fields, instant, name, userName } from '#http/schema/schema.js';
 import { validated } from '#http/schema/validation.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
@@ -58,10 +58,10 @@ const kill = defineRoute({
   handle: async (call, { ask }) => {
     const request = {
       ...killable(canonical(call.path)),
-      ...viewOf(killBody)(call.body),
+      ...infoOf(killBody)(call.body),
       ...asAdmin(call),
     };
-    return { status: 200, view: await ask(killList).kill(request) };
+    return { status: 200, info: await ask(killList).kill(request) };
   },
 });
 
@@ -81,7 +81,7 @@ const lift = defineRoute({
   ],
   handle: async (call, { ask }) => ({
     status: 200,
-    view: await ask(killList).lift({ ...canonical(call.path), ...asAdmin(call) }),
+    info: await ask(killList).lift({ ...canonical(call.path), ...asAdmin(call) }),
   }),
 });
 

@@ -1,5 +1,5 @@
 import type { Party } from '#audit/format/event.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { Loss } from '#storage/lost-writes.js';
 import type { VacuumBlocker } from '#storage/store.js';
@@ -12,12 +12,12 @@ import type {
   vanishedReplica,
 } from './schemas.js';
 
-export type LeaseFacts = View<typeof lease>;
-export type TermFacts = View<typeof begunTerm>;
-export type StepDownRequested = View<typeof endingTerm>;
+export type LeaseFacts = Info<typeof lease>;
+export type TermFacts = Info<typeof begunTerm>;
+export type StepDownRequested = Info<typeof endingTerm>;
 export type RejectedFile = NonNullable<ReplicaStatus['rejectedFiles']>[number];
-export type ActorFigures = View<typeof actorFigures>;
-export type ReplicaStatus = View<typeof replicaStatus> & {
+export type ActorFigures = Info<typeof actorFigures>;
+export type ReplicaStatus = Info<typeof replicaStatus> & {
   /** Absent for release 1.1. */
   readonly actors?: readonly ActorFigures[];
   /** Absent up to release 1.3. */
@@ -27,7 +27,7 @@ export type ReplicaStatus = View<typeof replicaStatus> & {
   /** It knows lists of models, and API keys with two secrets. Absent up to release 1.4. */
   readonly hasModelLists?: true;
 };
-export type VanishedReplica = View<typeof vanishedReplica>;
+export type VanishedReplica = Info<typeof vanishedReplica>;
 
 /** What a replica was started with, of the things that a policy can need. */
 export interface Provisions {

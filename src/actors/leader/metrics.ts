@@ -1,7 +1,7 @@
 /** This process's view of leader election, for `/v1/status` and metrics. */
 
 import type { MetricFamily } from '#http/metrics/families.js';
-import type { LeaseView } from '#runtime/leases/elector.js';
+import type { LeaseInfo } from '#runtime/leases/elector.js';
 import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
 
 export interface LeaseStatus {
@@ -16,10 +16,10 @@ export interface LeaseStatus {
 
 /** Returns every lease, and the controller lease as `leader`. `nowMs` is on the monotonic clock. */
 export function leaderStatus(
-  views: readonly LeaseView[],
+  infos: readonly LeaseInfo[],
   nowMs: number,
 ): { leader: LeaseStatus | null; leases: readonly LeaseStatus[] } {
-  const leases = views.map(({ lease, isLeader, holder, token, answeredMs, remainingMs }) => ({
+  const leases = infos.map(({ lease, isLeader, holder, token, answeredMs, remainingMs }) => ({
     lease,
     isLeader,
     holder,
@@ -29,13 +29,13 @@ export function leaderStatus(
   return { leader: leases.find(({ lease }) => lease === CONTROLLER_LEASE) ?? null, leases };
 }
 
-export function leaseFamilies(views: readonly LeaseView[]): MetricFamily[] {
+export function leaseFamilies(infos: readonly LeaseInfo[]): MetricFamily[] {
   return [
     {
       name: 'halo_leader',
       help: '1 if this replica holds the lease, otherwise 0.',
       type: 'gauge',
-      samples: views.map(({ lease, isLeader }) => ({
+      samples: infos.map(({ lease, isLeader }) => ({
         labels: { lease },
         value: isLeader ? 1 : 0,
       })),
@@ -44,7 +44,7 @@ export function leaseFamilies(views: readonly LeaseView[]): MetricFamily[] {
       name: 'halo_leader_changes_total',
       help: 'New terms of the lease observed by this replica, whichever replica holds them.',
       type: 'counter',
-      samples: views.map(({ lease, changes }) => ({ labels: { lease }, value: changes })),
+      samples: infos.map(({ lease, changes }) => ({ labels: { lease }, value: changes })),
     },
   ];
 }

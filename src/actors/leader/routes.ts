@@ -19,7 +19,7 @@ const listLeases = defineRoute({
       body: leaseList,
     },
   ],
-  handle: async (_call, { ask }) => ({ status: 200, view: { items: await ask(leader).leases() } }),
+  handle: async (_call, { ask }) => ({ status: 200, info: { items: await ask(leader).leases() } }),
 });
 
 const listTerms = defineRoute({
@@ -39,7 +39,7 @@ const listTerms = defineRoute({
   problems: [leaderProblems.lease_unknown],
   handle: async (call, { ask }) => ({
     status: 200,
-    view: { items: await ask(leader).terms(call.path.lease) },
+    info: { items: await ask(leader).terms(call.path.lease) },
   }),
 });
 
@@ -60,7 +60,7 @@ const stepDown = defineRoute({
   problems: [leaderProblems.lease_unknown, leaderProblems.lease_not_held],
   handle: async (call, { ask }) => ({
     status: 200,
-    view: await ask(leader).stepDown({ lease: call.path.lease, by: administrator(call.caller) }),
+    info: await ask(leader).stepDown({ lease: call.path.lease, by: administrator(call.caller) }),
   }),
 });
 

@@ -1,23 +1,23 @@
 import type { ReleaseConfig, Variant } from '#client/releases/assignment.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { historyEntry, interval, trial, trialDetails, verdict } from './schemas.js';
 import type { MetricSpec, ReleaseSpec } from './settings.js';
 
-export type TrialView = View<typeof trial>;
-export type TrialDetails = View<typeof trialDetails>;
-export type HistoryEntry = View<typeof historyEntry>;
-export type Interval = View<typeof interval>;
+export type TrialInfo = Info<typeof trial>;
+export type TrialDetails = Info<typeof trialDetails>;
+export type HistoryEntry = Info<typeof historyEntry>;
+export type Interval = Info<typeof interval>;
 /** `intervals` is empty until there is sufficient data. */
-export type Verdict = View<typeof verdict> & { readonly intervals: readonly Interval[] };
-export type TrialKind = TrialView['kind'];
+export type Verdict = Info<typeof verdict> & { readonly intervals: readonly Interval[] };
+export type TrialKind = TrialInfo['kind'];
 
 /** The stored state of an experiment or a rollout. Times are on the storage clock. */
 export interface Trial
   extends Pick<
-    TrialView,
+    TrialInfo,
     | 'kind'
     | 'name'
     | 'run'
@@ -129,7 +129,7 @@ export const releases = actor(
     /** Null for an unknown release. */
     staging: read<string, Staging | null>(),
     /** Sorted by name. */
-    list: read<TrialKind, readonly TrialView[]>(),
+    list: read<TrialKind, readonly TrialInfo[]>(),
     get: read<TrialName, TrialDetails>(),
     snapshot: read<void, Snapshot>(),
     /** Returns the trial as it is afterward. */

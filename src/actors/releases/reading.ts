@@ -1,5 +1,5 @@
 import { assign, type Variant } from '#client/releases/assignment.js';
-import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
+import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { documentName, type Store } from '#storage/store.js';
@@ -46,7 +46,7 @@ export function listTrials(
   state: ReleasesState,
   kind: TrialKind,
 ): Promise<TrialDetails[]> {
-  return viewsOf(store, [...state.byId.values()], kind, false);
+  return infosOf(store, [...state.byId.values()], kind, false);
 }
 
 export async function getTrial(
@@ -55,12 +55,12 @@ export async function getTrial(
   { kind, name }: TrialName,
 ): Promise<TrialDetails> {
   const named = [...state.byId.values()].filter((release) => release[kind]?.name === name);
-  const [found] = await viewsOf(store, named, kind, true);
+  const [found] = await infosOf(store, named, kind, true);
   if (found === undefined) throw problemError(releaseProblems.trial_unknown);
   return found;
 }
 
-async function viewsOf(
+async function infosOf(
   store: Store,
   all: readonly Release[],
   kind: TrialKind,
@@ -77,14 +77,14 @@ async function viewsOf(
   const bodies = new Map(
     documents.map((one) => [documentName(one), fromJson(one.body) as unknown]),
   );
-  const views = found.map(({ spec, trial }): TrialDetails => {
+  const infos = found.map(({ spec, trial }): TrialDetails => {
     const { name, run, state, current, candidate, share, step, sinceMs, reason } = trial;
     const stored = bodies.get(documentName(verdictKey(kind, spec.id))) as
       | (Verdict & { run: string })
       | undefined;
     const verdict = stored?.run === run ? stored : undefined;
     const history = (bodies.get(documentName(historyKey(kind, spec.id))) ?? []) as HistoryEntry[];
-    const pullRequest = bodies.get(documentName(proposalOf(trial))) as PullRequestView | undefined;
+    const pullRequest = bodies.get(documentName(proposalOf(trial))) as PullRequestInfo | undefined;
     return {
       name,
       kind,
@@ -104,5 +104,5 @@ async function viewsOf(
       history: history.filter((entry) => entry.name === name),
     };
   });
-  return views.sort((one, other) => (one.name < other.name ? -1 : 1));
+  return infos.sort((one, other) => (one.name < other.name ? -1 : 1));
 }

@@ -26,7 +26,7 @@ const listReleases = defineRoute({
   caching: 'private-entity-tag',
   handle: async (_call, { ask }) => ({
     status: 200,
-    view: { items: await ask(releases).configs() },
+    info: { items: await ask(releases).configs() },
   }),
 });
 
@@ -67,7 +67,7 @@ function readRoutes(kind: TrialKind, title: string): Route[] {
       caching: 'private-entity-tag',
       handle: async (_call, { ask }) => ({
         status: 200,
-        view: { items: await ask(releases).list(kind) },
+        info: { items: await ask(releases).list(kind) },
       }),
     }),
     defineRoute({
@@ -82,7 +82,7 @@ function readRoutes(kind: TrialKind, title: string): Route[] {
       caching: 'private-entity-tag',
       handle: async ({ path }, { ask }) => ({
         status: 200,
-        view: await ask(releases).get({ kind, ...path }),
+        info: await ask(releases).get({ kind, ...path }),
       }),
     }),
   ];
@@ -109,7 +109,7 @@ function commandRoutes(kind: TrialKind, title: string): Route[] {
     problems: [trial_unknown, not_waiting],
     handle: async (call, context) => ({
       status: 200,
-      view: await execute(context, {
+      info: await execute(context, {
         kind,
         command: 'approve',
         ...call.path,
@@ -134,7 +134,7 @@ function commandRoutes(kind: TrialKind, title: string): Route[] {
       problems: [trial_unknown, trial_inactive],
       handle: async (call, context) => ({
         status: 200,
-        view: await execute(context, {
+        info: await execute(context, {
           kind,
           command,
           ...call.path,

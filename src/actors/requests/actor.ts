@@ -27,7 +27,7 @@ import type { Views } from '#storage/writes/storage-types.js';
 import { TeamBudgets } from '../budgets/team-budgets.js';
 import { directoryView } from '../directory/views/state.js';
 import { groupsView } from '../directory/views/user-groups.js';
-import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
+import { type GetRequest, type ListRequests, type RequestInfo, requests } from './contract.js';
 import { decideRequests } from './decide.js';
 import { type DeliveryEnvironment, notificationOutbox } from './delivery.js';
 import { RequestsDraft } from './draft.js';
@@ -38,7 +38,7 @@ import { accessProposals, withProposals } from './proposal.js';
 import { isForLead } from './raises.js';
 import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
 import { allowsException, type Offer, type RequestSettings, requestsFile } from './settings.js';
-import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
+import { applyRecord, infoOf, insertionIndex, RequestsState, unrecordedEnds } from './state.js';
 
 export interface RequestsEnvironment
   extends SettingsEnvironment,
@@ -65,12 +65,12 @@ export function requestsActor(
       forgeDestination(environment, accessProposals, (change) => accessEdit(change, rolesFile)),
     ),
   ];
-  const shown = (views: readonly RequestView[], isStale?: boolean) => {
+  const shown = (infos: readonly RequestInfo[], isStale?: boolean) => {
     const { offers } = settings.of(requestsFile);
     return withProposals(
       store,
       offers,
-      views.map((view) => withSuspension(view, offers)),
+      infos.map((info) => withSuspension(info, offers)),
       isStale,
     );
   };
@@ -91,7 +91,7 @@ export function requestsActor(
     reads: {
       get: (state, query, { storeTimeMs }) => {
         const found = getRequest(state, query, storeTimeMs);
-        return isFailure(found) ? found : shown([found]).then(([view = found]) => view);
+        return isFailure(found) ? found : shown([found]).then(([info = found]) => info);
       },
       list: (state, page, { storeTimeMs }) => listRequests(state, page, storeTimeMs),
       page: async (state, page, { storeTimeMs, staleMs }) => ({
@@ -130,20 +130,20 @@ export function requestsActor(
   });
 }
 
-function withSuspension(view: RequestView, offers: readonly Offer[]): RequestView {
-  const isException = view.kind === EXCEPTION_KIND && view.status === 'approved';
-  return isException && !allowsException(offers, view.item) ? { ...view, suspended: true } : view;
+function withSuspension(info: RequestInfo, offers: readonly Offer[]): RequestInfo {
+  const isException = info.kind === EXCEPTION_KIND && info.status === 'approved';
+  return isException && !allowsException(offers, info.item) ? { ...info, suspended: true } : info;
 }
 
 function getRequest(
   state: RequestsState,
   { id, ofUser }: GetRequest,
   nowMs: number,
-): RequestView | Failure {
+): RequestInfo | Failure {
   const request = state.byId.get(id);
   const isOwn = ofUser === undefined || request?.user === ofUser;
   if (request === undefined || !isOwn) return problemFailure(requestProblems.request_unknown);
-  return viewOf(request, state.directory, nowMs);
+  return infoOf(request, state.directory, nowMs);
 }
 
 function listRequests(
@@ -151,14 +151,14 @@ function listRequests(
   { limit, after, user, status, kind }: ListRequests,
   nowMs: number,
   isWanted: (request: AccessRequest) => boolean = () => true,
-): readonly RequestView[] {
-  const found: RequestView[] = [];
+): readonly RequestInfo[] {
+  const found: RequestInfo[] = [];
   for (const request of newestFirst(state, after, user)) {
     if (found.length === limit) break;
     if (!isWanted(request) || (kind !== undefined && request.kind !== kind)) continue;
     const matches =
       status === undefined || requestStateOf(request, state.directory, nowMs).status === status;
-    if (matches) found.push(viewOf(request, state.directory, nowMs));
+    if (matches) found.push(infoOf(request, state.directory, nowMs));
   }
   return found;
 }

@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Role, TemporaryRoles } from '#identity/roles.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';
@@ -6,7 +6,7 @@ import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { BudgetSubject } from '../budgets/contract.js';
 import type { accessRequest, STATUSES } from './schemas.js';
 
-export type RequestView = View<typeof accessRequest>;
+export type RequestInfo = Info<typeof accessRequest>;
 export type RequestStatus = (typeof STATUSES)[number];
 
 /** Codes: `request_not_listed`, `request_too_long`, `user_inactive`, `requests_awaited`. */
@@ -35,7 +35,7 @@ export interface WithRaisedRow {
 /** The new request, or the pending duplicate that blocked it. */
 export interface CreatedRequest {
   readonly isNew: boolean;
-  readonly request: RequestView;
+  readonly request: RequestInfo;
 }
 
 /**
@@ -55,7 +55,7 @@ export interface DecideRequest extends ByAdmin, WithRaisedRow {
 export interface DecidedRequest {
   /** False if nothing changed, because the request's status does not allow the action. */
   readonly isDone: boolean;
-  readonly request: RequestView;
+  readonly request: RequestInfo;
   /** The audit record's ref. */
   readonly ref?: string;
 }
@@ -94,14 +94,14 @@ export const requests = actor(
   { threadIndex: 2 },
   {
     /** Code: `request_unknown`. */
-    get: read<GetRequest, RequestView>(),
-    list: read<ListRequests, readonly RequestView[]>(),
+    get: read<GetRequest, RequestInfo>(),
+    list: read<ListRequests, readonly RequestInfo[]>(),
     /** Like `list`, and may be served from an outdated view. */
-    page: read<ListRequests & AllowsStale, { items: readonly RequestView[]; staleMs?: number }>(),
+    page: read<ListRequests & AllowsStale, { items: readonly RequestInfo[]; staleMs?: number }>(),
     /** The newest pending budget requests that the lead may decide for those teams. */
-    pendingForLead: read<{ lead: string; teams: readonly string[] }, readonly RequestView[]>(),
+    pendingForLead: read<{ lead: string; teams: readonly string[] }, readonly RequestInfo[]>(),
     countPending: read<void, number>(),
-    offers: read<void, readonly Pick<RequestView, 'kind' | 'item' | 'seconds'>[]>(),
+    offers: read<void, readonly Pick<RequestInfo, 'kind' | 'item' | 'seconds'>[]>(),
     /** How many of that user's requests their last deprovisioning ended. */
     endedOf: read<string, number>(),
     create: write<CreateRequest, CreatedRequest>({ replaysItself: true }),

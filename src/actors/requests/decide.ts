@@ -100,7 +100,7 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   const { active, generation } = draft.directoryUser(user);
   if (!active) throw problemError(directoryProblems.user_inactive);
   const pending = draft.pending(user, kind, item);
-  if (pending !== undefined) return { isNew: false, request: draft.view(pending) };
+  if (pending !== undefined) return { isNew: false, request: draft.info(pending) };
   const { unit, nowMs } = draft;
   const id = `req_${uuidV7(draft.random, nowMs)}`;
   const data = {
@@ -136,7 +136,7 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
     raise,
   };
   draft.put(request);
-  return { isNew: true, request: draft.view(request) };
+  return { isNew: true, request: draft.info(request) };
 }
 
 function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): AccessRequest {
@@ -293,7 +293,7 @@ function applied(
 ): DecidedRequest {
   draft.put(request);
   if (event !== undefined) draft.notify(request, event);
-  return { isDone: true, request: draft.view(request), ref };
+  return { isDone: true, request: draft.info(request), ref };
 }
 
 /** Requests per commit. The rest follow in the next background round. */
@@ -320,7 +320,7 @@ function endOver(draft: RequestsDraft): number {
 }
 
 function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest {
-  return { isDone: false, request: draft.view(request) };
+  return { isDone: false, request: draft.info(request) };
 }
 
 export const decideRequests: Writes<typeof requests, RequestsDraft, RequestsDraft['settings']> = {

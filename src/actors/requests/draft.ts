@@ -1,4 +1,4 @@
-import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
+import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
 import type { Random } from '#runtime/random.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -7,12 +7,12 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { TeamBudgets } from '../budgets/team-budgets.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/views/state.js';
-import type { RequestView } from './contract.js';
+import type { RequestInfo } from './contract.js';
 import { type NotificationEvent, notify } from './notifications.js';
 import { accessProposals, proposalKeyOf, proposalOf, proposes } from './proposal.js';
 import { type AccessRequest, type RequestState, requestRecord, requestStateOf } from './record.js';
 import type { RequestSettings } from './settings.js';
-import { type RequestsState, unrecordedEnds, viewOf } from './state.js';
+import { infoOf, type RequestsState, unrecordedEnds } from './state.js';
 
 /** An ended request stays listed at least this long, until its slot is reused. */
 export const KEPT_MS = 30 * DAY_MS;
@@ -82,7 +82,7 @@ export class RequestsDraft {
     if (hasNoWebhook) return;
     notify(
       this.unit,
-      this.view(request),
+      this.info(request),
       event,
       event === 'ended' ? this.successorOf(request)?.id : undefined,
     );
@@ -98,11 +98,11 @@ export class RequestsDraft {
   }
 
   /** Queues the pull request for an approved request, if its offer has one. */
-  propose(request: AccessRequest): PullRequestView | undefined {
+  propose(request: AccessRequest): PullRequestInfo | undefined {
     if (!proposes(this.settings?.offers ?? [], request)) return undefined;
     const documents = accessProposals.open(proposalOf(request, this.nowMs), this.hasForge);
     for (const one of documents) this.unit.putDocument(one, one.body, one.expiresAtMs);
-    return fromJson(documents[0]?.body ?? '') as PullRequestView;
+    return fromJson(documents[0]?.body ?? '') as PullRequestInfo;
   }
 
   /** Closes the pull request of a grant that ended early, if it has an open one. */
@@ -111,8 +111,8 @@ export class RequestsDraft {
     if (this.hasForge) this.unit.putDocument(job, job.body, null);
   }
 
-  view(request: AccessRequest): RequestView {
-    return viewOf(request, this.state.directory, this.nowMs);
+  info(request: AccessRequest): RequestInfo {
+    return infoOf(request, this.state.directory, this.nowMs);
   }
 
   /** Reuses the slot of a long-ended request, or allocates a new one. */

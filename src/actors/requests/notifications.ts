@@ -7,7 +7,7 @@ import { bodyOf } from '#http/schema/info.js';
 import { timeText } from '#http/schema/schema.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { RequestView } from './contract.js';
+import type { RequestInfo } from './contract.js';
 import { accessRequest } from './schemas.js';
 
 /** The document kind. A document's ID is its event's ID. */
@@ -24,7 +24,7 @@ const bodyOfRequest = bodyOf(accessRequest);
  */
 export function notify(
   unit: OpenUnitOfWork,
-  request: RequestView,
+  request: RequestInfo,
   event: NotificationEvent,
   continuedBy?: string,
 ): void {

@@ -4,11 +4,11 @@ import {
   code,
   type Proposal,
   ProposalQueue,
-  type PullRequestView,
+  type PullRequestInfo,
 } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
-import type { RequestView } from './contract.js';
+import type { RequestInfo } from './contract.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
 import { type AccessRequest, ROLE_KIND } from './record.js';
 import type { Offer } from './settings.js';
@@ -61,19 +61,19 @@ export function proposalOf(request: AccessRequest, atMs: number): Proposal<Acces
 export async function withProposals(
   store: Store,
   offers: readonly Offer[],
-  views: readonly RequestView[],
+  infos: readonly RequestInfo[],
   isStale = false,
-): Promise<RequestView[]> {
-  const keys = views
+): Promise<RequestInfo[]> {
+  const keys = infos
     .filter(({ decision }) => decision?.status === 'approved')
     .map(({ id }) => accessProposals.keyOf(proposalKeyOf(id)));
   const documents = keys.length === 0 || isStale ? [] : await store.documents(keys);
   const bodies = new Map(documents.map(({ id, body }) => [id, body]));
-  return views.map((view) => {
-    const body = bodies.get(proposalKeyOf(view.id));
-    if (body !== undefined) return { ...view, pullRequest: fromJson(body) as PullRequestView };
-    return view.status === 'pending' && proposes(offers, view)
-      ? { ...view, proposesPermanentAccess: true }
-      : view;
+  return infos.map((info) => {
+    const body = bodies.get(proposalKeyOf(info.id));
+    if (body !== undefined) return { ...info, pullRequest: fromJson(body) as PullRequestInfo };
+    return info.status === 'pending' && proposes(offers, info)
+      ? { ...info, proposesPermanentAccess: true }
+      : info;
   });
 }

@@ -31,7 +31,7 @@ import type { CountEnded } from '../directory/receipt.js';
 import {
   type CreatedRequest,
   type DecidedRequest,
-  type RequestView,
+  type RequestInfo,
   requests,
   type WithRaisedRow,
 } from './contract.js';
@@ -46,7 +46,7 @@ export interface RequestReader {
 /** What the modules that depend on this one add to a request when it is read. */
 export interface RequestDetails {
   readonly fields: Parameters<typeof fields>[0];
-  add(ask: Ask, request: RequestView, reader: RequestReader): Promise<RequestView>;
+  add(ask: Ask, request: RequestInfo, reader: RequestReader): Promise<RequestInfo>;
 }
 
 const pages = paging('Requests', BY_KEY);
@@ -113,8 +113,8 @@ const createRequest = defineRoute({
   },
 });
 
-export function creationResponse({ isNew, request }: CreatedRequest): Answer<RequestView, 201> {
-  if (isNew) return { status: 201, view: request };
+export function creationResponse({ isNew, request }: CreatedRequest): Answer<RequestInfo, 201> {
+  if (isNew) return { status: 201, info: request };
   const { id } = request;
   const advice = request.raise === undefined ? '' : ' To change it, withdraw it in My access.';
   const detail = `A request for the same item is still pending: ${id}.${advice}`;
@@ -164,14 +164,14 @@ const listRequests = (details: RequestDetails): Route =>
             ...(user === undefined ? {} : { user }),
             ...(status === undefined ? {} : { status }),
           });
-      const page = pages.pageOf<RequestView>(items, limit, ({ id }) => id);
+      const page = pages.pageOf<RequestInfo>(items, limit, ({ id }) => id);
       const reader = { roles: rolesOf(call.caller), user: requester.user };
-      const shown: RequestView[] = [];
+      const shown: RequestInfo[] = [];
       for (const request of page.items) {
         const isToDecide = request.status === 'pending' && staleMs === undefined;
         shown.push(isToDecide ? await details.add(ask, request, reader) : request);
       }
-      return { status: 200, view: { ...page, items: shown }, headers: ageHeader(staleMs) };
+      return { status: 200, info: { ...page, items: shown }, headers: ageHeader(staleMs) };
     },
   });
 
@@ -197,7 +197,7 @@ const getRequest = (details: RequestDetails): Route =>
       const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
       const request = await ask(requests).get(lookup);
       const reader = { roles: rolesOf(call.caller), user };
-      return { status: 200, view: await details.add(ask, request, reader) };
+      return { status: 200, info: await details.add(ask, request, reader) };
     },
   });
 
@@ -278,7 +278,7 @@ const grantException = defineRoute({
       ...as,
       ...temporaryRoles(call.caller),
     });
-    return { status: 201, view: request, ...(ref && { ref }) };
+    return { status: 201, info: request, ...(ref && { ref }) };
   },
 });
 
@@ -347,8 +347,8 @@ function rolesOf(caller: RouteCaller): readonly Role[] {
 export function decisionResponse(
   { isDone, request, ref }: DecidedRequest,
   otherwise: typeof httpProblems.already_decided | typeof requestProblems.not_in_force,
-): Answer<RequestView, 200> {
-  if (isDone) return { status: 200, view: request, ...(ref === undefined ? {} : { ref }) };
+): Answer<RequestInfo, 200> {
+  if (isDone) return { status: 200, info: request, ...(ref === undefined ? {} : { ref }) };
   const { status, decision, endedAtMs } = request;
   const { by, reason, atMs } = decision ?? {};
   const whose = by === undefined ? '' : `; decided by ${by}`;

@@ -13,7 +13,7 @@ import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { StoredRecord } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { type DirectoryState, directoryView } from '../directory/views/state.js';
-import type { RequestView } from './contract.js';
+import type { RequestInfo } from './contract.js';
 import {
   type AccessRequest,
   decodeRequest,
@@ -83,11 +83,11 @@ export function unrecordedEnds(state: RequestsState, nowMs: number): readonly Ac
   );
 }
 
-export function viewOf(
+export function infoOf(
   request: AccessRequest,
   directory: Pick<DirectoryState, 'get'>,
   nowMs: number,
-): RequestView {
+): RequestInfo {
   const { id, user, kind, item, reason, seconds, askedBy, askedAtMs } = request;
   const { status, finalAtMs: overAtMs } = requestStateOf(request, directory, nowMs);
   const { decision, decidedBy = '', decisionReason = '', decidedAtMs = 0, endsAtMs } = request;

@@ -37,8 +37,8 @@ import type { TimedRoles } from '../requests/views/grants.js';
 import {
   type ListSessions,
   packPerson,
+  type SessionInfo,
   type SessionPage,
-  type SessionView,
   sessions,
   type UserAccess,
 } from './contract.js';
@@ -87,7 +87,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
   readonly writes = decideSessions;
   private readonly lastUse: LastUse;
   /** A random ID for the actor's state, which changes when the actor restarts. */
-  private readonly view: string;
+  private readonly incarnation: string;
   /** The role settings at the last broadcast. A change invalidates all cached authentications. */
   private roles: RoleSettings;
 
@@ -96,28 +96,29 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     private readonly clock: Pick<Clock, 'afterTurn'>,
   ) {
     this.lastUse = new LastUse(environment.store.kv);
-    this.view = Buffer.from(environment.random.bytes(8)).toString('hex');
+    this.incarnation = Buffer.from(environment.random.bytes(8)).toString('hex');
     this.roles = environment.settings.of(rolesFile);
   }
 
   readonly reads: Reads<typeof sessions, SessionsState> = {
-    authenticate: (state, digest, view) => this.authenticate(state, digest, view.storeTimeMs, true),
-    authenticatePoll: (state, digest, view) =>
-      this.authenticate(state, digest, view.storeTimeMs, false),
+    authenticate: (state, digest, context) =>
+      this.authenticate(state, digest, context.storeTimeMs, true),
+    authenticatePoll: (state, digest, context) =>
+      this.authenticate(state, digest, context.storeTimeMs, false),
     get: async (state, id, { storeTimeMs }) => {
       const session = state.byId.get(id);
       const [active] = await this.active(state, session ? [session] : [], storeTimeMs);
-      return active === undefined ? null : this.viewOf(state, active, storeTimeMs);
+      return active === undefined ? null : this.infoOf(state, active, storeTimeMs);
     },
     userNames: (state, page) =>
       state.userIndex.find(page, this.clock, (user) => state.byUser.of(user).length > 0),
-    accessOf: (state, users, view) =>
-      Promise.all(users.map((user) => this.accessOf(state, user, view.storeTimeMs))),
+    accessOf: (state, users, context) =>
+      Promise.all(users.map((user) => this.accessOf(state, user, context.storeTimeMs))),
     stillAllowed: (_state, _none, { position }) =>
-      stillAllowed(this.environment.store, this.view, position),
-    list: (state, page, view) => this.list(state, page, view),
+      stillAllowed(this.environment.store, this.incarnation, position),
+    list: (state, page, context) => this.list(state, page, context),
     endedOf: (state, user) => this.endedOf(state, user),
-    unprovisioned: (state, _none, view) => unprovisionedUsers(state, view.storeTimeMs),
+    unprovisioned: (state, _none, context) => unprovisionedUsers(state, context.storeTimeMs),
     signedOutOf: async (state, user, { storeTimeMs }) => {
       const names = state.bindings.namesOf(user);
       const counts = await Promise.all(
@@ -246,7 +247,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     const used = await Promise.all(found.map((session) => this.lastUse.of(session)));
     const items = found
       .filter((session, index) => !isIdle(session, used[index] ?? 0, storeTimeMs))
-      .map((session) => this.viewOf(state, session, storeTimeMs));
+      .map((session) => this.infoOf(state, session, storeTimeMs));
     return { items, epoch: position.epoch, ...(next === undefined ? {} : { next }) };
   }
 
@@ -268,7 +269,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     return { groups, roles, sessions: (await this.active(state, all, nowMs)).length };
   }
 
-  private viewOf(state: SessionsState, session: KnownSession, nowMs: number): SessionView {
+  private infoOf(state: SessionsState, session: KnownSession, nowMs: number): SessionInfo {
     const { id, user, signedInAtMs, expiresAtMs, usedAtMs } = session;
     const groups = groupsOf(state, session);
     const roles = [...this.rolesAt(state, { user, groups }, nowMs).roles];

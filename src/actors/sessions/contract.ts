@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import {
   type ForgetCredentials,
   packAuthentication,
@@ -12,7 +12,7 @@ import { fromJson } from '#runtime/json.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { session } from './schemas.js';
 
-export type SessionView = View<typeof session>;
+export type SessionInfo = Info<typeof session>;
 
 /** Identifies the provider's session, so that a provider logout can end ours. */
 export interface ProviderSession {
@@ -63,7 +63,7 @@ export interface RecordLink extends Pick<ByAdmin, 'by'> {
 
 /** The only time that the plaintext secrets are returned. */
 export interface SignedIn {
-  readonly session: SessionView;
+  readonly session: SessionInfo;
   /** Valid for every route on this host. */
   readonly secret: string;
   /** For sibling hosts. Valid only for forward auth. */
@@ -115,7 +115,7 @@ export interface ListSessions {
 
 /** The cursor is valid only within `epoch`. */
 export interface SessionPage {
-  readonly items: readonly SessionView[];
+  readonly items: readonly SessionInfo[];
   /** Absent on the last page. */
   readonly next?: number;
   readonly epoch: string;
@@ -168,7 +168,7 @@ export const sessions = actor(
      */
     authenticatePoll: read<string, string>(),
     /** By ID; null unless it is active. */
-    get: read<string, SessionView | null>(),
+    get: read<string, SessionInfo | null>(),
     /** Names of users with a stored session. */
     userNames: read<PrefixPage, readonly string[]>(),
     /** In the order of the given names. */

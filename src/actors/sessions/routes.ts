@@ -48,7 +48,7 @@ const listSessions = defineRoute({
     const last = next === undefined ? undefined : { epoch, after: next };
     const own = call.caller.kind === 'person' ? call.caller.session : undefined;
     const marked = items.map((one) => (one.id === own ? { ...one, current: true } : one));
-    return { status: 200, view: { items: marked, next: pages.nextOf(last) } };
+    return { status: 200, info: { items: marked, next: pages.nextOf(last) } };
   },
 });
 
@@ -114,7 +114,7 @@ const extendSignIns = defineRoute({
   handle: async (call, { ask }) => {
     const { seconds, reason } = call.body;
     const input = { ms: seconds * 1_000, reason, ...asAdmin(call) };
-    return { status: 200, view: { untilMs: await ask(sessions).extendSignIns(input) } };
+    return { status: 200, info: { untilMs: await ask(sessions).extendSignIns(input) } };
   },
 });
 

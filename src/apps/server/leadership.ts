@@ -1,6 +1,6 @@
 /** A server's leases: runs the elector and reports its state to threads, metrics and status. */
 
-import { Elector, type LeaseView } from '#runtime/leases/elector.js';
+import { Elector, type LeaseInfo } from '#runtime/leases/elector.js';
 import { type Fence, type LeaseStore, leaseTiming } from '#runtime/leases/lease.js';
 import { TermBoard, type TermBoardData, termBoardData } from '#runtime/leases/term-board.js';
 import type { Log } from '#runtime/log/log.js';
@@ -60,7 +60,7 @@ export class Leadership {
     this.elector.fenced(fence);
   }
 
-  inspect(): readonly LeaseView[] {
+  inspect(): readonly LeaseInfo[] {
     return this.elector.inspect();
   }
 }

@@ -17,7 +17,7 @@ import {
   storeFamilies,
 } from '#http/metrics/families.js';
 import type { MetricsSnapshot } from '#http/metrics/text-format.js';
-import type { LeaseView } from '#runtime/leases/elector.js';
+import type { LeaseInfo } from '#runtime/leases/elector.js';
 import { droppedLogLines } from '#runtime/log/pino-log.js';
 import type { Supervisor } from '#runtime/threads/supervisor.js';
 import type { ServerStorage } from '#startup/storage.js';
@@ -25,7 +25,7 @@ import type { FrontControl } from './front-thread.js';
 
 export async function collectMetrics(
   supervisor: Supervisor<FrontControl> | undefined,
-  leases: readonly LeaseView[],
+  leases: readonly LeaseInfo[],
   { kind }: ChosenFront,
   storage: ServerStorage,
 ): Promise<MetricsSnapshot> {

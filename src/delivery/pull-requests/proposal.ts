@@ -4,7 +4,7 @@
  */
 import { enums, optional } from 'superstruct';
 import type { Received } from '#cli/api/read-response.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { fields, opaque } from '#http/schema/schema.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
@@ -17,7 +17,7 @@ export const pullRequest = fields({
   error: optional(opaque(4_096, 'Why the last attempt failed.')),
 });
 
-export type PullRequestView = View<typeof pullRequest>;
+export type PullRequestInfo = Info<typeof pullRequest>;
 
 export interface Proposal<Change> {
   /** The idempotency key, which also names the branch. */
@@ -60,10 +60,10 @@ export function code(text: string): string {
 }
 
 export function pullRequestFacts(
-  view: Received<typeof pullRequest> | undefined,
+  info: Received<typeof pullRequest> | undefined,
 ): [string, string][] {
-  if (view === undefined) return [];
-  const { state, change, url, error } = view;
+  if (info === undefined) return [];
+  const { state, change, url, error } = info;
   const status =
     state === 'manual'
       ? 'none, because no forge is configured'
@@ -83,7 +83,7 @@ export class ProposalQueue<Change> {
     this.jobKind = `${owner}-proposal-job`;
   }
 
-  /** The document whose body is a `PullRequestView`. */
+  /** The document whose body is a `PullRequestInfo`. */
   keyOf(key: string): DocumentKey {
     return { kind: this.statusKind, id: key };
   }
@@ -93,8 +93,8 @@ export class ProposalQueue<Change> {
     return { kind: this.jobKind, id: `${key}/2` };
   }
 
-  status(key: string, view: PullRequestView, nowMs: number): Queued {
-    return { ...this.keyOf(key), body: JSON.stringify(view), expiresAtMs: nowMs + STATUS_KEPT_MS };
+  status(key: string, info: PullRequestInfo, nowMs: number): Queued {
+    return { ...this.keyOf(key), body: JSON.stringify(info), expiresAtMs: nowMs + STATUS_KEPT_MS };
   }
 
   /**

@@ -12,7 +12,7 @@ import { Forge, type ForgeSettings, type PullRequest } from '../forge/forge.js';
 import { branchOf, propose } from '../forge/propose.js';
 import type { Destination, OutboxEnvironment } from '../outbox/outbox.js';
 import { readForgeToken } from './forge-file.js';
-import type { ProposalJob, ProposalQueue, PullRequestView } from './proposal.js';
+import type { ProposalJob, ProposalQueue, PullRequestInfo } from './proposal.js';
 
 export interface ForgeEnvironment extends OutboxEnvironment {
   readonly outbound: OutboundClient;
@@ -109,7 +109,7 @@ class PullRequests<Change> {
     this.refreshAtMs = clock.monotonicMs() + REFRESH_EVERY_MS;
     const page = await store.listDocuments(this.queue.statusKind, this.refreshedUpTo, 1_000);
     const open = page
-      .map(({ id, body }) => ({ id, status: fromJson(body) as PullRequestView }))
+      .map(({ id, body }) => ({ id, status: fromJson(body) as PullRequestInfo }))
       .filter(({ status }) => status.state === 'open');
     const due = open.slice(0, REFRESH_BATCH_MAX);
     const last = open.length > due.length ? due.at(-1) : page[999];
@@ -137,13 +137,13 @@ class PullRequests<Change> {
     });
   }
 
-  private async statusOf(key: string): Promise<PullRequestView | undefined> {
+  private async statusOf(key: string): Promise<PullRequestInfo | undefined> {
     const [document] = await this.environment.store.documents([this.queue.keyOf(key)]);
-    return document && (fromJson(document.body) as PullRequestView);
+    return document && (fromJson(document.body) as PullRequestInfo);
   }
 
-  private put(key: string, view: PullRequestView): DocumentChange[] {
-    return [{ op: 'put', ...this.queue.status(key, view, this.environment.clock.wallMs()) }];
+  private put(key: string, info: PullRequestInfo): DocumentChange[] {
+    return [{ op: 'put', ...this.queue.status(key, info, this.environment.clock.wallMs()) }];
   }
 }
 

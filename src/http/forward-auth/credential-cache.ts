@@ -9,8 +9,8 @@
  * - It holds only results that cannot expire with time alone (`isCacheable`). Anything else that
  *   invalidates one is a record, and the actor broadcasts the credentials to evict before it
  *   answers from the state that includes that record.
- * - A restarted actor may miss a broadcast, but its view has a new name, and a confirmation from
- *   another view does not validate cached entries.
+ * - A restarted actor may miss a broadcast, but it is a new incarnation, and a confirmation from
+ *   another incarnation does not validate cached entries.
  * - Entries expire after `CACHED_MAX_MS`, so the actor sees each credential often enough to
  *   track when it was last used.
  */
@@ -52,7 +52,7 @@ export interface PendingAuthentication extends ResponseSink {
 
 /** `Answer` is the prebuilt response for a credential. */
 export class CredentialCache<Answer> {
-  private view = '';
+  private incarnation = '';
   private revision: SharedRevision | undefined;
   /** On the monotonic clock. */
   private renewFromMs = 0;
@@ -172,11 +172,13 @@ export class CredentialCache<Answer> {
     return this.young.get(digest) ?? this.old.get(digest);
   }
 
-  /** Whether the cache is valid as of the actor's response. Clears it if the view has changed. */
-  private confirm({ view, revision, leaseMs }: StillAllowed, freshSinceMs: number): boolean {
-    if (view !== this.view) {
+  /**
+   * Whether the cache is valid as of the actor's response. Clears it if the actor has restarted.
+   */
+  private confirm({ incarnation, revision, leaseMs }: StillAllowed, freshSinceMs: number): boolean {
+    if (incarnation !== this.incarnation) {
       this.clear();
-      this.view = view;
+      this.incarnation = incarnation;
       return false;
     }
     this.revision = revision;

@@ -120,11 +120,11 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   /** Sends the handler's result, or 304 if the route has entity tags and the client's matches. */
   respond(answer: Answer<unknown>): void {
     const { exchange, route } = this;
-    const { status, view } = answer;
-    let body = view === undefined ? answer.body : view;
-    if (view !== undefined) {
+    const { status, info } = answer;
+    let body = info === undefined ? answer.body : info;
+    if (info !== undefined) {
       const struct = route.answers.find((one) => one.status === status)?.body;
-      if (struct !== undefined) body = bodyOf(struct)(view);
+      if (struct !== undefined) body = bodyOf(struct)(info);
     }
     const ref = answer.ref ?? this.auditRef;
     exchange.ref = ref;

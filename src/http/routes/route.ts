@@ -24,7 +24,7 @@ import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { RequestHeader } from '../request/header-names.js';
 import type { ResponseHeaders } from '../response/response.js';
-import type { Described, ResponseView } from '../schema/info.js';
+import type { Described, ResponseInfo } from '../schema/info.js';
 import type { Dialect } from './dialect.js';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -80,11 +80,11 @@ export interface RouteInput<Path, Query, Body> {
   matches(entityTag: string): boolean;
 }
 
-/** A handler's result, with one of `view`, `body` or `stream`. By default, it has no view. */
-export interface Answer<View = never, Status extends number = number> {
+/** A handler's result, with one of `info`, `body` or `stream`. By default, it has no info. */
+export interface Answer<Info = never, Status extends number = number> {
   readonly status: Status;
   /** An actor's data. Only the fields in the response schema are sent, with times as text. */
-  readonly view?: View;
+  readonly info?: Info;
   /** Serialized as JSON. A Buffer is sent as is. */
   readonly body?: unknown;
   /** For routes with `caching`: the tag, including quotes. Default: a hash of the body. */
@@ -95,19 +95,19 @@ export interface Answer<View = never, Status extends number = number> {
   /** The audit ref, for the access log and, except on frequent routes, `x-halo-evidence`. */
   readonly ref?: string;
   /** For a result that is costly to repeat. Without it, a late response fails with `stale`. */
-  readonly whenLate?: LateAnswer<View, Status>;
+  readonly whenLate?: LateAnswer<Info, Status>;
 }
 
-/** A result whose view matches the response schema `Body`. */
-export type ViewAnswer<Body extends Described, Status extends number = 200> = Answer<
-  ResponseView<Body>,
+/** A result whose info matches the response schema `Body`. */
+export type InfoAnswer<Body extends Described, Status extends number = 200> = Answer<
+  ResponseInfo<Body>,
   Status
 >;
 
 /** What a late result needs, besides a new lookup of its caller, to be sent after all. */
-export interface LateAnswer<View = never, Status extends number = number> {
+export interface LateAnswer<Info = never, Status extends number = number> {
   /** Reads again whatever else may have been revoked meanwhile. Waits for no write. */
-  recheck(): Promise<Answer<View, Status>>;
+  recheck(): Promise<Answer<Info, Status>>;
   /** Called if the caller has lost its access. */
   undo(): void;
 }
@@ -243,11 +243,11 @@ export const BODY_BYTES_MAX = 64 * 1024;
 
 type TypedShape = Omit<ResponseShape, 'body'> & { readonly body?: Described };
 
-/** The results that a handler may return: one with a view needs a status that has a schema. */
+/** The results that a handler may return: one with an info needs a status that has a schema. */
 type AnswerOf<Shape extends TypedShape> =
   | Answer
   | (Shape extends { readonly body: infer Body extends Described }
-      ? ViewAnswer<Body, Shape['status']>
+      ? InfoAnswer<Body, Shape['status']>
       : never);
 
 interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>

@@ -1,6 +1,6 @@
 /**
  * A struct describes two representations. Over HTTP a time is text, `expiresAt`; between threads it
- * is a number, `expiresAtMs`, in ms since the Unix epoch. The `View` type and the conversions in
+ * is a number, `expiresAtMs`, in ms since the Unix epoch. The `Info` type and the conversions in
  * both directions are derived from the struct.
  */
 import { instantMs, timeText } from '#runtime/time/instant.js';
@@ -17,23 +17,23 @@ type Shape = Readonly<Record<string, Described>>;
 type Absent<T> = Extract<T, null | undefined>;
 
 /** The form between threads. Contracts import only this type, not the validators. */
-export type View<S extends Described> = S['schema'] extends TimeLeaf
+export type Info<S extends Described> = S['schema'] extends TimeLeaf
   ? number | Absent<S['TYPE']>
   : S['schema'] extends Described
-    ? ReadonlyArray<View<S['schema']>> | Absent<S['TYPE']>
+    ? ReadonlyArray<Info<S['schema']>> | Absent<S['TYPE']>
     : S['schema'] extends Shape
-      ? ViewOfFields<S['schema']> | Absent<S['TYPE']>
+      ? InfoOfFields<S['schema']> | Absent<S['TYPE']>
       : S['TYPE'];
 
-type ViewOfFields<Fields extends Shape> = Flat<
+type InfoOfFields<Fields extends Shape> = Flat<
   {
     readonly [Name in keyof Fields as undefined extends Fields[Name]['TYPE']
       ? never
-      : NameIn<Fields, Name>]: View<Fields[Name]>;
+      : NameIn<Fields, Name>]: Info<Fields[Name]>;
   } & {
     readonly [Name in keyof Fields as undefined extends Fields[Name]['TYPE']
       ? NameIn<Fields, Name>
-      : never]?: Exclude<View<Fields[Name]>, undefined>;
+      : never]?: Exclude<Info<Fields[Name]>, undefined>;
   }
 >;
 type NameIn<
@@ -43,13 +43,13 @@ type NameIn<
 type Flat<T> = { [Name in keyof T]: T[Name] };
 
 /**
- * What `bodyOf` can turn into a response. Unlike in a `View`, a field that the response omits may
+ * What `bodyOf` can turn into a response. Unlike in an `Info`, a field that the response omits may
  * be undefined or null, and no list needs to be mutable.
  */
-export type ResponseView<S extends Described> = S['schema'] extends TimeLeaf
+export type ResponseInfo<S extends Described> = S['schema'] extends TimeLeaf
   ? number | Absent<S['TYPE']>
   : S['schema'] extends Described
-    ? ReadonlyArray<ResponseView<S['schema']>> | Absent<S['TYPE']>
+    ? ReadonlyArray<ResponseInfo<S['schema']>> | Absent<S['TYPE']>
     : S['schema'] extends Shape
       ? ResponseFields<S['schema']> | Absent<S['TYPE']>
       : DeepReadonly<S['TYPE']>;
@@ -58,11 +58,11 @@ type ResponseFields<Fields extends Shape> = Flat<
   {
     readonly [Name in keyof Fields as undefined extends Fields[Name]['TYPE']
       ? never
-      : NameIn<Fields, Name>]: ResponseView<Fields[Name]>;
+      : NameIn<Fields, Name>]: ResponseInfo<Fields[Name]>;
   } & {
     readonly [Name in keyof Fields as undefined extends Fields[Name]['TYPE']
       ? NameIn<Fields, Name>
-      : never]?: ResponseView<Fields[Name]> | null;
+      : never]?: ResponseInfo<Fields[Name]> | null;
   }
 >;
 type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> } : T;
@@ -87,13 +87,13 @@ const AS_NUMBER: Form = {
 };
 
 /** Builds a response body: only the struct's fields, with times as text. */
-export function bodyOf<S extends Described>(struct: S): (view: View<S>) => S['TYPE'] {
+export function bodyOf<S extends Described>(struct: S): (info: Info<S>) => S['TYPE'] {
   return cachedConverter(struct, AS_TEXT);
 }
 
 /** Converts a validated request body to the input of an actor call. */
-export function viewOf<S extends Described>(struct: S): (body: S['TYPE']) => View<S> {
-  return cachedConverter(struct, AS_NUMBER) as (body: S['TYPE']) => View<S>;
+export function infoOf<S extends Described>(struct: S): (body: S['TYPE']) => Info<S> {
+  return cachedConverter(struct, AS_NUMBER) as (body: S['TYPE']) => Info<S>;
 }
 
 function cachedConverter(struct: Described, form: Form): Convert {

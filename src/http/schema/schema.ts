@@ -20,7 +20,7 @@ export interface Leaf {
   readonly expected: string;
 }
 
-/** A time: text over HTTP, and a number between threads (see `view.ts`). */
+/** A time: text over HTTP, and a number between threads (see `info.ts`). */
 export interface TimeLeaf extends Leaf {
   readonly isTime: true;
 }

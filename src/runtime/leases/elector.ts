@@ -78,7 +78,7 @@ interface SeenLease {
 }
 
 /** One lease as this process knows it, for the status page and metrics. */
-export interface LeaseView extends SeenLease {
+export interface LeaseInfo extends SeenLease {
   readonly lease: string;
   readonly isLeader: boolean;
 }
@@ -141,7 +141,7 @@ export class Elector {
   }
 
   /** In the order of `ElectorOptions.leases`. */
-  inspect(): readonly LeaseView[] {
+  inspect(): readonly LeaseInfo[] {
     return this.options.leases.map((lease) => ({
       lease,
       isLeader: this.leads(lease),

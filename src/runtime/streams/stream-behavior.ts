@@ -51,7 +51,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   /** Documents that these reads need, fetched together with the catch-up read. */
   prefetch?(batch: readonly ActorCall[]): readonly T['documentKey'][] | undefined;
   /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
-  read(state: State, kind: string, payload: unknown, view: ReadContext<T>): unknown;
+  read(state: State, kind: string, payload: unknown, context: ReadContext<T>): unknown;
   /** Consecutive writes share a commit only if this returns the same value for them. */
   commitGroup?(call: ActorCall): string;
   /** The rows to read under the lock for these writes. */
@@ -67,7 +67,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
    * The changes since the last call, if any, to send to every HTTP thread. `routine` is true after
    * background work, when a heartbeat lets subscribers track their freshness.
    */
-  broadcast?(state: State, view: ReadContext<T>, routine: boolean): unknown;
+  broadcast?(state: State, context: ReadContext<T>, routine: boolean): unknown;
   /** Flushes buffered data at shutdown, or before the actor is replaced. */
   close?(): Promise<void>;
   /** Why the actor cannot serve calls, as a phrase for the readiness check. */

@@ -144,8 +144,12 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
     const staleMs = this.context.clock.monotonicMs() - this.caughtUpMs;
     // Advances the storage clock by the outage's duration, so that items that expired meanwhile are
     // shown as expired.
-    const view = { position: followed.position, storeTimeMs: this.storeTimeMs + staleMs, staleMs };
-    return Promise.resolve().then(() => this.behavior.read(followed.state, kind, payload, view));
+    const context = {
+      position: followed.position,
+      storeTimeMs: this.storeTimeMs + staleMs,
+      staleMs,
+    };
+    return Promise.resolve().then(() => this.behavior.read(followed.state, kind, payload, context));
   }
 
   async write(batch: readonly ActorCall[]): Promise<readonly unknown[]> {
@@ -325,8 +329,8 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
 
   private publishChanges(routine: boolean): void {
     if (!this.behavior.broadcast) return;
-    const view = { position: this.currentPosition(), storeTimeMs: this.storeTimeMs };
-    const broadcast = this.behavior.broadcast(this.state, view, routine);
+    const context = { position: this.currentPosition(), storeTimeMs: this.storeTimeMs };
+    const broadcast = this.behavior.broadcast(this.state, context, routine);
     if (broadcast !== undefined) this.context.publish(broadcast);
   }
 

@@ -168,7 +168,7 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
     const pending = { digest: 'd', startedMs: nowMs, isCached, answered: () => undefined };
     return cache.allowedBy(pending, answer, nowMs, nowMs);
   };
-  const confirmation = { view: 'v', leaseMs: 20 };
+  const confirmation = { incarnation: 'v', leaseMs: 20 };
   const device = 'dev_'.padEnd(40, '1');
   answered(true, confirmation);
   answered(false, packAllowed(device, 'ann', 'lasting'));
@@ -234,8 +234,8 @@ t.test('a restarted actor’s confirmation does not validate earlier entries', a
   };
   forwardAuth.asked();
   const nowMs = 1;
-  const revalidate = (view: string): unknown =>
-    forwardAuth.remembered.allowedBy({ ...pending }, { view }, nowMs, nowMs);
+  const revalidate = (incarnation: string): unknown =>
+    forwardAuth.remembered.allowedBy({ ...pending }, { incarnation }, nowMs, nowMs);
   t.equal(revalidate('another'), undefined);
   t.strictSame(forwardAuth.asked(), ['authenticate'], 'it is looked up');
   t.equal(await forwardAuth.pass(credential), `${id}ann`);
@@ -272,7 +272,7 @@ t.test('a request that waited long for revalidation fails instead of waiting aga
     answered: () => undefined,
   };
   const nowMs = 2_000;
-  const revalidated = forwardAuth.remembered.allowedBy(pending, { view: 'v' }, nowMs, nowMs);
+  const revalidated = forwardAuth.remembered.allowedBy(pending, { incarnation: 'v' }, nowMs, nowMs);
   t.equal(revalidated, 'stale');
   t.strictSame(forwardAuth.asked(), []);
 });

@@ -39,14 +39,14 @@ t.test('a page has devices in the API format, and a cursor with the epoch', asyn
 });
 
 t.test('the last page has no cursor, and every time is in UTC with milliseconds', async (t) => {
-  const view = {
+  const info = {
     ...DEVICE_VIEW,
     revokedAtMs: 1_700_000_000_123,
     revokedReason: 'lost',
     lastSeenAtMs: 1_700_000_000_000,
   };
   const front = await startFront({
-    respond: () => ({ answer: { items: [view], epoch: EPOCH } }),
+    respond: () => ({ answer: { items: [info], epoch: EPOCH } }),
   });
   t.teardown(() => front.close());
   const page = await call(front.url, 'GET', '/api/v1/devices', { bearer: ADMIN_TOKEN });

@@ -8,7 +8,7 @@ import {
   awaitLeader,
   controllerOf,
   idOf,
-  type LeaseView,
+  type LeaseInfo,
   startLeaderAndFollower,
   termsOf,
 } from './fixtures/leases.js';
@@ -17,7 +17,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   // The default TTL: a stall would end a short term and add one to the history.
   const { leader, other, held } = await startLeaderAndFollower(t, []);
   for (const server of [leader, other]) {
-    const { holder, token } = (await controllerOf(server)) as LeaseView;
+    const { holder, token } = (await controllerOf(server)) as LeaseInfo;
     t.strictSame({ holder, token }, { holder: held.holder, token: held.token });
     matches(t, await termsOf(server), [{ token: held.token, holder: held.holder }]);
   }
@@ -28,7 +28,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   t.equal(result.status, 200);
   t.strictSame(result.json, { lease: 'controller', holder: held.holder, token: held.token });
   const isReleased = async (): Promise<boolean> => {
-    const { token, remainingMs } = (await controllerOf(leader)) as LeaseView;
+    const { token, remainingMs } = (await controllerOf(leader)) as LeaseInfo;
     return token !== held.token || remainingMs === 0;
   };
   await eventually(isReleased, 20_000, 'the release');

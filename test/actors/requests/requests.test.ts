@@ -5,7 +5,7 @@ import { type RequestsEnvironment, requestsActor } from '#actors/requests/actor.
 import {
   type CreateRequest,
   type DecideRequest,
-  type RequestView,
+  type RequestInfo,
   requests,
 } from '#actors/requests/contract.js';
 import { sessions, unpackPerson } from '#actors/sessions/contract.js';
@@ -44,7 +44,7 @@ const DAY_MS = 24 * HOUR_MS;
 async function createRequest(
   { ask }: BackendReplica,
   changes: Partial<CreateRequest> = {},
-): Promise<RequestView> {
+): Promise<RequestInfo> {
   const user = changes.user ?? 'ann';
   const role = { kind: 'role', item: 'approver', reason: 'on call' };
   return (await ask(requests).create({ user, by: userParty(user), ...role, ...changes })).request;
@@ -114,7 +114,7 @@ onEachBackend(
     await createRequest(one, { user: 'eve' });
     const listed = async (who: string, query = ''): Promise<unknown> =>
       (await sendTwo(who, 'GET', `/api/v1/requests${query}`)).json.items.map(
-        ({ user }: RequestView) => user,
+        ({ user }: RequestInfo) => user,
       );
     t.strictSame(await listed(bob), ['eve', 'ann'], 'the newest first');
     t.strictSame(await listed(bob, '?status=pending'), ['eve']);

@@ -1,7 +1,7 @@
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { fields, listOf, name, opaque, userName } from '#http/schema/schema.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
 import { decisionProblems } from '../../decisions/problems.js';
@@ -73,7 +73,7 @@ const revokeToken = defineRoute({
   answers: [{ status: 200, description: 'The revocation.', body: revocation }],
   handle: async (call, { ask }) => ({
     status: 200,
-    view: await ask(agents).revoke({ ...call.path, ...call.body, ...asAdmin(call) }),
+    info: await ask(agents).revoke({ ...call.path, ...call.body, ...asAdmin(call) }),
   }),
 });
 
@@ -96,7 +96,7 @@ const listRevocations = defineRoute({
   handle: async (call, { ask }) => {
     const { limit, after = '' } = revocationPages.parse(call.query);
     const found = await ask(agents).revocations({ after, limit: limit + 1 });
-    return { status: 200, view: revocationPages.pageOf(found, limit, ({ jti }) => jti) };
+    return { status: 200, info: revocationPages.pageOf(found, limit, ({ jti }) => jti) };
   },
 });
 
@@ -123,7 +123,7 @@ const listAgents = defineRoute({
     const { limit, after = '' } = agentPages.parse(call.query);
     const prefix = call.query.prefix?.toLowerCase() ?? '';
     const found = await ask(agents).list({ prefix, after, limit: limit + 1 });
-    return { status: 200, view: agentPages.pageOf(found, limit, (agent) => agent.name) };
+    return { status: 200, info: agentPages.pageOf(found, limit, (agent) => agent.name) };
   },
 });
 
@@ -143,7 +143,7 @@ const listTeams = defineRoute({
   ],
   handle: async ({ query }, { ask }) => ({
     status: 200,
-    view: { items: await ask(agents).teams({ user: query.user }) },
+    info: { items: await ask(agents).teams({ user: query.user }) },
   }),
 });
 
@@ -162,11 +162,11 @@ const explainToken = defineRoute({
   handle: async (call, { agentTokens }) => {
     const { claims, reason, detail } = await agentTokens.inspect(call.body.token);
     const token = claims && detailsOf(claims);
-    return { status: 200, view: { active: reason === undefined, reason, detail, token } };
+    return { status: 200, info: { active: reason === undefined, reason, detail, token } };
   },
 });
 
-function detailsOf(claims: Claims): View<typeof tokenDetails> {
+function detailsOf(claims: Claims): Info<typeof tokenDetails> {
   const { root, chain } = claims.halo;
   const user = userOf(claims);
   return {

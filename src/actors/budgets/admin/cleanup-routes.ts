@@ -40,7 +40,7 @@ const listHolds = defineRoute({
     const request = { budget, subject, gateway, expired, limit, after: parseHoldCursor(after) };
     const { items, next } = await ask(budgets).openHolds(request);
     const cursor = pages.nextOf(next && `${next.gateway}/${next.id}`);
-    return { status: 200, view: { items, next: cursor } };
+    return { status: 200, info: { items, next: cursor } };
   },
 });
 
@@ -68,7 +68,7 @@ const releaseAnyHold = defineRoute({
     const key = { gateway: call.body.gateway, id: call.path.id };
     const items = await ask(budgets).heldItems(key);
     const request = { ...asAdmin(call), ...key, items, reason: call.body.reason };
-    return { status: 200, view: { released: await ask(budgets).releaseAsAdmin(request) } };
+    return { status: 200, info: { released: await ask(budgets).releaseAsAdmin(request) } };
   },
 });
 
@@ -108,7 +108,7 @@ const purgeBudget = defineRoute({
     const request = { ...asAdmin(call), budget, subjects, idleDays, reason };
     const { last, ...counts } = await ask(budgets).purge(request);
     const isFull = counts.purged + counts.kept === PURGE_PAGE;
-    return { status: 200, view: { ...counts, next: pages.nextOf(isFull ? last : undefined) } };
+    return { status: 200, info: { ...counts, next: pages.nextOf(isFull ? last : undefined) } };
   },
 });
 

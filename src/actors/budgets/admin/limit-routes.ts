@@ -2,7 +2,7 @@ import { array, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
-import { type ResponseView, viewOf } from '#http/schema/info.js';
+import { infoOf, type ResponseInfo } from '#http/schema/info.js';
 import { fields, instant, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -13,7 +13,7 @@ import {
   HISTORY_DAYS,
   type LimitWriter,
   type RankSubjects,
-  type SubjectView,
+  type SubjectInfo,
 } from '../contract.js';
 import { budgetProblems } from '../problems.js';
 import {
@@ -55,7 +55,7 @@ const listBudgets = defineRoute({
   caching: 'entity-tag',
   handle: async (_, { ask }) => ({
     status: 200,
-    view: { items: await ask(budgets).list() },
+    info: { items: await ask(budgets).list() },
   }),
 });
 
@@ -92,7 +92,7 @@ const getBudget = defineRoute({
     if (budget === undefined) throw new HttpProblem(budgetProblems.budget_unknown);
     if (explain !== undefined) {
       const subject = await ask(budgets).explain({ budget: name, subject: explain });
-      return { status: 200, view: { budget, ...subjectView(subject) } };
+      return { status: 200, info: { budget, ...subjectInfo(subject) } };
     }
     const { limit, after = '' } = pages.parse(call.query);
     if (call.query.sort === 'used') {
@@ -103,11 +103,11 @@ const getBudget = defineRoute({
         limit,
         (one) => `${one.rankedAs} ${one.subject}`,
       );
-      return { status: 200, view: { budget, items: items.map(subjectView), next } };
+      return { status: 200, info: { budget, items: items.map(subjectInfo), next } };
     }
     const found = await ask(budgets).subjects({ budget: name, after, limit: limit + 1 });
     const { items, next } = pages.pageOf(found, limit, ({ subject }) => subject);
-    return { status: 200, view: { budget, items: items.map(subjectView), next } };
+    return { status: 200, info: { budget, items: items.map(subjectInfo), next } };
   },
 });
 
@@ -139,7 +139,7 @@ const getBudgetHistory = defineRoute({
     if (days < 1 || days > HISTORY_DAYS) {
       throw fieldProblem('query', '/to', `must end a range of 1 to ${HISTORY_DAYS} days`);
     }
-    return { status: 200, view: await ask(budgets).history({ budget: path.name, ...query }) };
+    return { status: 200, info: await ask(budgets).history({ budget: path.name, ...query }) };
   },
 });
 
@@ -182,8 +182,8 @@ const setBudgetLimit = (writerOf: FindWriter) =>
     ],
     problems: [budgetProblems.budget_unknown, budgetProblems.limit_already_expired],
     handle: async (call, { ask }) => {
-      const set = { ...asAdmin(call), ...subjectIn(call.path), ...viewOf(limitBody)(call.body) };
-      return { status: 200, view: subjectView(await writerOf(ask, set.subject).setLimit(set)) };
+      const set = { ...asAdmin(call), ...subjectIn(call.path), ...infoOf(limitBody)(call.body) };
+      return { status: 200, info: subjectInfo(await writerOf(ask, set.subject).setLimit(set)) };
     },
   });
 
@@ -205,7 +205,7 @@ const removeBudgetLimit = (writerOf: FindWriter) =>
     problems: [budgets_awaited, budgetProblems.budget_unknown],
     handle: async (call, { ask }) => ({
       status: 200,
-      view: subjectView(
+      info: subjectInfo(
         await writerOf(ask, call.path.subject).removeLimit({
           ...asAdmin(call),
           ...subjectIn(call.path),
@@ -245,7 +245,7 @@ const adjustBudget = defineRoute({
   handle: async (call, { ask }) => {
     const { subject, amount, reason } = call.body;
     const adjusted = { ...asAdmin(call), budget: call.path.name, subject, amount, reason };
-    return { status: 200, view: await ask(budgets).adjust(adjusted) };
+    return { status: 200, info: await ask(budgets).adjust(adjusted) };
   },
 });
 
@@ -253,8 +253,8 @@ function subjectIn({ name, subject }: Readonly<Record<'name' | 'subject', string
   return { budget: name, subject };
 }
 
-function subjectView({ own, ...view }: SubjectView): ResponseView<typeof explainedSubject> {
-  return { ...view, remaining: Math.max(0, view.limit - view.used), ownLimit: own };
+function subjectInfo({ own, ...info }: SubjectInfo): ResponseInfo<typeof explainedSubject> {
+  return { ...info, remaining: Math.max(0, info.limit - info.used), ownLimit: own };
 }
 
 export const budgetLimitRoutes = (writerOf: FindWriter): readonly Route[] => [

@@ -3,7 +3,7 @@
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
-import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
+import type { AdjustUsage, LimitOverride, SetLimit, SubjectInfo } from '../contract.js';
 import { budgetProblems } from '../problems.js';
 import { type Budget, defaultLimit } from '../settings.js';
 import type { UsageRow } from '../state.js';
@@ -11,7 +11,7 @@ import { resolveSubject } from '../subjects.js';
 import type { BudgetWriter } from '../writer.js';
 
 /** Idempotent. Throws `budget_unknown`, `limit_already_expired` or `validation_failed`. */
-export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectView {
+export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
   const { unit, known } = writer;
   const { limit, untilMs = null, by } = request;
   const { budget, subject } = resolveSubject(known, request);
@@ -43,7 +43,7 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectView {
     const override = { limit, untilMs, reason, by: by.id, atMs: unit.nowMs };
     row.setOverride(request.onlyLowers ? { onlyLowers: true, ...override } : override, budget);
   }
-  return writer.use(budget, subject).view();
+  return writer.use(budget, subject).info();
 }
 
 /**
@@ -53,7 +53,7 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectView {
 export function removeLimit(
   writer: BudgetWriter,
   request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
-): SubjectView {
+): SubjectInfo {
   const { budget, subject } = resolveSubject(writer.known, request);
   const row = writer.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
@@ -76,7 +76,7 @@ export function removeLimit(
     });
     row.setOverride(kept && { ...kept, atMs: writer.unit.nowMs }, budget);
   }
-  return writer.use(budget, subject).view();
+  return writer.use(budget, subject).info();
 }
 
 /** Ending a key's temporary override does not also end a lasting reduction. */

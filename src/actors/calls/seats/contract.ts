@@ -1,12 +1,12 @@
 /** The calls actor's calls and types for the self-reported usage of subscription seats. */
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import { REPORT_DEADLINE_MS } from '../records/call-store.js';
 import type { SEAT_DIMENSIONS, SEAT_GROUPINGS, seatReport, usageToken } from './schemas.js';
 
-export type SeatReport = View<typeof seatReport>;
-export type UsageToken = View<typeof usageToken>;
+export type SeatReport = Info<typeof seatReport>;
+export type UsageToken = Info<typeof usageToken>;
 
 export interface AddSeatCalls {
   readonly device: string;

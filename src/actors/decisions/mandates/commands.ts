@@ -13,7 +13,7 @@ import { bodyOf } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { named, type WithDecisions } from '../commands.js';
 import { decisions } from '../contract.js';
-import type { ListMandates, MandateView } from './contract.js';
+import type { ListMandates, MandateInfo } from './contract.js';
 import { mandate, mandateId, mandateSigner, registeredMandate } from './schemas.js';
 
 const PATH = '/api/v1/mandates';
@@ -116,9 +116,9 @@ const revokeCommand = (withDecisions: WithDecisions): CommandSpec => ({
     }
     return new Offline((output) =>
       withDecisions(place, output, async (ask, by) => {
-        const view = await ask(decisions).revokeMandate({ id, reason, by });
-        const refs = view.revoked ? [view.revoked.ref] : [];
-        return { refs, shown: () => shownMandate(bodyOf(mandate)(view)) };
+        const info = await ask(decisions).revokeMandate({ id, reason, by });
+        const refs = info.revoked ? [info.revoked.ref] : [];
+        return { refs, shown: () => shownMandate(bodyOf(mandate)(info)) };
       }),
     );
   },
@@ -141,16 +141,16 @@ function requirePolicy(policyDir: string | undefined): void {
 }
 
 async function storedMandates(ask: Ask, { limit, status }: Omit<ListMandates, 'after'>) {
-  const views: MandateView[] = [];
+  const infos: MandateInfo[] = [];
   let after: string | undefined = '';
-  while (after !== undefined && views.length < limit) {
-    const size = Math.min(PAGE_LIMIT_MAX, limit - views.length);
+  while (after !== undefined && infos.length < limit) {
+    const size = Math.min(PAGE_LIMIT_MAX, limit - infos.length);
     const query: ListMandates = { after, status, limit: size };
     const page = await ask(decisions).mandates(query);
-    views.push(...page.items);
+    infos.push(...page.items);
     after = page.last;
   }
-  const items = views.map((view) => readAs(mandate, bodyOf(mandate)(view)));
+  const items = infos.map((info) => readAs(mandate, bodyOf(mandate)(info)));
   return { items, more: after !== undefined };
 }
 

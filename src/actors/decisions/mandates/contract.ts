@@ -1,11 +1,11 @@
 import type { Party } from '#audit/format/event.js';
 import type { KeyPage } from '#http/routes/paging.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { mandate, mandateSigner, registeredMandate } from './schemas.js';
 
-export type MandateView = View<typeof mandate>;
+export type MandateInfo = Info<typeof mandate>;
 
 /** What a verified signature covers, with canonical names. */
 export interface MandateTerms {
@@ -47,19 +47,19 @@ export interface ListMandates extends KeyPage {
 
 /** In the order of the IDs. It may be short and still have a next page. */
 export interface MandatePage {
-  readonly items: readonly MandateView[];
+  readonly items: readonly MandateInfo[];
   readonly last?: string;
 }
 
 export const mandateCalls = {
-  mandate: read<string, MandateView>(),
+  mandate: read<string, MandateInfo>(),
   mandates: read<ListMandates, MandatePage>(),
   /** Maps a public key to its user and the audience, which a client needs to sign a mandate. */
-  mandateSigner: read<string, View<typeof mandateSigner>>(),
+  mandateSigner: read<string, Info<typeof mandateSigner>>(),
   /** Verifies a JWS outside of any commit. */
   verifyMandate: read<string, MandateTerms>(),
   /** Registering the same terms again changes nothing. */
-  registerMandate: write<RegisterMandate, View<typeof registeredMandate>>(),
+  registerMandate: write<RegisterMandate, Info<typeof registeredMandate>>(),
   /** Revoking again changes nothing. */
-  revokeMandate: write<RevokeMandate, MandateView>({ operator: true, usesReserve: true }),
+  revokeMandate: write<RevokeMandate, MandateInfo>({ operator: true, usesReserve: true }),
 };

@@ -1,12 +1,12 @@
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { PolicyRequest } from '#policy/request/request.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { userIn } from '../../directory/views/state.js';
-import type { MandateCaller, MandateView, RegisterMandate, RevokeMandate } from './contract.js';
+import type { MandateCaller, MandateInfo, RegisterMandate, RevokeMandate } from './contract.js';
 import { mandateProblems } from './problems.js';
 import type { registeredMandate } from './schemas.js';
 import {
@@ -14,9 +14,9 @@ import {
   MANDATE_KEPT_MS,
   type Mandate,
   mandateBody,
+  mandateInfo,
   mandateKey,
   mandateOf,
-  mandateView,
   type Standing,
   statusOf,
   warningsOf,
@@ -52,7 +52,7 @@ export class MandatesDraft {
     private readonly unit: OpenUnitOfWork,
   ) {}
 
-  register(input: RegisterMandate): View<typeof registeredMandate> {
+  register(input: RegisterMandate): Info<typeof registeredMandate> {
     const { terms, by } = input;
     const { id, signer, agent, budget } = terms;
     const { state, nowMs } = this.at;
@@ -86,12 +86,12 @@ export class MandatesDraft {
     return { id, ref, ...(warnings.length > 0 && { warnings }) };
   }
 
-  revoke(input: RevokeMandate): MandateView {
+  revoke(input: RevokeMandate): MandateInfo {
     const { id, reason, by } = input;
     const mandate = this.find(id);
     if (mandate === undefined) throw problemError(mandateProblems.mandate_unknown);
     this.requireOwn(input, mandate.signer);
-    if (mandate.revoked !== undefined) return mandateView(mandate, this.at);
+    if (mandate.revoked !== undefined) return mandateInfo(mandate, this.at);
     const { evidence } = this.unit;
     const data = { mandate: id, signer: mandate.signer, reason };
     const ref = evidence.record({ kind: 'mandate.revoked', by, data });
@@ -102,7 +102,7 @@ export class MandatesDraft {
       ref,
     };
     this.changed.set(id, { ...mandate, revoked });
-    return mandateView({ ...mandate, revoked }, this.at);
+    return mandateInfo({ ...mandate, revoked }, this.at);
   }
 
   /**

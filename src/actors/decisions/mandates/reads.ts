@@ -5,9 +5,9 @@ import { problemError } from '#runtime/problem.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type { Store } from '#storage/store.js';
 import type { FindMandates } from '../hooks/contract.js';
-import type { ListMandates, MandatePage, MandateView } from './contract.js';
+import type { ListMandates, MandateInfo, MandatePage } from './contract.js';
 import { mandateProblems } from './problems.js';
-import { MANDATE_KIND, mandateKey, mandateOf, mandateView, type Standing } from './state.js';
+import { MANDATE_KIND, mandateInfo, mandateKey, mandateOf, type Standing } from './state.js';
 
 const DOCUMENTS_PER_READ = 500;
 /** Bounds the work for one page of a filtered list. */
@@ -15,10 +15,10 @@ const DOCUMENTS_SCANNED_MAX = 5_000;
 /** Limits the result of `findMandates`, because the decision locks every mandate found. */
 const FOUND_MAX = 16;
 
-export async function readMandate(store: Store, id: string, at: Standing): Promise<MandateView> {
+export async function readMandate(store: Store, id: string, at: Standing): Promise<MandateInfo> {
   const [document] = await store.documents([mandateKey(id)]);
   if (document === undefined) throw problemError(mandateProblems.mandate_unknown);
-  return mandateView(mandateOf(document.body), at);
+  return mandateInfo(mandateOf(document.body), at);
 }
 
 export async function listMandates(
@@ -26,16 +26,16 @@ export async function listMandates(
   { after, limit, status }: ListMandates,
   at: Standing,
 ): Promise<MandatePage> {
-  const items: MandateView[] = [];
+  const items: MandateInfo[] = [];
   const size = status === undefined ? limit + 1 : DOCUMENTS_PER_READ;
   let last = after;
   for (let scanned = 0; scanned < DOCUMENTS_SCANNED_MAX; scanned += size) {
     const documents = await store.listDocuments(MANDATE_KIND, last, size);
     for (const { id, body } of documents) {
-      const view = mandateView(mandateOf(body), at);
-      const matches = status === undefined || (view.status === 'active') === (status === 'active');
+      const info = mandateInfo(mandateOf(body), at);
+      const matches = status === undefined || (info.status === 'active') === (status === 'active');
       if (matches && items.length === limit) return { items, last };
-      if (matches) items.push(view);
+      if (matches) items.push(info);
       last = id;
     }
     if (documents.length < size) return { items };

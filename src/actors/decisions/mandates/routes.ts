@@ -53,8 +53,8 @@ const registerMandate = defineRoute({
   handle: async (call, { ask }) => {
     const caller = callerOf(call);
     const terms = await ask(decisions).verifyMandate(call.body.jws.trim());
-    const view = await ask(decisions).registerMandate({ terms, ...caller });
-    return { status: 201, view, ref: view.ref };
+    const info = await ask(decisions).registerMandate({ terms, ...caller });
+    return { status: 201, info, ref: info.ref };
   },
 });
 
@@ -79,7 +79,7 @@ const listMandates = defineRoute({
   handle: async ({ query }, { ask }) => {
     const { limit, after = '' } = pages.parse(query);
     const { items, last } = await ask(decisions).mandates({ limit, after, status: query.status });
-    return { status: 200, view: { items, next: pages.nextOf(last) } };
+    return { status: 200, info: { items, next: pages.nextOf(last) } };
   },
 });
 
@@ -94,7 +94,7 @@ const getMandate = defineRoute({
   problems: [mandateProblems.mandate_unknown],
   handle: async ({ path }, { ask }) => ({
     status: 200,
-    view: await ask(decisions).mandate(path.id),
+    info: await ask(decisions).mandate(path.id),
   }),
 });
 
@@ -113,7 +113,7 @@ const revokeMandate = defineRoute({
   problems: [mandateProblems.mandate_unknown, mandateProblems.mandate_not_own],
   handle: async (call, { ask }) => {
     const input = { ...call.path, ...call.body, ...callerOf(call) };
-    return { status: 200, view: await ask(decisions).revokeMandate(input) };
+    return { status: 200, info: await ask(decisions).revokeMandate(input) };
   },
 });
 
@@ -128,7 +128,7 @@ const getSigner = defineRoute({
   problems: [mandateProblems.mandate_signer_unknown],
   handle: async ({ path }, { ask }) => ({
     status: 200,
-    view: await ask(decisions).mandateSigner(path.key),
+    info: await ask(decisions).mandateSigner(path.key),
   }),
 });
 

@@ -9,7 +9,7 @@ import { isDeprovisioned } from '../../directory/user-block.js';
 import { rolesFile, rolesOf } from '../../sessions/settings.js';
 import { killedParty } from '../kill-history.js';
 import type { DecisionsState } from '../state.js';
-import type { MandateTerms, MandateView } from './contract.js';
+import type { MandateInfo, MandateTerms } from './contract.js';
 import { mandatesFile } from './settings.js';
 
 export const MANDATE_KIND = 'mandate';
@@ -23,7 +23,7 @@ export interface Mandate extends MandateTerms {
   readonly generation: number;
   readonly used: number;
   readonly spent: number;
-  readonly revoked?: NonNullable<MandateView['revoked']>;
+  readonly revoked?: NonNullable<MandateInfo['revoked']>;
 }
 
 export interface Standing {
@@ -32,7 +32,7 @@ export interface Standing {
   readonly nowMs: number;
 }
 
-type Status = MandateView['status'];
+type Status = MandateInfo['status'];
 
 export function mandateKey(id: string): DocumentKey {
   return { kind: MANDATE_KIND, id };
@@ -107,7 +107,7 @@ export function warningsOf(mandate: Mandate, at: Standing): string[] {
   ].filter((warning) => warning !== false);
 }
 
-export function mandateView(mandate: Mandate, at: Standing): MandateView {
+export function mandateInfo(mandate: Mandate, at: Standing): MandateInfo {
   const { id, signer, agent, user, actions, resources, uses, budget, revoked } = mandate;
   return {
     id,

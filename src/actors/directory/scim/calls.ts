@@ -3,7 +3,7 @@ import type { Condition } from './http/filters.js';
 import type { GroupChange, NewGroup } from './http/parse-group.js';
 import type { NewPerson, PersonChange } from './http/parse-user.js';
 
-export interface EntryView {
+export interface EntryInfo {
   readonly id: string;
   readonly writtenName: string;
   readonly externalId: string | null;
@@ -16,7 +16,7 @@ export interface NamedEntry {
   readonly name: string;
 }
 
-export interface PersonView extends EntryView {
+export interface PersonInfo extends EntryInfo {
   /** The effective status: false also if an administrator deprovisioned the user. */
   readonly active: boolean;
   /** JSON; see `attributes.ts`. */
@@ -26,7 +26,7 @@ export interface PersonView extends EntryView {
   readonly hasOtherNames?: true;
 }
 
-export interface GroupView extends EntryView {
+export interface GroupInfo extends EntryInfo {
   /** Absent unless requested. */
   readonly members?: readonly NamedEntry[];
 }
@@ -48,10 +48,10 @@ export interface GetGroup {
   readonly withMembers: boolean;
 }
 
-export interface Found<View> {
+export interface Found<Info> {
   /** The number of matches across all pages. */
   readonly total: number;
-  readonly items: readonly View[];
+  readonly items: readonly Info[];
 }
 
 /** `by` is the SCIM client. */

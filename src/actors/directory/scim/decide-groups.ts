@@ -3,10 +3,10 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import type { CombinedDraft } from '../combined-draft.js';
 import { formerNames } from '../views/user-groups.js';
-import type { ChangeGroup, CreateGroup, DeleteEntry, GroupView } from './calls.js';
+import type { ChangeGroup, CreateGroup, DeleteEntry, GroupInfo } from './calls.js';
 import type { GroupChange, MembersEdit } from './http/parse-group.js';
 import { valueInvalid } from './http/values.js';
-import { viewOfGroup } from './info.js';
+import { infoOfGroup } from './info.js';
 import { scimProblems } from './problems.js';
 import type { KnownGroup, KnownPerson } from './records.js';
 
@@ -17,7 +17,7 @@ const USERS_PER_EVENT = 100;
 export function createGroup(
   draft: CombinedDraft,
   { id, group, withMembers, by }: CreateGroup,
-): GroupView {
+): GroupInfo {
   const { scim, unit } = draft;
   const name = canonicalUser(group.displayName);
   if (scim.groups.named(name) !== undefined) throw problemError(scimProblems.group_name_taken);
@@ -37,14 +37,14 @@ export function createGroup(
   scim.groups.put(stored);
   scim.append('group', stored);
   changeMembers(draft, stored, edits, by);
-  return viewOfGroup(scim, stored, withMembers);
+  return infoOfGroup(scim, stored, withMembers);
 }
 
 /** Applies the whole change or none of it. */
 export function changeGroup(
   draft: CombinedDraft,
   { id, change, withMembers, by }: ChangeGroup,
-): GroupView {
+): GroupInfo {
   const { scim, unit } = draft;
   const before = requireGroup(scim.groups.get(id));
   const { displayName: writtenName = before.writtenName, externalId = before.externalId } = change;
@@ -61,11 +61,11 @@ export function changeGroup(
   retireNames(draft, before, after);
   const hasOtherMembers = changeMembers(draft, after, edits, by);
   if (!hasOtherMembers && writtenName === before.writtenName && externalId === before.externalId) {
-    return viewOfGroup(scim, before, withMembers);
+    return infoOfGroup(scim, before, withMembers);
   }
   scim.groups.put(after);
   scim.append('group', after);
-  return viewOfGroup(scim, after, withMembers);
+  return infoOfGroup(scim, after, withMembers);
 }
 
 /** Also ends the memberships that came from the group claims of earlier sign-ins. */

@@ -4,11 +4,11 @@ import { problemError } from '#runtime/problem.js';
 import type { CombinedDraft } from '../combined-draft.js';
 import { isByAdministrator } from '../draft.js';
 import { deprovisionAll } from '../linked-users.js';
-import type { ChangePerson, CreatePerson, DeleteEntry, PersonView } from './calls.js';
+import type { ChangePerson, CreatePerson, DeleteEntry, PersonInfo } from './calls.js';
 import { edited } from './edits.js';
 import { valueInvalid } from './http/values.js';
 import { bindPerson, type Claim, mayBeNewUser, seedPerson } from './identity-binding.js';
-import { viewOfPerson } from './info.js';
+import { infoOfPerson } from './info.js';
 import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
 
@@ -19,7 +19,7 @@ const ATTRIBUTES_LENGTH_MAX = 32 * 1024;
  * A user whom the SCIM client deactivated is reactivated under their old ID, as happens when Okta
  * reassigns a user.
  */
-export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonView {
+export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonInfo {
   const { scim, users, unit } = draft;
   const name = canonicalUser(person.userName);
   const known = scim.people.named(name);
@@ -52,7 +52,7 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
 }
 
 /** Atomic. A new `userName` is a different Halos user, so the old name is deprovisioned. */
-export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePerson): PersonView {
+export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePerson): PersonInfo {
   const { scim, unit } = draft;
   const before = requirePerson(scim.people.get(id));
   const writtenName = change.userName ?? before.writtenName;
@@ -70,7 +70,7 @@ export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePer
 }
 
 /** Binds the name, or throws `user_name_taken`. Returns overrides for the response's fields. */
-function bind(draft: CombinedDraft, claim: Claim): Partial<PersonView> {
+function bind(draft: CombinedDraft, claim: Claim): Partial<PersonInfo> {
   seedPerson(draft, claim.before);
   const isNewcomer = mayBeNewUser(draft, claim);
   bindPerson(draft, claim);
@@ -125,7 +125,7 @@ function put(
   person: KnownPerson,
   active: boolean | undefined,
   by: Party,
-): PersonView {
+): PersonInfo {
   const { scim, users, unit } = draft;
   let { removedAtMs } = person;
   if (active === true) {
@@ -140,7 +140,7 @@ function put(
   const stored = withChangeTime(scim.people.get(person.id), { ...person, removedAtMs });
   scim.people.put(stored);
   scim.append('person', stored);
-  return viewOfPerson(scim.state, stored, users.get(stored.name).active);
+  return infoOfPerson(scim.state, stored, users.get(stored.name).active);
 }
 
 /** A request that changes nothing keeps `meta.lastModified` (RFC 7644 §3.5.2.1). */

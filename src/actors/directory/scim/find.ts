@@ -4,10 +4,10 @@ import { fromJson } from '#runtime/json.js';
 import type { DirectoryView } from '../combined-draft.js';
 import { userIn } from '../views/state.js';
 import { attributeOf, PERSON_ATTRIBUTES } from './attributes.js';
-import type { FindEntries, FindGroups, Found, GroupView, PersonView } from './calls.js';
+import type { FindEntries, FindGroups, Found, GroupInfo, PersonInfo } from './calls.js';
 import { isSame } from './edits.js';
 import { type Condition, filterInvalid } from './http/filters.js';
-import { viewOfGroup, viewOfPerson } from './info.js';
+import { infoOfGroup, infoOfPerson } from './info.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { Resources } from './resources.js';
 
@@ -99,10 +99,10 @@ function byMember({ scim }: DirectoryView, condition: Condition): Matcher<KnownG
 }
 
 /** The users that meet all conditions, in creation order. */
-export function findPeople(view: DirectoryView, query: FindEntries): Found<PersonView> {
-  const { scim } = view;
-  const isActive = ({ name }: KnownPerson): boolean => userIn(view.users, name).active;
-  const emails = (condition: Condition) => byEmail(view, condition);
+export function findPeople(info: DirectoryView, query: FindEntries): Found<PersonInfo> {
+  const { scim } = info;
+  const isActive = ({ name }: KnownPerson): boolean => userIn(info.users, name).active;
+  const emails = (condition: Condition) => byEmail(info, condition);
   const searches: Searches<KnownPerson> = {
     ...resourceSearches(scim.people, 'username'),
     emails,
@@ -118,25 +118,25 @@ export function findPeople(view: DirectoryView, query: FindEntries): Found<Perso
     },
   };
   const { total, page } = pageOf(scim.people, searches, query);
-  return { total, items: page.map((one) => viewOfPerson(scim, one, isActive(one))) };
+  return { total, items: page.map((one) => infoOfPerson(scim, one, isActive(one))) };
 }
 
 /** Like `findPeople`. The page ends early once its groups exceed `MEMBERS_OF_PAGE_MAX` members. */
-export function findGroups(view: DirectoryView, query: FindGroups): Found<GroupView> {
-  const { scim } = view;
-  const members = (condition: Condition) => byMember(view, condition);
+export function findGroups(info: DirectoryView, query: FindGroups): Found<GroupInfo> {
+  const { scim } = info;
+  const members = (condition: Condition) => byMember(info, condition);
   const searches = {
     ...resourceSearches(scim.groups, 'displayname'),
     members,
     'members.value': members,
   };
   const { total, page } = pageOf(scim.groups, searches, query);
-  const items: GroupView[] = [];
+  const items: GroupInfo[] = [];
   let listed = 0;
   for (const group of page) {
     listed += query.withMembers ? scim.memberships.peopleIn(group.ordinal).size : 0;
     if (items.length > 0 && listed > MEMBERS_OF_PAGE_MAX) break;
-    items.push(viewOfGroup(scim, group, query.withMembers));
+    items.push(infoOfGroup(scim, group, query.withMembers));
   }
   return { total, items };
 }

@@ -1,17 +1,17 @@
-import type { EntryView, GroupView, NamedEntry, PersonView } from './calls.js';
+import type { EntryInfo, GroupInfo, NamedEntry, PersonInfo } from './calls.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { ScimState } from './state.js';
 
-function entry({ id, writtenName, externalId, createdAtMs, changedAtMs }: Resource): EntryView {
+function entry({ id, writtenName, externalId, createdAtMs, changedAtMs }: Resource): EntryInfo {
   return { id, writtenName, externalId, createdAtMs, changedAtMs };
 }
 
 /** Groups come from the committed state, as if concurrent group changes happened afterward. */
-export function viewOfPerson(
+export function infoOfPerson(
   { groups, memberships }: ScimState,
   person: KnownPerson,
   active: boolean,
-): PersonView {
+): PersonInfo {
   const all = [...memberships.groupsOf(person.ordinal)].flatMap((group) => groups.at(group) ?? []);
   const named = all.map(({ id, writtenName }) => ({ id, name: writtenName }));
   return { ...entry(person), active, attributes: person.attributes, groups: named };
@@ -24,7 +24,7 @@ interface Members {
 }
 
 /** With members, takes time proportional to their number. */
-export function viewOfGroup(from: Members, group: KnownGroup, withMembers: boolean): GroupView {
+export function infoOfGroup(from: Members, group: KnownGroup, withMembers: boolean): GroupInfo {
   if (!withMembers) return entry(group);
   const members: NamedEntry[] = [];
   for (const ordinal of from.memberships.peopleIn(group.ordinal)) {

@@ -2,7 +2,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
-import type { EntryView, Found, GroupView, PersonView } from './calls.js';
+import type { EntryInfo, Found, GroupInfo, PersonInfo } from './calls.js';
 
 export interface AttributeSelection {
   /** Lowercase names. Undefined selects all. */
@@ -18,7 +18,7 @@ type ScimDocument = Readonly<Record<string, unknown>>;
 function serializeResource(
   base: Base,
   kind: 'User' | 'Group',
-  { id, externalId, createdAtMs, changedAtMs }: EntryView,
+  { id, externalId, createdAtMs, changedAtMs }: EntryInfo,
   schemas: readonly string[],
   own: ScimDocument,
 ): ScimDocument {
@@ -40,7 +40,7 @@ export function locationOf(base: Base, kind: 'User' | 'Group', id: string): stri
   return `${base}/${kind}s/${id}`;
 }
 
-export function serializeUser(base: Base, person: PersonView): ScimDocument {
+export function serializeUser(base: Base, person: PersonInfo): ScimDocument {
   const kept = fromJson(person.attributes) as StoredAttributes;
   const extensions = Object.hasOwn(kept, ENTERPRISE_USER) ? [ENTERPRISE_USER] : [];
   return serializeResource(base, 'User', person, [CORE_USER, ...extensions], {
@@ -56,7 +56,7 @@ export function serializeUser(base: Base, person: PersonView): ScimDocument {
   });
 }
 
-export function serializeGroup(base: Base, group: GroupView): ScimDocument {
+export function serializeGroup(base: Base, group: GroupInfo): ScimDocument {
   const { writtenName, members } = group;
   return serializeResource(base, 'Group', group, [CORE_GROUP], {
     displayName: writtenName,
@@ -86,10 +86,10 @@ export function selectAttributes(
   return Object.fromEntries(Object.entries(resource).filter(([name]) => isWanted(name)));
 }
 
-export function serializePage<View>(
-  { total, items }: Found<View>,
+export function serializePage<Info>(
+  { total, items }: Found<Info>,
   skipped: number,
-  show: (view: View) => ScimDocument,
+  show: (info: Info) => ScimDocument,
 ): ScimDocument {
   return {
     schemas: ['urn:ietf:params:scim:api:messages:2.0:ListResponse'],

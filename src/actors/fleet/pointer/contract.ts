@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
 import type { pointerStatus } from './schemas.js';
@@ -37,7 +37,7 @@ export interface Fetched extends UnderTerm, Trust {
   readonly outcome: SignedPointer | FetchFailure;
 }
 
-export type PointerStatus = View<typeof pointerStatus>;
+export type PointerStatus = Info<typeof pointerStatus>;
 
 /** The writes store nothing unless something changed. */
 export const POINTER_CALLS = {

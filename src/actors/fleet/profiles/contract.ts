@@ -1,14 +1,14 @@
 /** The fleet actor's calls for profiles. Callers pass in the state of the profiles' release. */
 
 import type { ProfileOffer } from '#coding-agents/profiles/delivery.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { read } from '#runtime/actors/contract.js';
 import type { Staging } from '../../releases/contract.js';
 import type { fleetProfiles, profileDevice, userProfiles } from './schemas.js';
 
-export type FleetProfiles = View<typeof fleetProfiles>;
-export type ProfileDevice = View<typeof profileDevice>;
-export type UserProfiles = View<typeof userProfiles>;
+export type FleetProfiles = Info<typeof fleetProfiles>;
+export type ProfileDevice = Info<typeof profileDevice>;
+export type UserProfiles = Info<typeof userProfiles>;
 
 export interface Staged {
   /** Null if `profiles.yaml` names no release, or the leader has not stored it yet. */

@@ -29,11 +29,12 @@ export function profileReads(
     return { state, nowMs, profiles, teams, settings: settings.of(postureFile) };
   };
   return {
-    profileOffer: (state, input, view) => offerFor(at(state, view.storeTimeMs), input),
-    userProfiles: (state, input, view) =>
-      profilesOfUser(at(state, view.storeTimeMs, input.version), clock, input),
-    fleetProfiles: (state, input, view) =>
-      summarizeProfiles(at(state, view.storeTimeMs, input.version), clock, input),
-    trialReports: (state, input, view) => trialReports(at(state, view.storeTimeMs), clock, input),
+    profileOffer: (state, input, context) => offerFor(at(state, context.storeTimeMs), input),
+    userProfiles: (state, input, context) =>
+      profilesOfUser(at(state, context.storeTimeMs, input.version), clock, input),
+    fleetProfiles: (state, input, context) =>
+      summarizeProfiles(at(state, context.storeTimeMs, input.version), clock, input),
+    trialReports: (state, input, context) =>
+      trialReports(at(state, context.storeTimeMs), clock, input),
   };
 }

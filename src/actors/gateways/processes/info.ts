@@ -1,12 +1,12 @@
-import type { ProcessView } from '../contract.js';
+import type { ProcessInfo } from '../contract.js';
 import { awaitedUntilMs, isConnected, type Roster } from './roster.js';
 
 /** `live`: the replicas that have connections of this gateway now. */
-export function processViews(
+export function processInfos(
   roster: Roster,
   epoch: string,
   live: readonly string[],
-): ProcessView[] {
+): ProcessInfo[] {
   return [...roster.processes.values()]
     .filter((one) => !one.isOnOlderReplica)
     .sort((one, other) => (one.id < other.id ? -1 : 1))

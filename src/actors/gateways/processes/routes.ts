@@ -70,7 +70,7 @@ const forgetProcess = defineRoute({
     if (items[0]?.processes?.some(({ id, connected }) => id === path.process && connected)) {
       throw problemError(gatewayProblems.process_connected);
     }
-    return { status: 200, view: await ask(gateways).forgetProcess({ ...path, ...asAdmin(call) }) };
+    return { status: 200, info: await ask(gateways).forgetProcess({ ...path, ...asAdmin(call) }) };
   },
 });
 

@@ -94,7 +94,7 @@ export class KillListFeed {
   private requestList(): Promise<void> {
     this.listing ??= this.kills
       .list()
-      .then((view) => this.handleOutcome(this.mirror.replace(view)))
+      .then((info) => this.handleOutcome(this.mirror.replace(info)))
       .finally(() => {
         this.listing = undefined;
       });

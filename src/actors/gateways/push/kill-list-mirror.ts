@@ -8,7 +8,7 @@ import type {
   KillEntry,
   KillListBroadcast,
   KillListChange,
-  KillListView,
+  KillListInfo,
   KillTarget,
 } from '../../kill-list/contract.js';
 
@@ -94,19 +94,19 @@ export class KillListMirror {
     return 'changed';
   }
 
-  replace(view: KillListView): MirrorOutcome {
+  replace(info: KillListInfo): MirrorOutcome {
     const { known } = this;
-    const entries = new Map(view.entries.map((entry) => [targetKey(entry), entry]));
-    if (known === undefined || known.epoch !== view.epoch) {
+    const entries = new Map(info.entries.map((entry) => [targetKey(entry), entry]));
+    if (known === undefined || known.epoch !== info.epoch) {
       this.entries = entries;
       this.steps = [];
-      this.known = { epoch: view.epoch, version: view.version, asOfMs: view.asOfMs };
+      this.known = { epoch: info.epoch, version: info.version, asOfMs: info.asOfMs };
       return known === undefined ? 'changed' : 'other-epoch';
     }
-    if (view.version < known.version) return 'old';
+    if (info.version < known.version) return 'old';
     const before = known.version;
-    this.advance(view.version, view.asOfMs);
-    if (view.version === before) return 'confirmed';
+    this.advance(info.version, info.asOfMs);
+    if (info.version === before) return 'confirmed';
     this.applyDiff(before, entries);
     this.trim();
     return 'changed';

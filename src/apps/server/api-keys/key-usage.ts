@@ -6,7 +6,7 @@ import { type listedApiKey, USAGE_DAYS } from '#actors/api-keys/schemas.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { calls } from '#actors/calls/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import { HOUR_MS } from '#runtime/time/units.js';
@@ -21,7 +21,7 @@ const knownUse = new RecentMap<string, { isUsed: boolean; untilMs: number }>(CAC
 export async function withUsage(
   ask: Ask,
   keys: readonly KnownKey[],
-): Promise<View<typeof listedApiKey>[]> {
+): Promise<Info<typeof listedApiKey>[]> {
   const ids = keys.map(({ id }) => id);
   const [usage, defined] = await Promise.all([
     ask(calls).keyUsage({ ids, days: USAGE_DAYS, findsEarlierUse: true }),

@@ -73,7 +73,7 @@ const previewEdit = defineRoute({
     const plan = await planOf(body.change, context.ask);
     const { file, summary, before: digest } = plan.checked;
     const consequences = await consequencesOf(plan, context);
-    const answer = { status: 200, view: { file, summary, digest, consequences, ...plan } } as const;
+    const answer = { status: 200, info: { file, summary, digest, consequences, ...plan } } as const;
     // The checks can take longer than an authentication stays fresh.
     return { whenLate: { recheck: async () => answer, undo: () => undefined }, ...answer };
   },
@@ -116,7 +116,7 @@ const applyEdit = defineRoute({
       });
     }
     const edit = await ask(edits).complete(id);
-    if (edit.state !== 'abandoned') return { status: 200, view: edit };
+    if (edit.state !== 'abandoned') return { status: 200, info: edit };
     throw problemError(editProblems.policy_edit_rejected, `Nothing was changed: ${edit.detail}.`);
   },
 });
@@ -142,7 +142,7 @@ const listEdits = defineRoute({
   answers: [
     { status: 200, description: 'Newest first.', body: fields({ items: array(policyEdit) }) },
   ],
-  handle: async (_call, { ask }) => ({ status: 200, view: { items: await ask(edits).list() } }),
+  handle: async (_call, { ask }) => ({ status: 200, info: { items: await ask(edits).list() } }),
 });
 
 const listRoles = defineRoute({
@@ -160,7 +160,7 @@ const listRoles = defineRoute({
       [...holders[kind]].flatMap(([name, roles]) => roles.map((role) => ({ role, kind, name }))),
     );
     const items = all.sort((one, other) => ROLES.indexOf(other.role) - ROLES.indexOf(one.role));
-    return { status: 200, view: { items } };
+    return { status: 200, info: { items } };
   },
 });
 

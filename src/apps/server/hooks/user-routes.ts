@@ -26,7 +26,7 @@ const getConfirmation = defineRoute({
     const own = { ref: call.path.ref, user: asAdmin(call).by.id };
     const found = await ask(decisions).confirmation(own);
     const summary = (await summariesOf(ask, [own.ref])).get(own.ref);
-    return { status: 200, view: { summary, ...found } };
+    return { status: 200, info: { summary, ...found } };
   },
 });
 
@@ -45,7 +45,7 @@ const confirmCall = defineRoute({
     const found = await ask(decisions).confirmation({ ref, user: caller.by.id });
     const recorded = await ask(decisions).confirm({ ref, call: found.call, ...caller });
     const status: Confirmation['status'] = found.status === 'used' ? 'used' : 'confirmed';
-    return { status: 200, view: { ...found, status }, ...(recorded && { ref: recorded }) };
+    return { status: 200, info: { ...found, status }, ...(recorded && { ref: recorded }) };
   },
 });
 

@@ -23,7 +23,7 @@ const listNames = defineRoute({
       body: observedNames,
     },
   ],
-  handle: async (_, { ask }) => ({ status: 200, view: (await knownNames(ask)).observed }),
+  handle: async (_, { ask }) => ({ status: 200, info: (await knownNames(ask)).observed }),
 });
 
 const checkName = defineRoute({
@@ -45,7 +45,7 @@ const checkName = defineRoute({
     const result = await checkTarget(ask, names, path);
     const own = result.status === 'unknown' ? [unknownNameText(path, result.suggestion)] : [];
     const ofGroups = path.kind === 'team' ? await groupWarnings(ask, names, path.name) : [];
-    return { status: 200, view: { ...result, warnings: [...own, ...ofGroups] } };
+    return { status: 200, info: { ...result, warnings: [...own, ...ofGroups] } };
   },
 });
 
@@ -72,11 +72,11 @@ const listUnmatchedKills = defineRoute({
   handle: async ({ query: { kind, id } }, context) => {
     const { ask, settings } = context;
     // Without its policy, a replica would report every team.
-    if (settings.isAwaited) return { status: 200, view: { items: [], more: false } };
+    if (settings.isAwaited) return { status: 200, info: { items: [], more: false } };
     const only = kind === undefined || id === undefined ? undefined : { kind, id };
     const found = await findUnmatchedKills(context, await knownNames(ask), UNMATCHED_MAX + 1, only);
-    const view = { items: found.slice(0, UNMATCHED_MAX), more: found.length > UNMATCHED_MAX };
-    return { status: 200, view };
+    const info = { items: found.slice(0, UNMATCHED_MAX), more: found.length > UNMATCHED_MAX };
+    return { status: 200, info };
   },
 });
 

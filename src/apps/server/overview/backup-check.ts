@@ -1,5 +1,5 @@
 /** The overview's check of the daily backup. */
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import {
   BACKUP_STATUS_FILE,
@@ -17,7 +17,7 @@ declare module '#http/routes/route.js' {
   }
 }
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 /** The timeout of halos-backup.service. */
 const RUN_MAX_MS = 4 * HOUR_MS;

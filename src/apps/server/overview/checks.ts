@@ -13,7 +13,7 @@ import type { ReplicaStatus } from '#actors/leader/contract.js';
 import { releases } from '#actors/releases/contract.js';
 import { requests } from '#actors/requests/contract.js';
 import { deliveriesOf } from '#delivery/outbox/status.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Role } from '#identity/roles.js';
 import { verificationProblems } from './audit-check.js';
 import { checkBackups } from './backup-check.js';
@@ -39,9 +39,9 @@ import type { overview, overviewProblem } from './schemas.js';
 import { checkTeamless } from './teamless-check.js';
 import { checkTrial } from './trial-check.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
-export type Findings = Partial<Omit<View<typeof overview>, 'asOfMs'>>;
+export type Findings = Partial<Omit<Info<typeof overview>, 'asOfMs'>>;
 
 /** Runs at most once a second on each HTTP thread, for all callers together. */
 export interface OverviewCheck {

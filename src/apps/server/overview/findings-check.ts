@@ -1,10 +1,10 @@
 /** The overview problem about secrets that have reached a model provider. */
 import { secretFindings } from '#actors/findings/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 const COUNTED_MAX = 50;
 

@@ -2,12 +2,12 @@
 import { fleet } from '#actors/fleet/contract.js';
 import type { FleetFacts } from '#actors/fleet/metrics.js';
 import type { PointerStatus } from '#actors/fleet/pointer/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 const RENEW = 'Sign a new pointer with `halo fleet sign-pointer`, and publish it.';
 

@@ -1,13 +1,13 @@
-import { type GatewayView, gateways, type ProcessView } from '#actors/gateways/contract.js';
+import { type GatewayInfo, gateways, type ProcessInfo } from '#actors/gateways/contract.js';
 import type { Ask } from '#runtime/actors/contract.js';
 
 /** A gateway lags if it is connected and has not acknowledged the current kill list. */
-export interface GatewayState extends GatewayView {
+export interface GatewayState extends GatewayInfo {
   readonly state: 'connected' | 'lagging' | 'disconnected';
   /** Kill list changes that it has not acknowledged. */
   readonly behind: number;
   /** Its processes that have not acknowledged the current kill list. */
-  readonly awaited: readonly ProcessView[];
+  readonly awaited: readonly ProcessInfo[];
 }
 
 /** All gateways; their number is bounded when they are created. */

@@ -1,10 +1,10 @@
 /** The overview's problem about devices whose `halod` is older than the server. */
 import { fleet } from '#actors/fleet/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 export async function checkHalodVersions({
   ask,

@@ -1,10 +1,10 @@
 /** Overview problems about devices whose coding agents run without their hook. */
 import { decisions } from '#actors/decisions/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 /** Devices reported individually. One summary problem covers the rest. */
 const NAMED_MAX = 10;

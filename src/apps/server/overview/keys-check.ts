@@ -2,7 +2,7 @@
 
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { BUDGET_EXAMPLE, findKeyBudget } from '#actors/api-keys/key-limit.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { keyLabel } from '#identity/api-keys.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { MINUTE_MS } from '#runtime/time/units.js';
@@ -10,7 +10,7 @@ import { expiringKeys } from '../api-keys/key-usage.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 /** The others follow as these are resolved. */
 const NAMED_MAX = 10;

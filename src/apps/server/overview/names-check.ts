@@ -1,7 +1,7 @@
 /** Overview problems about names in kills, limits and the policy directory that match nothing. */
 
 import { budgets } from '#actors/budgets/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { type NameResult, nounOf } from '#policy/names/name-check.js';
 import { isNameKind, type Named } from '#policy/names/references.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -10,7 +10,7 @@ import { findUnmatchedKills, unknownNameDetail } from '../names/unmatched-kills.
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 /** Reported individually for each of kills, limits and files. One more problem covers the rest. */
 const NAMED_MAX = 10;

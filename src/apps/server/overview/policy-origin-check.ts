@@ -1,4 +1,4 @@
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { type PolicyOrigin, readOrigin } from '../policy/policy-origin.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
@@ -19,7 +19,7 @@ export async function checkPolicyOrigin({
   status,
   readiness,
   clock,
-}: OverviewContext): Promise<Partial<Pick<View<typeof overview>, 'problems' | 'policyCommit'>>> {
+}: OverviewContext): Promise<Partial<Pick<Info<typeof overview>, 'problems' | 'policyCommit'>>> {
   const origin = policyDir ? await readOrigin(policyDir) : undefined;
   if (origin === undefined) return {};
   const { branch, commit, digest, checkedAtMs } = origin;
@@ -31,7 +31,7 @@ export async function checkPolicyOrigin({
   };
 }
 
-function problemsOf(origin: PolicyOrigin, nowMs: number): View<typeof overviewProblem>[] {
+function problemsOf(origin: PolicyOrigin, nowMs: number): Info<typeof overviewProblem>[] {
   const { branch, commit, failure, checkedAtMs } = origin;
   const shared = { code: 'policy_sync_failing', severity: 'warning' } as const;
   const kept = `Commit ${commit.slice(0, COMMIT_SHOWN)} stays deployed.`;

@@ -1,6 +1,6 @@
 /** Reports replicas that have had no policy in common for five minutes. */
 import type { ReplicaStatus } from '#actors/leader/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { POLICY_SPREAD_MS } from '../policy/recent-policies.js';
 import { replicaName } from './replicas.js';
 import type { overviewProblem } from './schemas.js';
@@ -13,7 +13,7 @@ const DIGEST_SHOWN = 12;
  */
 export function policySpreadProblems(
   all: readonly ReplicaStatus[],
-): View<typeof overviewProblem>[] {
+): Info<typeof overviewProblem>[] {
   const sharing = ({ policy }: ReplicaStatus): number =>
     all.filter((other) => other.policy.digest === policy.digest).length;
   const describe = (replica: ReplicaStatus): string => {

@@ -1,11 +1,11 @@
 /** Overview problems for the providers that gateways report as failing. */
 
 import type { Catalog } from '#actors/catalog/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { onHosts } from './host-list.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 
 /** The most providers, and models of one provider, to name. */
 const NAMED_MAX = 5;

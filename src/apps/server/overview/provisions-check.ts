@@ -4,12 +4,12 @@ import { connectionsFile } from '#actors/connections/settings.js';
 import { decisions } from '#actors/decisions/contract.js';
 import type { Provisions, ReplicaStatus } from '#actors/leader/contract.js';
 import { isLoopback } from '#cli/options/option-values.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import { replicaName } from './replicas.js';
 import type { overviewProblem } from './schemas.js';
 
-type Problem = View<typeof overviewProblem>;
+type Problem = Info<typeof overviewProblem>;
 type Replica = ReplicaStatus & { readonly provisions: Provisions };
 
 /** The features that the policy uses. */

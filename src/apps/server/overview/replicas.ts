@@ -2,7 +2,7 @@
 import { leader, type ReplicaStatus, type Replicas } from '#actors/leader/contract.js';
 import { replicaList } from '#actors/leader/schemas.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
@@ -43,7 +43,7 @@ export function replicaName({ id, host }: Pick<ReplicaStatus, 'id' | 'host'>): s
 }
 
 /** At most one, which names the latest. */
-export function vanishedProblems({ vanished, nowMs }: Replicas): View<typeof overviewProblem>[] {
+export function vanishedProblems({ vanished, nowMs }: Replicas): Info<typeof overviewProblem>[] {
   const recent = vanished.filter(({ lastSeenAtMs }) => nowMs - lastSeenAtMs < VANISHED_REPORTED_MS);
   const [latest] = recent;
   if (latest === undefined) return [];
@@ -78,7 +78,7 @@ export const replicasRoute: Route = defineRoute({
     const { running, vanished } = await knownReplicas(context);
     return {
       status: 200,
-      view: { items: running, vanished: vanished.slice(0, VANISHED_LISTED_MAX) },
+      info: { items: running, vanished: vanished.slice(0, VANISHED_LISTED_MAX) },
     };
   },
 });

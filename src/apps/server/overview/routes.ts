@@ -84,7 +84,7 @@ const getOverview = defineRoute({
       mayActAs(rolesOf(caller), OVERVIEW_CHECKS[at]?.role ?? 'admin'),
     );
     const problems = visible.flatMap((found) => found.problems ?? []);
-    const view = {
+    const info = {
       asOfMs,
       problems: ['critical', 'warning'].flatMap((level) =>
         problems.filter(({ severity }) => severity === level),
@@ -95,7 +95,7 @@ const getOverview = defineRoute({
       policyCommit: visible.find((found) => found.policyCommit)?.policyCommit,
       spend: visible.flatMap((found) => found.spend ?? []),
     };
-    return { status: 200, view };
+    return { status: 200, info };
   },
 });
 

@@ -1,11 +1,11 @@
 import { decisions } from '#actors/decisions/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 export async function checkTrial({
   ask,
-}: OverviewContext): Promise<{ problems: View<typeof overviewProblem>[] }> {
+}: OverviewContext): Promise<{ problems: Info<typeof overviewProblem>[] }> {
   const trial = await ask(decisions).trial({ flush: false });
   const issue = trial?.issues.find(({ severity }) => severity === 'error');
   if (issue === undefined) return { problems: [] };

@@ -28,10 +28,10 @@ const getActivePolicy = defineRoute({
   caching: 'private-entity-tag',
   handle: async ({ caller }, context) => {
     const policy = await context.ask(decisions).activePolicy();
-    if (policy === null) return { status: 200, view: {} };
+    if (policy === null) return { status: 200, info: {} };
     const { digest, acceptedAtMs, hooks, rules } = policy;
     const directory = mayActAs(rolesOf(caller), 'auditor') && context.policyDir;
-    const view = {
+    const info = {
       digest,
       acceptedAtMs,
       rules: rules.length,
@@ -39,7 +39,7 @@ const getActivePolicy = defineRoute({
       directory: directory ? resolve(directory) : undefined,
       commit: (await checkPolicyOrigin(context)).policyCommit,
     };
-    return { status: 200, view };
+    return { status: 200, info };
   },
 });
 
@@ -82,7 +82,7 @@ const listPolicyRules = defineRoute({
       stopped: stopped.get(rule.id) ?? [],
     }));
     const total = stopped.get(ANY_RULE) ?? [];
-    return { status: 200, view: { digest: policy?.digest, sinceMs, items, total } };
+    return { status: 200, info: { digest: policy?.digest, sinceMs, items, total } };
   },
 });
 

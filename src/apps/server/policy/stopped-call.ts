@@ -2,7 +2,7 @@
 
 import { calls } from '#actors/calls/contract.js';
 import { summariesOf } from '#actors/calls/records/review.js';
-import type { RequestView } from '#actors/requests/contract.js';
+import type { RequestInfo } from '#actors/requests/contract.js';
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
 import type { RequestDetails, RequestReader } from '#actors/requests/routes.js';
 import { mayActAs } from '#identity/roles.js';
@@ -15,9 +15,9 @@ export const STOPPED_CALL: RequestDetails = { fields: stoppedCallField, add: wit
 /** As in Activity, only auditors see a command. Approvers and the requester see its rules. */
 async function withStoppedCall(
   ask: Ask,
-  request: RequestView,
+  request: RequestInfo,
   { roles, user }: RequestReader,
-): Promise<RequestView & { readonly stoppedCall?: CallSummary }> {
+): Promise<RequestInfo & { readonly stoppedCall?: CallSummary }> {
   const isAuditor = mayActAs(roles, 'auditor');
   const maySee = isAuditor || mayActAs(roles, 'approver') || user === request.user;
   if (request.kind !== EXCEPTION_KIND || !maySee) return request;

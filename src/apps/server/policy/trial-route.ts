@@ -6,7 +6,7 @@ import type { Example, Tally, TrialCounts } from '#actors/calls/rules/trial-coun
 import { decisions } from '#actors/decisions/contract.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute } from '#http/routes/route.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { fields, name } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -60,7 +60,7 @@ export const getPolicyTrial = defineRoute({
       const matched = Math.max(changed, counted);
       rules.push({ id, change: changeOf.get(id), matched, ...byDirection(own), examples });
     }
-    const view = {
+    const info = {
       files,
       valid: issues.every(({ severity }) => severity !== 'error'),
       issues: issues.slice(0, ISSUES_MAX),
@@ -71,12 +71,12 @@ export const getPolicyTrial = defineRoute({
       ...byDirection(all.filter(({ rule }) => rule === ANY_RULE)),
       rules,
     };
-    return { status: 200, view };
+    return { status: 200, info };
   },
 });
 
 /** Release 1.3 counts no kinds, and tries only hook calls. */
-function byKind(counts: TrialCounts | null): NonNullable<View<typeof policyTrial>['kinds']> {
+function byKind(counts: TrialCounts | null): NonNullable<Info<typeof policyTrial>['kinds']> {
   const { model = 0, tool = 0, egress = 0, other = 0 } = counts?.kinds ?? {};
   const hook = (counts?.calls ?? 0) - model - tool - egress - other;
   return { hook, model, tool, egress, other };
@@ -84,7 +84,7 @@ function byKind(counts: TrialCounts | null): NonNullable<View<typeof policyTrial
 
 function byDirection(
   tallies: readonly Tally[],
-): Pick<View<typeof policyTrial>, Tally['direction']> {
+): Pick<Info<typeof policyTrial>, Tally['direction']> {
   const affected = (direction: Tally['direction']) => {
     const tally = tallies.find((one) => one.direction === direction);
     return { calls: tally?.calls ?? 0, users: tally?.users.length ?? 0 };
@@ -96,7 +96,7 @@ function byDirection(
 async function withCommands(
   ask: Ask,
   examples: readonly Example[],
-): Promise<View<typeof trialExample>[]> {
+): Promise<Info<typeof trialExample>[]> {
   const shown = [];
   for (const example of examples) {
     const text = await commandOf(ask, example);

@@ -55,7 +55,7 @@ const search = defineRoute({
     );
     return {
       status: 200,
-      view: pages.pageOf(found.flat(), limit, ({ kind, place }) => `${kind} ${place}`),
+      info: pages.pageOf(found.flat(), limit, ({ kind, place }) => `${kind} ${place}`),
     };
   },
 });

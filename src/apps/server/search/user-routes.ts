@@ -69,7 +69,7 @@ const listUsers = defineRoute({
       if (!standing || !rights) throw new Error('an actor left out a user of the page');
       return { user, ...standing, ...rights, ...hidden };
     });
-    return { status: 200, view: { items, next } };
+    return { status: 200, info: { items, next } };
   },
 });
 

@@ -49,11 +49,11 @@ const getLedTeam = defineRoute({
   handle: async ({ path: { team }, caller }, { ask }) => {
     await requireLead(ask, caller, team);
     const ofTeams = (await ask(budgets).list()).filter(({ per }) => per === 'team');
-    const view = {
+    const info = {
       budgets: await Promise.all(ofTeams.map((budget) => usageOf(ask, budget, team))),
       requests: await ask(requests).pendingForLead({ lead: userOf(caller).user, teams: [team] }),
     };
-    return { status: 200, view };
+    return { status: 200, info };
   },
 });
 

@@ -7,7 +7,7 @@ import { listedDevices } from '#actors/devices/routes.js';
 import { device, devicePage, devicePages } from '#actors/devices/schemas.js';
 import { directoryProblems } from '#actors/directory/problems.js';
 import { requests } from '#actors/requests/contract.js';
-import { type SessionView, sessions } from '#actors/sessions/contract.js';
+import { type SessionInfo, sessions } from '#actors/sessions/contract.js';
 import { sessionProblems } from '#actors/sessions/problems.js';
 import {
   administrator,
@@ -17,7 +17,7 @@ import {
   type RouteCaller,
   type UserCaller,
 } from '#http/routes/route.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import { fields, name, opaque, time } from '#http/schema/schema.js';
 import type { Role } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -26,7 +26,7 @@ import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import { ownBudgets } from './own-budgets.js';
 import { me } from './schemas.js';
 
-type Me = View<typeof me>;
+type Me = Info<typeof me>;
 
 const TOKEN_TTL_SECONDS = 600;
 const TOKEN_LENGTH_MAX = 256;
@@ -43,7 +43,7 @@ export function userOf(caller: RouteCaller): UserCaller {
   return caller;
 }
 
-async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionView> {
+async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionInfo> {
   const session = await ask(sessions).get(caller.session);
   if (session === null) throw problemError(sessionProblems.session_over);
   return session;
@@ -89,7 +89,7 @@ const getMe = defineRoute({
   handle: async ({ caller }, { ask, status }) => {
     const { version, demo = false } = await status();
     const roles = [...rolesOf(caller)];
-    const view: Me = {
+    const info: Me = {
       kind: 'token',
       name: administrator(caller).id,
       roles,
@@ -103,7 +103,7 @@ const getMe = defineRoute({
       demo,
       version,
     };
-    return { status: 200, view };
+    return { status: 200, info };
   },
 });
 
@@ -136,7 +136,7 @@ const revokeOwnDevice = defineRoute({
   handle: async (call, { ask }) => {
     const { reason = 'Revoked by its user.' } = call.body;
     const own = { id: call.path.id, ofUser: userOf(call.caller).user };
-    return { status: 200, view: await ask(devices).revoke({ ...own, reason, ...asAdmin(call) }) };
+    return { status: 200, info: await ask(devices).revoke({ ...own, reason, ...asAdmin(call) }) };
   },
 });
 
@@ -169,7 +169,7 @@ const mintOwnToken = defineRoute({
     if (maxDevices === undefined) throw problemError(deviceProblems.self_enrollment_denied);
     if (!allowed) throw problemError(deviceProblems.device_limit_reached);
     const request = { user, maxDevices, ttlSeconds: TOKEN_TTL_SECONDS, ...asAdmin(call) };
-    return { status: 201, view: await ask(devices).mintToken(request) };
+    return { status: 201, info: await ask(devices).mintToken(request) };
   },
 });
 

@@ -6,9 +6,9 @@
 import { agents } from '#actors/agents/contract.js';
 import { rollingMs } from '#actors/budgets/periods.js';
 import { type Finding, secretFindings } from '#actors/findings/contract.js';
-import { type RequestView, requests } from '#actors/requests/contract.js';
+import { type RequestInfo, requests } from '#actors/requests/contract.js';
 import { OPEN_FINDINGS_MAX, providersText, USER_MESSAGE } from '#client/secret-findings.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
@@ -16,7 +16,7 @@ import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { type OwnBudget, ownBudgets, type Spender } from './own-budgets.js';
 import type { notice } from './schemas.js';
 
-export type Notice = View<typeof notice>;
+export type Notice = Info<typeof notice>;
 
 /** A last warning, after the one at the budget's `alertAt`. */
 const LAST_WARNING_AT = 0.95;
@@ -109,7 +109,7 @@ function titleOf({ budget: { name, per, subjects }, subject }: OwnBudget): strin
   return `The budget “${name}” of ${per === 'device' ? 'this device' : `the ${per} ${subject}`}`;
 }
 
-function decisionNotice(request: RequestView, nowMs: number): Notice | undefined {
+function decisionNotice(request: RequestInfo, nowMs: number): Notice | undefined {
   const { id, raise, decision, status } = request;
   if (raise === undefined || decision === undefined || status !== decision.status) return undefined;
   const expiresAtMs = decision.atMs + DAY_MS;
@@ -118,7 +118,7 @@ function decisionNotice(request: RequestView, nowMs: number): Notice | undefined
   return { id: `decided ${id}`, text, path: `/console/approvals/requests/${id}`, expiresAtMs };
 }
 
-function raiseText({ item, raise }: RequestView): string {
+function raiseText({ item, raise }: RequestInfo): string {
   return `${roundedText(raise?.amount ?? 0, raise?.unit ?? '')} more in “${item}”`;
 }
 

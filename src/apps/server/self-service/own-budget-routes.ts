@@ -62,7 +62,7 @@ const listOwnBudgets = defineRoute({
     const { own: items } = await callerOf(call, ask);
     return {
       status: 200,
-      view: { items, ...((await needsTeam(ask, items)) && { needsTeam: true }) },
+      info: { items, ...((await needsTeam(ask, items)) && { needsTeam: true }) },
     };
   },
 });
@@ -135,7 +135,7 @@ const setOwnCap = defineRoute({
     const untilMs = Math.ceil(clock.wallMs()) + seconds * 1_000;
     const reason = 'Changed by its user.';
     await ask(budgets).setLimit({ budget: budget.name, subject, limit, untilMs, reason, ...as });
-    return { status: 200, view: await usageOf(ask, budget, subject) };
+    return { status: 200, info: await usageOf(ask, budget, subject) };
   },
 });
 

@@ -1,14 +1,14 @@
 /** Finds every budget that a user's model calls are charged to, with its usage. */
 import { agents } from '#actors/agents/contract.js';
-import { type BudgetView, budgets } from '#actors/budgets/contract.js';
+import { type BudgetInfo, budgets } from '#actors/budgets/contract.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
 import { devices } from '#actors/devices/contract.js';
-import type { View } from '#http/schema/info.js';
+import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import type { ownBudget } from './schemas.js';
 
-export type OwnBudget = View<typeof ownBudget>;
+export type OwnBudget = Info<typeof ownBudget>;
 
 /** Without `device` or `agent`, all of the user's count. */
 export interface Spender {
@@ -39,7 +39,7 @@ export async function ownBudgets(ask: Ask, spender: Spender): Promise<OwnBudget[
 
 /** Whether every paid model call is denied, because only a team could be charged for it. */
 export async function needsTeam(ask: Ask, own: readonly OwnBudget[]): Promise<boolean> {
-  const isPersonal = ({ unit, per = 'all', callers }: BudgetView): boolean =>
+  const isPersonal = ({ unit, per = 'all', callers }: BudgetInfo): boolean =>
     unit === 'microusd' && callers === undefined && PERSONAL_SCOPES.includes(per);
   if (own.some(({ budget }) => isPersonal(budget))) return false;
   const all = await ask(budgets)
@@ -48,7 +48,7 @@ export async function needsTeam(ask: Ask, own: readonly OwnBudget[]): Promise<bo
   return all.some((one) => isPersonal(one) && one.per === 'team' && one.models === undefined);
 }
 
-export async function usageOf(ask: Ask, budget: BudgetView, name: string): Promise<OwnBudget> {
+export async function usageOf(ask: Ask, budget: BudgetInfo, name: string): Promise<OwnBudget> {
   const { subject, limit, used, held, resetAtMs } = await ask(budgets).explain({
     budget: budget.name,
     subject: name,
@@ -68,7 +68,7 @@ export async function usageOf(ask: Ask, budget: BudgetView, name: string): Promi
 /** A budget per root token has none, because each token starts a new counter. */
 async function subjectsOf(
   ask: Ask,
-  { per, subjects, callers }: BudgetView,
+  { per, subjects, callers }: BudgetInfo,
   { user, device, agent }: Spender,
 ): Promise<readonly string[]> {
   if (callers === 'workloads') return [];

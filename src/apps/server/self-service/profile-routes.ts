@@ -55,7 +55,7 @@ const getFleetProfiles = defineRoute({
     const staging = await stagingOf(context);
     const { users, ...summary } = await context.ask(fleet).fleetProfiles({ staging, version });
     const stage = summary.stage && (await withCosts(summary.stage, users, context));
-    return { status: 200, view: { ...summary, stage } };
+    return { status: 200, info: { ...summary, stage } };
   },
 });
 
@@ -71,7 +71,7 @@ const getUserProfile = defineRoute({
   problems: [fleetProblems.profile_version_unknown],
   handle: async ({ path: { user }, query: { version } }, context) => {
     const staging = await stagingOf(context);
-    return { status: 200, view: await context.ask(fleet).userProfiles({ user, staging, version }) };
+    return { status: 200, info: await context.ask(fleet).userProfiles({ user, staging, version }) };
   },
 });
 

@@ -52,6 +52,6 @@ export const promptRoute: Route = defineRoute({
       keyNotices(ask, device.user, clock),
     ]);
     const notices = [...own, ...keys, ...update];
-    return { status: 200, view: { notices, consoleUrl: publicUrl } };
+    return { status: 200, info: { notices, consoleUrl: publicUrl } };
   },
 });

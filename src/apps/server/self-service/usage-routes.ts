@@ -42,7 +42,7 @@ const getToken = defineRoute({
   ],
   handle: async ({ caller }, { ask }) => {
     const { id } = requesterOf(caller);
-    return { status: 200, view: await ask(calls).usageToken(id) };
+    return { status: 200, info: await ask(calls).usageToken(id) };
   },
 });
 

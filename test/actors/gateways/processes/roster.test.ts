@@ -1,5 +1,5 @@
 import t from 'tap';
-import { processViews } from '#actors/gateways/processes/info.js';
+import { processInfos } from '#actors/gateways/processes/info.js';
 import { RENEW_MS, Roster } from '#actors/gateways/processes/roster.js';
 import {
   PROCESSES_MAX,
@@ -16,7 +16,7 @@ const pod = (id: string, ackVersion = 1) => ({
 });
 const later = (roster: Roster, nowMs: number): Roster => new Roster(roster.body, nowMs);
 const awaited = (roster: Roster): string =>
-  processViews(roster, 'e', [])
+  processInfos(roster, 'e', [])
     .map(({ id }) => id)
     .join();
 
@@ -52,14 +52,14 @@ t.test('a half-open connection undoes neither an acknowledgment nor an end', asy
   const stored = later(roster, 1);
   stored.setConnected('r1', 'e', [pod('a'), pod('b')]);
   stored.setConnected('r1', 'e', []);
-  t.strictSame(processViews(stored, 'e', ['r2']), [
+  t.strictSame(processInfos(stored, 'e', ['r2']), [
     { id: 'a', host: 'a', connected: true, ackVersion: 5 },
   ]);
 });
 
 t.test('an acknowledgment does not count after a restore', async (t) => {
   const roster = rosterOf('a');
-  const versions = () => processViews(roster, 'new', []).map(({ ackVersion }) => ackVersion);
+  const versions = () => processInfos(roster, 'new', []).map(({ ackVersion }) => ackVersion);
   t.strictSame(versions(), [undefined]);
   roster.setConnected('r1', 'new', [pod('a', 0)]);
   t.strictSame(versions(), [0]);

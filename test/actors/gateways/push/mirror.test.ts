@@ -6,7 +6,7 @@ import type {
   KillEntry,
   KillListBroadcast,
   KillListChange,
-  KillListView,
+  KillListInfo,
 } from '#actors/kill-list/contract.js';
 import { GatewayList } from '#test/fixtures/http/stream-client.js';
 import { matches } from '#test/fixtures/match.js';
@@ -20,7 +20,7 @@ function entry(id: string, at: number): KillEntry {
 
 /** The kill list at every version of a sequence of changes. */
 class History {
-  readonly views: KillListView[] = [{ epoch: EPOCH, version: 0, asOfMs: 0, entries: [] }];
+  readonly views: KillListInfo[] = [{ epoch: EPOCH, version: 0, asOfMs: 0, entries: [] }];
   readonly changes: KillListChange[] = [];
 
   constructor(acts: readonly { id: number; kill: boolean }[]) {
@@ -47,7 +47,7 @@ class History {
 }
 
 /** A gateway's list after it resumes from `since` and applies the mirror's response. */
-function served(mirror: KillListMirror, since: KillListView): GatewayList {
+function served(mirror: KillListMirror, since: KillListInfo): GatewayList {
   const list = new GatewayList();
   for (const page of snapshotOf(since, since.entries).pages) list.take(JSON.parse(`${page}`));
   const delta = mirror.deltaFrom(since.version);
@@ -59,7 +59,7 @@ function served(mirror: KillListMirror, since: KillListView): GatewayList {
   return list;
 }
 
-function names(view: KillListView): string[] {
+function names(view: KillListInfo): string[] {
   return view.entries.map(({ kind, id }) => `${kind}/${id}`).sort();
 }
 

@@ -3,7 +3,7 @@ import { fields, jsonObject } from '#http/schema/schema.js';
 import { uuidV7 } from '#runtime/random.js';
 import { directory } from '../../contract.js';
 import { CORE_GROUP } from '../attributes.js';
-import type { GroupView } from '../calls.js';
+import type { GroupInfo } from '../calls.js';
 import { scimProblems } from '../problems.js';
 import {
   type AttributeSelection,
@@ -29,7 +29,7 @@ const WHOLE_GROUP = {
 
 const WRITE_PROBLEMS = [scimProblems.group_name_taken, scimProblems.directory_value_invalid];
 
-function groupResponse(base: Base, group: GroupView, wanted: AttributeSelection) {
+function groupResponse(base: Base, group: GroupInfo, wanted: AttributeSelection) {
   return { status: 200, body: selectAttributes(serializeGroup(base, group), wanted) } as const;
 }
 
@@ -43,7 +43,7 @@ const listGroups = defineRoute({
     const request = { ...parseListQuery(call.query), withMembers: wantsMembers(wanted) };
     const found = await context.ask(directory).findGroups(request);
     const base = baseOf(call, context);
-    const show = (one: GroupView) => selectAttributes(serializeGroup(base, one), wanted);
+    const show = (one: GroupInfo) => selectAttributes(serializeGroup(base, one), wanted);
     return { status: 200, body: serializePage(found, request.skip, show) };
   },
 });

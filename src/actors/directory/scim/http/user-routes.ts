@@ -5,7 +5,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { uuidV7 } from '#runtime/random.js';
 import { directory } from '../../contract.js';
 import { CORE_USER } from '../attributes.js';
-import type { PersonView } from '../calls.js';
+import type { PersonInfo } from '../calls.js';
 import { scimProblems } from '../problems.js';
 import {
   type Base,
@@ -28,13 +28,13 @@ const EXAMPLE = { schemas: [CORE_USER], userName: 'ann@example.com', active: tru
  * Copies the identity's kills to its new name. Await it before responding, so that a killed user is
  * not allowed under that name.
  */
-async function copyKills({ hasOtherNames }: PersonView, ask: Ask): Promise<void> {
+async function copyKills({ hasOtherNames }: PersonInfo, ask: Ask): Promise<void> {
   if (hasOtherNames) await ask(killList).followRenames();
 }
 
 const WRITE_PROBLEMS = [scimProblems.user_name_taken, scimProblems.directory_value_invalid];
 
-function userResponse(base: Base, person: PersonView, query: WantedQuery) {
+function userResponse(base: Base, person: PersonInfo, query: WantedQuery) {
   const body = selectAttributes(serializeUser(base, person), parseAttributeSelection(query));
   return { status: 200, body } as const;
 }
@@ -49,7 +49,7 @@ const listPeople = defineRoute({
     const found = await context.ask(directory).findPeople(request);
     const base = baseOf(call, context);
     const wanted = parseAttributeSelection(call.query);
-    const show = (one: PersonView) => selectAttributes(serializeUser(base, one), wanted);
+    const show = (one: PersonInfo) => selectAttributes(serializeUser(base, one), wanted);
     return { status: 200, body: serializePage(found, request.skip, show) };
   },
 });
