@@ -39,6 +39,8 @@ export interface Rotation {
   readonly ttlMs: number;
   /** Someone other than the owner has rotated the key, now or earlier. */
   readonly isManaged: boolean;
+  /** A restore has repeated this rotation, so no one has the key's current secret. */
+  readonly isSecretLost?: true;
 }
 
 /** The secret that the last rotation replaced. */
@@ -46,6 +48,8 @@ export interface OldSecret {
   readonly digest: string;
   readonly expiresAtMs: number;
   readonly user?: Rotation['user'];
+  /** Absent if release 1.5 replaced the secret. */
+  readonly issuedAtMs?: number;
   readonly lastUsedAtMs?: number;
 }
 

@@ -60,7 +60,8 @@ async function checkKills(t: Test, site: Site): Promise<void> {
 
   async function checkAll(t: Test, results: Awaited<ReturnType<typeof killSome>>): Promise<void> {
     const failed = results.filter(
-      ({ exitCode, out }) => exitCode !== 0 || !/^known +by every connected gateway$/m.test(out),
+      ({ exitCode, out }) =>
+        exitCode !== 0 || !/\nknown +by every connected gateway\n(matches .*\n)?$/.test(out),
     );
     t.strictSame(failed, [], `${results.length} are confirmed`);
     const { entries } = (await first.server.admin('GET', '/api/v1/kill-list')).json;

@@ -17,6 +17,7 @@ import { create, noteUse, revoke, rotate } from './decide.js';
 import { KeysDraft } from './draft.js';
 import { LIMIT_WRITES, LimitScan } from './limits.js';
 import { READS } from './reading.js';
+import { repeatRotation } from './repeat-rotation.js';
 import { ApiKeysState } from './state.js';
 
 /** In each round of background work. Later calls bring the others back. */
@@ -43,7 +44,7 @@ export function apiKeysActor(
       },
       draft: (state: ApiKeysState, unit: OpenUnitOfWork) =>
         new KeysDraft(state, unit, random, budgets()),
-      writes: { create, rotate, revoke, noteUse, ...LIMIT_WRITES },
+      writes: { create, rotate, repeatRotation, revoke, noteUse, ...LIMIT_WRITES },
       background: (state) => scan.advance(state, budgets()),
       due: ({ unsavedUses }, nowMs) => {
         const uses = [...unsavedUses.values()].slice(0, SAVED_USES_MAX);

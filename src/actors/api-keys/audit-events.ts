@@ -1,35 +1,26 @@
 /** Audit events for API keys. They hold key IDs, never keys. */
 
-import { SECOND_MS } from '#runtime/time/units.js';
-import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, type RedoEvent } from '#storage/writes/redo.js';
 
 const MODELS = 'patterns of the models that it may call; null for all';
 
-/** The whole seconds from `nowMs` until an event's time. It is 0 for a past or an empty time. */
-function secondsUntil(time: string, nowMs: number): number {
-  return Math.max(0, Math.floor((Date.parse(time) - nowMs) / SECOND_MS)) || 0;
-}
-
 /**
- * The new secret is lost, but the replaced one must end when it would have. The key's expiry and
- * models are set again too, because a rotation can narrow them.
+ * The new secret is lost, but the replaced one must end when it would have. A rotation is known by
+ * its original time, so a second redo skips its repetition, and no other rotation counts as one.
  */
-const rotateAgain: RedoEvent = ({ text, data, nowMs }) => {
-  const overlapFrom = (atMs: number): number => secondsUntil(text('oldSecretExpiresAt'), atMs);
-  const body = (atMs: number) => ({
-    overlapSeconds: overlapFrom(atMs),
-    ttlSeconds: Math.max(1, secondsUntil(text('expiresAt'), atMs)),
+const rotateAgain: RedoEvent = ({ text, data, nowMs, ageMs }) => {
+  const body = {
+    rotatedAt: text('repeats') || eventTime(nowMs - ageMs),
+    expiresAt: text('expiresAt'),
+    oldSecretExpiresAt: text('oldSecretExpiresAt') || undefined,
     models: data['models'] ?? undefined,
-  });
-  // A redo skips a change that has been made since the restore, and compares them by `what`. A new
-  // rotation with an overlap must not count as the repetition of one whose overlap has ended.
-  const overlap = overlapFrom(nowMs) > 0 ? ', whose old secret works until its overlap ends' : '';
+  };
   return [
     {
       target: text('key'),
-      what: `${text('key')} of ${text('user')}${overlap}`,
-      calls: [apiCall('post', ['api-keys', text('key'), 'rotate'], body)],
+      what: `${text('key')} of ${text('user')}`,
+      calls: [apiCall('post', ['api-keys', text('key'), 'repeat-rotation'], body)],
       advice: 'needs a new secret: halo key rotate',
       ifGone: 'must be created again',
     },
@@ -63,7 +54,7 @@ export const apiKeyAuditEvents = {
     },
   },
   'api-key.rotated': {
-    when: 'An API key got a new secret.',
+    when: 'An API key got a new secret, or a restore repeated the end of its old one.',
     by: ['admin', 'user'],
     data: {
       key: 'key ID',
@@ -72,6 +63,7 @@ export const apiKeyAuditEvents = {
       expiresAt: 'expiration time',
       models: MODELS,
       oldSecretExpiresAt: 'when the old secret stops working; null if at once',
+      repeats: 'the time of the lost rotation that a restore repeated, or null',
     },
     sentence: '{by} rotated the API key {name} of {user}',
     restore: { repeated: rotateAgain },

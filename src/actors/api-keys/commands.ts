@@ -51,7 +51,11 @@ const RARE_COLUMNS: readonly Column<Listed>[] = [
   { heading: 'NOTE', value: noteOn },
 ];
 
-function noteOn({ oldSecret, lastRejectedAt }: Listed): string {
+function noteOn(key: Listed): string {
+  return [key.needsSecret && 'needs a new secret', oldSecretNote(key)].filter(Boolean).join('; ');
+}
+
+function oldSecretNote({ oldSecret, lastRejectedAt }: Listed): string {
   if (lastRejectedAt !== undefined) return `expired secret used ${minuteOf(lastRejectedAt)}`;
   if (oldSecret === undefined) return '';
   const use = oldSecret.lastUsedAt ? `used ${minuteOf(oldSecret.lastUsedAt)}` : 'unused';

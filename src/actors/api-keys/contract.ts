@@ -35,6 +35,15 @@ export interface RotateKey extends RevokeKey, Pick<CreateKey, 'models'> {
   readonly overlapSeconds: number;
 }
 
+/** A rotation that a restore has lost, with the values of its audit event. */
+export interface RepeatRotation extends ByAdmin, Pick<CreateKey, 'models'> {
+  readonly id: string;
+  readonly rotatedAtMs: number;
+  readonly expiresAtMs: number;
+  /** Absent if the old secret ended immediately. */
+  readonly oldSecretExpiresAtMs?: number;
+}
+
 /** A call with an old or expired secret. */
 export interface SecretUse {
   readonly id: string;
@@ -102,6 +111,7 @@ export const apiKeys = actor(
     heldBy: read<string, readonly NamedKey[]>(),
     create: write<CreateKey, IssuedKey>({ replaysItself: true }),
     rotate: write<RotateKey, IssuedKey>({ replaysItself: true, revokes: true }),
+    repeatRotation: write<RepeatRotation, ApiKey>({ operator: true, revokes: true }),
     noteUse: write<SecretUse, void>(),
     setLimit: write<SetLimit, SubjectView>({ operator: true }),
     removeLimit: write<AdminBudgetChange, SubjectView>({ operator: true }),

@@ -2,13 +2,13 @@
 
 import { matches } from '#client/admissions/hold-plan.js';
 import { httpProblems } from '#http/problems/problems.js';
-import type { StoredKey } from '#identity/api-keys.js';
+import type { OldSecret, StoredKey } from '#identity/api-keys.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { withoutPrefix } from '#policy/names/aliases.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
 import { DAY_MS, SECOND_MS } from '#runtime/time/units.js';
-import { eventTime } from '#storage/writes/audit-event-kinds.js';
+import { type AuditEventData, eventTime } from '#storage/writes/audit-event-kinds.js';
 import { superseded } from '#storage/writes/idempotency.js';
 import { directoryProblems } from '../directory/problems.js';
 import { userIn } from '../directory/views/state.js';
@@ -16,7 +16,7 @@ import { isDeprovisioned } from '../directory/views/user-block.js';
 import type { ApiKey, CreateKey, IssuedKey, RevokeKey, RotateKey, SecretUse } from './contract.js';
 import type { KeysDraft } from './draft.js';
 import { apiKeyProblems } from './problems.js';
-import { creatorOf, keyView, lifetimeMsOf, recipientOf } from './state.js';
+import { creatorOf, issuedAtMsOf, keyView, lifetimeMsOf, recipientOf } from './state.js';
 
 /** Creating and listing scan the keys, which takes milliseconds at this size. */
 const KEYS_MAX = 100_000;
@@ -91,7 +91,7 @@ export function rotate(draft: KeysDraft, input: RotateKey): IssuedKey {
   // A repeated request replaces only the secret that was lost, so the old one keeps working.
   const rotated = before === undefined ? afterRotation(key, input, unit.nowMs) : key;
   const oldSecretExpiresAt = eventTime(rotated.oldSecret?.expiresAtMs);
-  const data = { ...eventData(rotated), oldSecretExpiresAt };
+  const data = { ...eventData(rotated), oldSecretExpiresAt, repeats: null };
   unit.evidence.record({ kind: 'api-key.rotated', by: input.by, data });
   unit.values.storeResponse(input.idempotency, { atMs: rotated.rotation?.atMs });
   return issue(draft, rotated);
@@ -108,11 +108,10 @@ function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredK
   if (isBound) requireNoMore(key, input, nowMs);
   const ttlMs = ttlSeconds === undefined ? lifetimeMsOf(key) : ttlSeconds * SECOND_MS;
   const expiresAtMs = Math.min(nowMs + ttlMs, isBound ? key.expiresAtMs : Infinity);
-  const oldSecret = {
-    digest: key.digest,
-    expiresAtMs: Math.min(nowMs + overlapSeconds * SECOND_MS, key.expiresAtMs, expiresAtMs),
-    user: recipientOf(key),
-  };
+  // After a restore has lost the current secret, applications can only have the one before it.
+  const replaced = key.rotation?.isSecretLost ? key.oldSecret : currentSecretOf(key);
+  const overlapEndMs = Math.min(nowMs + overlapSeconds * SECOND_MS, expiresAtMs);
+  const oldSecret = replaced && endingBy(replaced, overlapEndMs);
   // The time identifies the rotation to a repeated request, so no two may share it.
   const atMs = Math.max(nowMs, (key.rotation?.atMs ?? 0) + 1);
   return {
@@ -124,6 +123,16 @@ function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredK
     oldSecret: overlapSeconds === 0 ? undefined : oldSecret,
     lastRejectedAtMs: undefined,
   };
+}
+
+/** The key's current secret, in the form in which a rotation keeps it. */
+export function currentSecretOf(key: StoredKey): OldSecret {
+  const { digest, expiresAtMs } = key;
+  return { digest, expiresAtMs, user: recipientOf(key), issuedAtMs: issuedAtMsOf(key) };
+}
+
+export function endingBy(secret: OldSecret, endMs: number): OldSecret {
+  return { ...secret, expiresAtMs: Math.min(secret.expiresAtMs, endMs) };
 }
 
 /** For the owner of a key whose terms an administrator set. */
@@ -168,11 +177,20 @@ function issue(draft: KeysDraft, terms: Omit<StoredKey, 'digest'>): IssuedKey {
   return { key: secret, ...keyView(key, draft.unit.nowMs) };
 }
 
-function restrictionOf(models: StoredKey['models']): StoredKey['models'] {
+export function restrictionOf(models: StoredKey['models']): StoredKey['models'] {
   return models?.includes('*') ? undefined : models;
 }
 
-function eventData({ id, user, name, models, expiresAtMs }: Omit<StoredKey, 'digest'>) {
+export function eventData({
+  id,
+  user,
+  name,
+  models,
+  expiresAtMs,
+}: Omit<StoredKey, 'digest'>): Omit<
+  AuditEventData<'api-key.rotated'>,
+  'oldSecretExpiresAt' | 'repeats'
+> {
   return {
     key: id,
     user,
@@ -182,7 +200,7 @@ function eventData({ id, user, name, models, expiresAtMs }: Omit<StoredKey, 'dig
   };
 }
 
-function requireKey(draft: KeysDraft, { id, ofUser }: RevokeKey): StoredKey {
+export function requireKey(draft: KeysDraft, { id, ofUser }: RevokeKey): StoredKey {
   const key = draft.findListed(id);
   if (key !== undefined && (ofUser ?? key.user) === key.user) return key;
   throw problemError(apiKeyProblems.api_key_not_found);

@@ -10,6 +10,7 @@ export const apiKeysModule = defineModule({
   writes: {
     create: ['api-key.created'],
     rotate: ['api-key.rotated'],
+    repeatRotation: ['api-key.rotated'],
     revoke: ['api-key.revoked'],
     noteUse: 'It stores only the time of a call, which has its own record.',
     setLimit: ['budget.limit-set'],

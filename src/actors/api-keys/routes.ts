@@ -14,6 +14,7 @@ import {
 } from '#http/routes/route.js';
 import {
   fields,
+  instant,
   integerBetween,
   listOf,
   name,
@@ -21,7 +22,7 @@ import {
   userName,
   word,
 } from '#http/schema/schema.js';
-import type { View } from '#http/schema/view.js';
+import { type View, viewOf } from '#http/schema/view.js';
 import { mayActAs } from '#identity/roles.js';
 import { LISTED_MODELS_MAX, MODEL_PATTERN } from '#policy/files/teams-file.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -175,6 +176,33 @@ const rotateKey = defineRoute({
   },
 });
 
+const lostRotation = fields({
+  rotatedAt: instant('When the rotation happened.'),
+  expiresAt: instant('The expiry that it gave the key.'),
+  oldSecretExpiresAt: optional(instant('The end of its overlap. Default: it had none.')),
+  models: optional(modelList),
+});
+
+const repeatRotation = defineRoute({
+  operationId: 'repeatApiKeyRotation',
+  summary: 'End the secrets that a rotation had replaced before a restore lost it',
+  method: 'POST',
+  path: '/api/v1/api-keys/{id}/repeat-rotation',
+  callers: ['admin'],
+  pathParameters: byId,
+  body: {
+    struct: lostRotation,
+    example: { rotatedAt: '2026-01-31T12:00:00Z', expiresAt: '2026-05-01T12:00:00Z' },
+  },
+  answers: [{ status: 200, description: 'The key, without a secret.', body: apiKey }],
+  problems: [apiKeyProblems.api_key_not_found, httpProblems.permanent_role_needed],
+  handle: async (call, { ask }) => {
+    requirePermanentAdmin(call.caller);
+    const lost = { ...call.path, ...viewOf(lostRotation)(call.body), ...asAdmin(call) };
+    return { status: 200, view: await ask(apiKeys).repeatRotation(lost) };
+  },
+});
+
 async function requireListsKnown(ask: Ask, models: readonly string[] = ['*']): Promise<void> {
   if (!models.includes('*')) await requireUpgradedReplicas(ask, 'a list of models');
 }
@@ -282,5 +310,5 @@ export const knownByKeys: KnowsUser = async (ask, user) => {
 export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 
 export function apiKeyRoutes(withUsage: AddUsage): readonly Route[] {
-  return [createKey, rotateKey, listKeys(withUsage), revokeKey];
+  return [createKey, rotateKey, repeatRotation, listKeys(withUsage), revokeKey];
 }

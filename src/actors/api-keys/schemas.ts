@@ -28,6 +28,7 @@ export const apiKey = fields({
   expiresAt: time('When it stops working.'),
   models: optional(array(name('A pattern of the models that it may call. Absent: all.'))),
   rotatedAt: optional(time('When it last got a new secret.')),
+  needsSecret: optional(yesOrNo('True if a restore has lost its newest secret. Rotate the key.')),
   oldSecret: optional(
     fields({
       expiresAt: time('When the secret from before the last rotation stops working.'),

@@ -35,6 +35,10 @@ export function recipientOf(key: StoredKey): string | undefined {
   return key.rotation === undefined ? creatorOf(key) : key.rotation.user;
 }
 
+export function issuedAtMsOf({ rotation, createdAtMs }: StoredKey): number {
+  return rotation?.atMs ?? createdAtMs;
+}
+
 export function lifetimeMsOf({ rotation, expiresAtMs, createdAtMs }: StoredKey): number {
   return rotation?.ttlMs ?? expiresAtMs - createdAtMs;
 }
@@ -59,6 +63,7 @@ export function keyView(key: StoredKey, nowMs: number): KnownKey {
     ...(models && { models }),
     ...(hasLimit && { limitedIn: { budget: limits.budget, period: limits.period } }),
     ...(rotation && { rotatedAtMs: rotation.atMs }),
+    ...(rotation?.isSecretLost && { needsSecret: true }),
     ...(nowMs < expiresAtMs && {
       oldSecret: { expiresAtMs, ...(lastUsedAtMs && { lastUsedAtMs }) },
     }),

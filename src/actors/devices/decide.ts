@@ -100,7 +100,8 @@ function mintToken(draft: DevicesDraft, input: MintToken): MintedToken {
 }
 
 function newTokenRow(draft: DevicesDraft, input: MintToken): TokenRow {
-  const { user, ttlSeconds, by, idempotency, maxDevices, holder } = input;
+  const { user, ttlSeconds, by, idempotency, maxDevices } = input;
+  const holder = input.holder && draft.currentNameOf(input.holder);
   const roleEndsAtMs = input.temporary?.adminUntilMs ?? Number.POSITIVE_INFINITY;
   const expiresAtMs = Math.min(draft.nowMs + ttlSeconds * 1000, roleEndsAtMs);
   const mintedIn = draft.evidence.record({

@@ -4,7 +4,7 @@ import type { BatchEvidence } from '#storage/writes/batch-audit.js';
 import type { BatchValues } from '#storage/writes/batch-values.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { userIn } from '../directory/views/state.js';
-import { isDeprovisioned } from '../directory/views/user-block.js';
+import { currentNameOf, isDeprovisioned } from '../directory/views/user-block.js';
 import {
   type Generations,
   type IssuedToken,
@@ -114,6 +114,10 @@ export class DevicesDraft {
   /** The generation for newly issued credentials. */
   generationOf(user: string): number {
     return userIn(this.state.directory, user).generation;
+  }
+
+  currentNameOf(holder: string): string {
+    return currentNameOf(this.state, holder);
   }
 
   isTokenEnded(token: IssuedToken): boolean {

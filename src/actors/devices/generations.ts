@@ -69,8 +69,8 @@ export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
   const { creator, holder, holderGeneration = 0 } = token;
   if (creator && isDeprovisioned(known.directory.get(creator.user), creator.generation))
     return true;
-  // An admin token can have the name of a program or a user's former name, neither of which is
-  // active in the directory, so only a later deprovisioning counts.
+  // The holder is checked only for a deprovisioning since the token was issued, and not for being
+  // active: an admin token can be named after a program, which SCIM never provisions.
   if (holder && wasDeprovisionedSince(known.directory.get(holder), holderGeneration)) return true;
   return isDeprovisioned(known.directory.get(token.user), tokenGeneration(known, token));
 }

@@ -12,6 +12,7 @@
  */
 
 import { httpProblems } from '#http/problems/problems.js';
+import { linksView } from '#identity/bindings/shared-views.js';
 import { isLiveSecret } from '#identity/rotation.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { WriteOf } from '#runtime/actors/contract.js';
@@ -68,7 +69,7 @@ export function gatewaysActor(environment: GatewaysEnvironment): ActorDefinition
 
 class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators, GatewaysDraft> {
   readonly follows = [GATEWAYS_STREAM, KILL_LIST_STREAM];
-  readonly shares = [directoryView];
+  readonly shares = [directoryView, linksView];
   readonly appendsTo = [GATEWAYS_STREAM];
   readonly writes = decideGateways;
   private readonly connections: OpenConnections;
@@ -211,7 +212,8 @@ function authenticate(
 ): string | Failure {
   const gateway = state.byDigest.get(digest);
   if (gateway === undefined || !isLiveSecret(gateway, digest, storeTimeMs)) return UNKNOWN;
-  return digest !== gateway.digest || state.use(gateway, storeTimeMs) ? gateway.id : UNKNOWN;
+  if (digest === gateway.digest) return state.use(gateway, storeTimeMs) ? gateway.id : UNKNOWN;
+  return state.hasPreviousLapsed(gateway, storeTimeMs) ? UNKNOWN : gateway.id;
 }
 
 function liveTokens(state: GatewaysWithCreators, storeTimeMs: number): string[] {

@@ -5,16 +5,19 @@
  * deprovisioning receipt lists it.
  */
 
+import { linksView } from '#identity/bindings/shared-views.js';
+import type { LinkedNames } from '#identity/bindings/state.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import { type DirectoryState, directoryView, userIn } from '../directory/views/state.js';
-import { wasDeprovisionedSince } from '../directory/views/user-block.js';
+import { currentNameOf, wasDeprovisionedSince } from '../directory/views/user-block.js';
 import type { CreateGateway } from './contract.js';
 import { type Gateway, GatewaysState, type TokenCreator } from './views/state.js';
 
 export class GatewaysWithCreators extends GatewaysState {
   readonly directory: Followed<DirectoryState>;
+  readonly bindings: Followed<LinkedNames>;
   /**
    * Digests of tokens first used on this replica. `settleTokens` stores their `used` status later.
    */
@@ -23,6 +26,7 @@ export class GatewaysWithCreators extends GatewaysState {
   constructor(views: Views) {
     super();
     this.directory = views.use(directoryView);
+    this.bindings = views.use(linksView);
   }
 
   /** Whether a user created the current token and it is not known to have authenticated. */
@@ -40,6 +44,12 @@ export class GatewaysWithCreators extends GatewaysState {
       wasDeprovisionedSince(this.directory.get(creator.user), creator.generation) ||
       nowMs >= (creator.useByMs ?? Number.POSITIVE_INFINITY)
     );
+  }
+
+  /** Whether the token before the last rotation was unused too, and has lapsed with the new one. */
+  hasPreviousLapsed(gateway: Gateway, nowMs: number): boolean {
+    const { replacesUnused = false, status } = gateway.creator ?? {};
+    return replacesUnused && (status === 'void' || this.hasLapsed(gateway, nowMs));
   }
 
   /** Marks the gateway's current token as used. Returns false instead if it has lapsed. */
@@ -70,7 +80,7 @@ export class GatewaysWithCreators extends GatewaysState {
 
   /** The creator to store with a new gateway token; undefined for an unnamed admin token. */
   creatorOf({ by, temporary, holder }: Omit<CreateGateway, 'name'>): TokenCreator | undefined {
-    const user = by.type === 'user' ? by.id : holder;
+    const user = by.type === 'user' ? by.id : holder && currentNameOf(this, holder);
     if (user === undefined) return undefined;
     return {
       user,

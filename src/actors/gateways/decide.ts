@@ -187,18 +187,22 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   const gateway = before ? draft.unchangedSince(before) : draft.known(id);
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
-  // An unused token from a session gets no overlap, because it could not be voided during one. A
-  // script keeps its overlap: it can rotate before another replica has stored the first use.
+  // An unused token from a session gets no overlap, because it could not be voided during one. One
+  // from a named admin token keeps it, because a script can rotate before the first use is stored.
   const isWithheld = draft.state.isUnused(gateway) && !gateway.creator?.isTokenHolder;
   const overlap = isWithheld ? 0 : overlapSeconds;
   // A retry replaces only the token from the lost first response.
   const replaced = before ? {} : overlapOf(gateway.digest, overlap, nowMs);
+  const creator = draft.state.creatorOf(input);
+  const replacesUnused = before
+    ? gateway.creator?.replacesUnused
+    : draft.state.isUnused(gateway) && gateway.creator?.user === creator?.user;
   const rotated = {
     ...gateway,
     ...replaced,
     digest,
     rotatedAtMs: nowMs,
-    creator: draft.state.creatorOf(input),
+    creator: creator && replacesUnused ? { ...creator, replacesUnused } : creator,
   };
   if (before) recordReissue(draft, gateway, by);
   else recordRotation(draft, rotated, by);

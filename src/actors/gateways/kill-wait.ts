@@ -13,8 +13,13 @@ import { allGateways } from './cli-output.js';
 
 /** The poll interval. HTTP threads report acknowledgments about once a second. */
 const WAIT_PERIOD_MS = 500;
-/** A poll that a frozen replica has swallowed must leave time for others. */
-const POLL_MAX_MS = 4_000;
+/**
+ * How long the first poll may take, so that a frozen replica leaves time to ask another. Later
+ * polls get as long as the wait has lasted, so that a server which is only slow can still respond.
+ */
+const FIRST_POLL_MAX_MS = 4_000;
+/** The statuses that reject the caller's token, which further polls would not change. */
+const FINAL_STATUSES = [401, 403];
 /**
  * The time until every replica knows of a connection opened just before the kill: a second for its
  * HTTP thread to report, a second for its replica to store that, and a margin.
@@ -38,11 +43,14 @@ export async function waitForGateways(
   const release = keepProcessAlive();
   try {
     for (; ; await delay(clock, WAIT_PERIOD_MS)) {
-      const status = await poll(api.limitedTo(POLL_MAX_MS), position);
+      const waitedMs = clock.monotonicMs() - startMs;
+      const pollMaxMs = Math.max(FIRST_POLL_MAX_MS, Math.min(waitedMs, forMs - waitedMs));
+      const status = await poll(api.limitedTo(Math.ceil(pollMaxMs)), position);
       const nowMs = clock.monotonicMs();
       const isTimeUp = nowMs - startMs >= forMs;
       if (status instanceof ApiError) {
-        if (isTimeUp || status.problem.outage === undefined) throw unconfirmed(status);
+        if (isTimeUp || FINAL_STATUSES.includes(status.problem.status ?? 0))
+          throw unconfirmed(status);
         continue;
       }
       // A process that moves to another replica briefly counts twice, as if it shared its token.
@@ -59,7 +67,7 @@ export async function waitForGateways(
   }
 }
 
-/** Resolves with the error of a failed request, which the next poll may not repeat. */
+/** A failed request resolves with its error, because the next poll can succeed. */
 async function poll(api: Api, { epoch, version }: ListPosition): Promise<AckStatus | ApiError> {
   const list = await allGateways(api, false).catch((error: unknown) => {
     if (error instanceof ApiError) return error;

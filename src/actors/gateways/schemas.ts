@@ -10,6 +10,9 @@ export const forgottenProcess = fields({
 export const gatewayProcess = fields({
   ...forgottenProcess.schema,
   connected: yesOrNo('Whether it follows the kill list now.'),
+  replicas: optional(
+    count('How many replicas report its connection, if more than one. A failed one does for 25 s.'),
+  ),
   ackVersion: optional(count('The newest version that it has acknowledged.')),
   lastSeenAt: optional(time('If it is not connected: its last known contact.')),
   awaitedUntil: optional(time('If it is not connected: when its last call must have ended.')),

@@ -12,6 +12,7 @@ interface ListedProcess {
   readonly id: string;
   readonly host: string;
   readonly connected: boolean;
+  readonly replicas?: number | undefined;
   readonly ackVersion?: number | undefined;
 }
 
@@ -87,7 +88,11 @@ function isSharedWithoutIdentity(gateway: ListedGateway, version: number): boole
   if (sharedWithoutIdentityAt !== undefined) return true;
   // A connection that is behind can be the broken one of a process that has already reconnected.
   if (ackVersion < version) return false;
-  return connections > 1 && connections > processes.filter(({ connected }) => connected).length;
+  const identified = processes.reduce(
+    (sum, { connected, replicas }) => sum + (replicas ?? Number(connected)),
+    0,
+  );
+  return connections > 1 && connections > identified;
 }
 
 /** Unless `connectedOnly` is set, having no connected gateway does not count as success. */

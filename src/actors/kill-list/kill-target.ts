@@ -10,6 +10,9 @@ import { printable } from '#cli/program/console.js';
 import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
 import { wouldStopOwnToken } from './own-kill.js';
 
+/** On a terminal, the kill waits for the checks, so a frozen replica must not hold them up. */
+const CHECK_MAX_MS = 4_000;
+
 export interface Target {
   readonly kind: string;
   readonly id: string;
@@ -27,12 +30,13 @@ export async function killChecked<Killed>(
   skipPrompt: boolean,
   kill: () => Promise<Killed>,
 ): Promise<Killed> {
-  const isSuspicious = targetWarning(api, target).then((warning) => {
+  const quick = api.limitedTo(CHECK_MAX_MS);
+  const isSuspicious = targetWarning(quick, target).then((warning) => {
     if (warning !== undefined) err(`halo: ${printable(warning)}\n`);
     return warning !== undefined;
   });
   if (confirm !== undefined && !skipPrompt) {
-    const [isMistaken, isOwn] = await Promise.all([isSuspicious, wouldStopOwnToken(api, target)]);
+    const [isMistaken, isOwn] = await Promise.all([isSuspicious, wouldStopOwnToken(quick, target)]);
     if (isOwn) err('halo: this kill stops your own admin token, which then cannot lift it\n');
     if ((isMistaken || isOwn) && !(await confirm('Kill it anyway?'))) {
       throw new ApiError('nothing was killed');

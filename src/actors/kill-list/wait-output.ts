@@ -1,7 +1,7 @@
 /** The lines that `halo kill --wait` adds to its output. */
 import { type AckStatus, sharedTokenWarning, shortId } from './ack-status.js';
 
-/** `--json` lists all of them. */
+/** How many processes or gateways the text names. `--json` lists all of them. */
 const NAMED_MAX = 10;
 
 type Fact = readonly [label: string, text: string];

@@ -30,7 +30,10 @@ const reportUsedLink: RedoEvent<Report> = ({ text, ageMs, isLost }) => {
   return [{ target: text('link'), what, advice, needsAcceptance: true }];
 };
 
-/** Nearly every restore loses a sign-in, so an acceptance of this would accept every other loss. */
+/**
+ * A lost sign-in needs no acceptance. Nearly every restore loses one, so operators would always
+ * pass `--accept-lost-changes`, which accepts every other loss too.
+ */
 const reportSignIn: RedoEvent<Report> = ({ text }) => {
   const what = `the sign-in of ${text('user')}`;
   const advice = 'is lost, and the groups of the one before it apply until the next';

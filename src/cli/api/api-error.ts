@@ -26,12 +26,13 @@ export class ApiError extends Error {
   }
 }
 
-/** The statuses with which a proxy reports that it got no response. */
-const PROXY_STATUSES = [502, 503, 504];
+/** With this status and higher ones, a proxy reports that it got no response. */
+const BAD_GATEWAY = 502;
 /** The errors after which a write may have been committed. */
 const CODES_IN_DOUBT = ['outcome_unknown', 'idempotency_in_progress', 'stale'];
 /** The connection failed before the request was sent. */
-const UNSENT_REASONS = /\b(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT)\b/;
+const UNSENT_REASONS =
+  /\b(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)\b/;
 /** The connection broke or fell silent, possibly after the request was sent. */
 const BROKEN_REASONS = /\b(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_SOCKET)\b|^timed out/;
 
@@ -41,7 +42,7 @@ export function outageOfResponse(
   problem: Readonly<Record<string, unknown>>,
 ): Outage | undefined {
   const { code, retryable } = problem;
-  if (retryable === undefined) return PROXY_STATUSES.includes(status) ? 'in doubt' : undefined;
+  if (retryable === undefined) return status >= BAD_GATEWAY ? 'in doubt' : undefined;
   if (CODES_IN_DOUBT.includes(String(code))) return 'in doubt';
   return retryable === true && status === 503 ? 'not applied' : undefined;
 }

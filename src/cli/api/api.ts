@@ -93,7 +93,7 @@ export class Api {
     return Api.open({ url, tokenFile, unusedProxy, tokenOption });
   }
 
-  /** The same client with less patience, for a caller that has a deadline of its own. */
+  /** The same client with a shorter timeout, for a caller that has a deadline of its own. */
   limitedTo(ms: number): Api {
     const { url, token, tokenFile, unusedProxy, tokenOption } = this;
     const limits = { responseMs: ms, retriesMs: ms };

@@ -7,7 +7,8 @@ import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { ApiError } from './api-error.js';
 
 /**
- * A balancer that picks one of two replicas at random misses the ready one once in 4,096 requests.
+ * The attempts of one request. A balancer that picks one of two replicas at random then misses the
+ * ready one in only one of 4,096 requests.
  */
 const ATTEMPTS_MAX = 12;
 /**
@@ -18,9 +19,7 @@ const REFUSED_ATTEMPTS_MAX = 3;
 const PAUSES_MS = [0, 50, 100, 200];
 
 export interface RetryOptions {
-  /**
-   * A read can always be repeated, an idempotent write has one effect, and a write can have two.
-   */
+  /** A read and an idempotent write are safe to repeat. Any other write could be applied twice. */
   readonly effect: 'read' | 'idempotent write' | 'write';
   /** No attempt starts later than this after the first. */
   readonly withinMs: number;

@@ -9,7 +9,7 @@ type Body = Readonly<Record<string, unknown>>;
 export interface RedoCall {
   readonly method: 'post' | 'put' | 'delete';
   readonly path: string;
-  /** A function if the body depends on when the call is made. Such calls are never merged. */
+  /** A function if the body depends on when the call is made. */
   readonly body: Body | ((nowMs: number) => Body);
 }
 
@@ -38,7 +38,7 @@ export interface Report extends Change {
   readonly advice: string;
   /**
    * Whether losing the change gives access back, so that a restore stops until the operator accepts
-   * that. Use it only if no API call can repeat the change: a `Repeat` needs nobody's attention.
+   * that. Use it only if no API call can repeat the change.
    */
   readonly needsAcceptance: boolean;
 }

@@ -18,7 +18,7 @@ const edge = (more: object = {}) => ({
   ackVersion: 8,
   ...more,
 });
-const OUTAGE = new ApiError('Storage unavailable', { outage: 'not applied' });
+const OUTAGE = new ApiError('Internal server error', { status: 500 });
 
 /** `resultAt` returns the gateway that a poll finds at that time, or its error. */
 function wait(resultAt: (nowMs: number) => object) {
@@ -54,7 +54,7 @@ t.test('a wait that ends without a result reports that the kill is stored', asyn
   );
   await rejectsWith(
     t,
-    wait((nowMs) => (nowMs === 0 ? new ApiError('Unknown token') : edge())),
+    wait((nowMs) => (nowMs === 0 ? new ApiError('Unknown token', { status: 401 }) : edge())),
     { message },
   );
 });
@@ -65,6 +65,8 @@ t.test('connections without an identity that share a token are named', async (t)
   t.notOk(isNamed({}), 'a lone connection');
   t.notOk(isNamed({ connections: 2, processes: [pod('a'), pod('b')] }));
   t.notOk(isNamed({ connections: 2, ackVersion: 7, processes: [pod('a')] }), 'a broken one');
+  const moved = { ...pod('a'), replicas: 2 };
+  t.notOk(isNamed({ connections: 2, processes: [moved] }), 'the last report of a failed replica');
   t.ok(isNamed({ connections: 2 }));
   t.ok(isNamed({ connections: 2, processes: [pod('a'), pod('b', false)] }));
   t.ok(isNamed({ sharedWithoutIdentityAt: TIME }), 'after one has been cut off');

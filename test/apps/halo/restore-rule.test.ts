@@ -55,23 +55,18 @@ t.test('a change that was undone is repeated too, because its effects last', asy
   );
 });
 
-t.test('every rotation of a key is repeated, because each ends a secret', async (t) => {
-  const rotation = (oldSecretExpiresAt: string | null): Event => [
+t.test('only its own repetition shows that a key’s rotation has been repeated', async (t) => {
+  const rotation = (repeats: string | null): Event => [
     'api-key.rotated',
-    { key: 'k', user: 'bob', expiresAt: '2999-01-01T00:00:00.000Z', oldSecretExpiresAt },
+    { key: 'k', user: 'bob', expiresAt: '2999-01-01T00:00:00.000Z', repeats },
   ];
-  const overlapping = rotation('2998-01-01T00:00:00.000Z');
-  const leak = rotation(null);
-  t.equal((await afterBackup([overlapping, overlapping])).repeated.length, 2);
-  const lost = source('named', continued(BACKUP, [leak, ...FINAL]));
+  const rotated = continued(BACKUP, [rotation(null)]);
+  const rotatedAt = now();
+  const lost = source('named', continued(rotated, FINAL));
   const redoAfter = async (event: Event) =>
     (await redoing(continued(BACKUP, [event]), [lost])).repeated;
-  t.strictSame(await redoAfter(leak), [], 'a second redo leaves the key alone');
-  t.strictSame(
-    await redoAfter(overlapping),
-    ['k of bob'],
-    'a new overlap revives no leaked secret',
-  );
+  t.strictSame(await redoAfter(rotation(rotatedAt)), []);
+  t.strictSame(await redoAfter(rotation(null)), ['k of bob']);
 });
 
 t.test('what was used up after the backup cannot be used again', async (t) => {

@@ -283,9 +283,9 @@ t.test('a restore brings back nothing that was ended, and needs no acceptance', 
     return (user === 'killed' ? duringBlocks : afterBlocks)(kind, user);
   };
   for (const server of [b, a]) await check(t, server, afterRestore);
-  // The repetition has whole seconds, and takes some time itself.
-  const laterMs = (await overlapEnd()) - endBefore;
-  t.ok(laterMs > -1_000 && laterMs < WITHIN_MS, `the overlap ends ${laterMs} ms later`);
+  t.equal(await overlapEnd(), endBefore);
+  const listed = await runInProcess(runHalo, ['key', '--url', a.url, '--token-file', tokenFile]);
+  t.match(listed.out, / rotated .* needs a new secret$/m);
   await a.admin('DELETE', '/api/v1/kill-list/user/killed');
 });
 
@@ -307,4 +307,20 @@ t.test('a kill stops the token of a user’s former name, until it expires', asy
   await kill(3_000);
   await eventually(async () => (await use()) === 200, WITHIN_MS, 'the expiration');
   t.equal((await b.call('POST', '/api/v1/enroll', { body })).status, 201);
+});
+
+t.test('a deprovisioning voids what the token of a former name has created', async (t) => {
+  const create = async (path: string, body: object) =>
+    (await a.call('POST', `/api/v1${path}`, { token: tokenOf('killed'), body })).json;
+  const enrollment = await create('/enrollment-tokens', { user: 'guest' });
+  const replaced = await create('/gateways', { name: 'spare' });
+  const { token } = await create(`/gateways/${replaced.id}/rotate`, { overlapSeconds: 3_600 });
+  await a.admin('POST', '/api/v1/users/renamed/deprovision', WHY);
+  const body = { token: enrollment.token, name: 'laptop', platform: 'linux' };
+  const statuses = [
+    await b.call('POST', '/api/v1/enroll', { body }),
+    await b.call('GET', '/api/v1/kill-list', { token }),
+    await b.call('GET', '/api/v1/kill-list', { token: replaced.token }),
+  ].map(({ status }) => outcomeOf(status));
+  t.strictSame(statuses, ['rejected', 'rejected', 'rejected']);
 });

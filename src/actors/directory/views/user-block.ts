@@ -52,6 +52,17 @@ export function wasDeprovisionedSince(
   return user !== undefined && generation < user.generation;
 }
 
+/**
+ * The name under which the holder of an admin token is known now. The token keeps working after a
+ * rename, but a later deprovisioning changes only the generation of the new name.
+ */
+export function currentNameOf(
+  { directory, bindings }: Required<Omit<BlockViews, 'kills'>>,
+  holder: string,
+): string {
+  return bindings.namesOf(holder).find((name) => !isDeprovisioned(directory.get(name))) ?? holder;
+}
+
 export function isUserKilled(kills: Followed<KillListState>, user: string, nowMs: number): boolean {
   return kills.isKilled('user', user, nowMs);
 }

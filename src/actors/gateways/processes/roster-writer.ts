@@ -118,9 +118,7 @@ export class RosterWriter {
     this.onOlder = onOlder;
   }
 
-  /**
-   * Stores that a token is shared, which no longer shows once all but one connection are cut off.
-   */
+  /** Stores that a token is shared, because the connections no longer show it if one is cut off. */
   private async writeSharing(epoch: string, nowMs: number): Promise<void> {
     if (nowMs < this.checkSharingAtMs) return;
     const unidentified = this.connections.withoutIdentity(epoch);

@@ -1,5 +1,5 @@
 import type { ProcessView } from '../contract.js';
-import { awaitedUntilMs, isConnected, type Roster } from './roster.js';
+import { awaitedUntilMs, type Roster } from './roster.js';
 
 /** `live`: the replicas that have connections of this gateway now. */
 export function processViews(
@@ -12,11 +12,13 @@ export function processViews(
     .sort((one, other) => (one.id < other.id ? -1 : 1))
     .map((one) => {
       const { id, host, ack, health } = one;
-      const connected = isConnected(one, live);
+      const replicas = one.replicas.filter((replica) => live.includes(replica)).length;
+      const connected = replicas > 0;
       return {
         id,
         host,
         connected,
+        ...(replicas > 1 && { replicas }),
         // Versions from different epochs are not comparable.
         ...(ack?.epoch === epoch && { ackVersion: ack.version }),
         ...(!connected && { lastSeenAtMs: one.seenAtMs, awaitedUntilMs: awaitedUntilMs(one) }),

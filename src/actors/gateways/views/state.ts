@@ -31,6 +31,8 @@ export interface Gateway {
 export interface TokenCreator {
   /** The user called with a named admin token, and not with a session. */
   readonly isTokenHolder?: true;
+  /** The token replaced an unused one of the same user, which is still in its overlap. */
+  readonly replacesUnused?: true;
   readonly user: string;
   readonly generation: number;
   /** When the creator's temporary admin role expires. The token must be used before then. */

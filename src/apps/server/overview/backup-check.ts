@@ -12,7 +12,7 @@ import type { overviewProblem } from './schemas.js';
 
 declare module '#http/routes/route.js' {
   interface RouteContext {
-    /** Only `halo up` with the file backend has them. */
+    /** Only `halo up` with the file backend has daily backups. */
     readonly dailyBackups: DailyBackups | undefined;
   }
 }
@@ -23,9 +23,11 @@ type Problem = View<typeof overviewProblem>;
 const RUN_MAX_MS = 4 * HOUR_MS;
 /** A day has up to 25 hours. */
 const AGE_MAX_MS = 25 * HOUR_MS + RUN_MAX_MS;
-/** A new service gets two nights, so that one without its timer is not yet a problem. */
+/** The time in which a new service must make its first backup. The daily timer runs twice in it. */
 const FIRST_WITHIN_MS = 2 * DAY_MS;
-const TURN_OFF = `If you have turned backups off, delete ${BACKUP_STATUS_FILE}.`;
+const TURN_OFF =
+  `If you have turned backups off, delete ${BACKUP_STATUS_FILE}, ` +
+  'and set HALO_EXPECT_BACKUPS=false in server.env.';
 
 const MISSING: Problem = {
   code: 'backup_missing',

@@ -117,6 +117,11 @@ function columns(whose: 'all' | 'user' | 'own'): Column<ApiKey>[] {
       (key) => (
         <>
           <span class="nowrap">{key.lastUsedOn ?? 'No calls'}</span>
+          {key.needsSecret && (
+            <div>
+              <Badge tone="warning">Needs a new secret</Badge>
+            </div>
+          )}
           <OldSecretUse {...key} />
         </>
       ),

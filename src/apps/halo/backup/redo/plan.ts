@@ -1,6 +1,5 @@
 /** Decides which lost changes a restore repeats, and which it reports. Pure. */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
-import { isRecord } from '#runtime/json.js';
 import { isRepeat, type Redo, type RedoContext, type Repeat } from '#storage/writes/redo.js';
 import { changesOf, grantIds, textAt } from './changes.js';
 import type { LostHistory } from './lost-history.js';
@@ -89,8 +88,7 @@ function condensed(redos: readonly Redo[]): Redo[] {
   const previous = new Map<string, string>();
   return redos.filter((redo) => {
     if (!isRepeat(redo)) return last.get(redo.target) === redo && redo.advice !== '';
-    const isComparable = !redo.isCumulative && redo.calls.every(({ body }) => isRecord(body));
-    const isSame = isComparable && previous.get(redo.target) === keyOf(redo);
+    const isSame = previous.get(redo.target) === keyOf(redo) && !redo.isCumulative;
     previous.set(redo.target, keyOf(redo));
     return !isSame;
   });
