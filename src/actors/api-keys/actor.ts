@@ -21,7 +21,10 @@ import { READS } from './reading.js';
 import { repeatRotation } from './repeat-rotation.js';
 import { ApiKeysState } from './state.js';
 
-/** In each round of background work. Later calls bring the others back. */
+/**
+ * The most uses of secrets that one round of background work stores. Later calls bring the others
+ * back.
+ */
 const SAVED_USES_MAX = 100;
 
 export function apiKeysActor(

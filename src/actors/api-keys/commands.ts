@@ -1,3 +1,4 @@
+/** The `halo key` commands, which list, create, rotate and revoke API keys. */
 import { type Api, ApiError } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -45,7 +46,7 @@ const COLUMNS: readonly Column<Listed>[] = [
   },
 ];
 
-/** Shown only if a key needs them. */
+/** The columns that are shown only if a key needs them. */
 const RARE_COLUMNS: readonly Column<Listed>[] = [
   { heading: 'MODELS', value: ({ models = [] }) => models.join(' ') },
   { heading: 'NOTE', value: noteOn },
@@ -82,7 +83,10 @@ function pathOf(id: string): string {
   return `${PATH}/${encodeURIComponent(id)}`;
 }
 
-/** Release 1.3 rejects the parameter for usage. */
+/**
+ * Lists keys with their usage, or without it from a server of release 1.3, which rejects that
+ * parameter.
+ */
 async function fetchKeys(api: Api, query: { user: string | undefined; limit: number }) {
   try {
     return await fetchItems(api, PATH, listedApiKey, { ...query, with: 'usage' }, PAGE_MAX);

@@ -1,3 +1,7 @@
+/**
+ * The calls of the API keys actor. A key has one current secret, and during the overlap after a
+ * rotation also an old one.
+ */
 import type { KeyPage } from '#http/routes/paging.js';
 import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
@@ -25,12 +29,12 @@ export interface CreateKey
 
 export interface RevokeKey extends ByAdmin {
   readonly id: string;
-  /** Set for a user who may change only their own keys. */
+  /** The caller, if they may change only their own keys. */
   readonly ofUser?: string | undefined;
 }
 
 export interface RotateKey extends RevokeKey, Pick<CreateKey, 'models'> {
-  /** Default: the key's last lifetime. */
+  /** The new lifetime. Default: the key’s last one. */
   readonly ttlSeconds?: number | undefined;
   readonly overlapSeconds: number;
 }
@@ -54,9 +58,9 @@ export interface SecretUse {
 export interface PresentedSecret {
   readonly key: KnownKey;
   readonly expiresAtMs: number;
-  /** The call must be rejected. */
+  /** Whether the call must be rejected. */
   readonly hasExpired: boolean;
-  /** A rotation has replaced it. */
+  /** Whether a rotation has replaced this secret. */
   readonly isOld: boolean;
 }
 
@@ -75,20 +79,25 @@ export const apiKeys = actor(
   { threadIndex: 0 },
   {
     /**
-     * Checks only the key itself; the agents actor checks its user and teams. `allowsExpired` is
-     * for rechecks of a call that is already running.
+     * Finds the key of a secret. The agents actor checks the key’s user and teams. `allowsExpired`
+     * is for rechecks of a call that is already running.
      */
     authenticate: read<
       { readonly digest: string; readonly allowsExpired: boolean },
       PresentedSecret
     >(),
     get: read<string, KnownKey>(),
-    /** Sorted by ID. Omits keys that are revoked, ended by a deprovisioning or long expired. */
+    /**
+     * Lists keys by ID, except those that are revoked, ended by a deprovisioning or long expired.
+     */
     list: read<
       KeyPage & { readonly user?: string | undefined; readonly search?: string | undefined },
       readonly KnownKey[]
     >(),
-    /** Includes keys that no longer work, for as long as their spend is kept. */
+    /**
+     * Returns the names of keys, also of those that no longer work, for as long as their spend is
+     * kept.
+     */
     names: read<readonly string[], readonly Pick<ApiKey, 'id' | 'name' | 'user'>[]>(),
     /**
      * Working keys that expire within 14 days and were made to last longer, soonest first. `of`

@@ -18,10 +18,16 @@ import type { KeysDraft } from './draft.js';
 import { apiKeyProblems } from './problems.js';
 import { creatorOf, issuedAtMsOf, keyInfo, lifetimeMsOf, recipientOf } from './state.js';
 
-/** Creating and listing scan the keys, which takes milliseconds at this size. */
+/**
+ * The most keys of all users. Creating and listing scan them, which takes milliseconds at this
+ * size.
+ */
 const KEYS_MAX = 100_000;
 const USER_KEYS_MAX = 100;
-/** An ended key's record names its spend, whose daily totals are kept for 400 days. */
+/**
+ * How long an ended key keeps its slot. Its record names its spend, whose daily totals are kept for
+ * 400 days.
+ */
 const NAME_KEPT_MS = 402 * DAY_MS;
 
 export function create(draft: KeysDraft, input: CreateKey): IssuedKey {
@@ -104,6 +110,7 @@ function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredK
   const hasGivenLimit = key.limits?.overrides.some(
     (one) => one.untilMs === null && !one.onlyLowers,
   );
+  // An owner who rotates a key cannot extend it, if an administrator has set its terms or limit.
   const isBound = (isManaged || hasGivenLimit) && input.ofUser !== undefined;
   if (isBound) requireNoMore(key, input, nowMs);
   const ttlMs = ttlSeconds === undefined ? lifetimeMsOf(key) : ttlSeconds * SECOND_MS;
@@ -135,7 +142,7 @@ export function endingBy(secret: OldSecret, endMs: number): OldSecret {
   return { ...secret, expiresAtMs: Math.min(secret.expiresAtMs, endMs) };
 }
 
-/** For the owner of a key whose terms an administrator set. */
+/** Throws if the owner of a key whose terms an administrator set would extend it or add models. */
 function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKey, nowMs: number) {
   if (nowMs + ttlSeconds * SECOND_MS >= key.expiresAtMs) {
     const detail = `Only an administrator can extend this key past ${eventTime(key.expiresAtMs)}.`;
@@ -147,7 +154,10 @@ function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKe
   }
 }
 
-/** Matching ignores a prefix, so a pattern with one can be wider than it looks. */
+/**
+ * Whether `pattern` allows no more than `allowed`. Matching ignores a provider’s prefix, so a
+ * pattern with one can be wider than it looks.
+ */
 function isWithin(pattern: string, allowed: string): boolean {
   return pattern === allowed || (withoutPrefix(pattern) === pattern && matches(allowed, pattern));
 }

@@ -1,10 +1,13 @@
+/**
+ * The API keys as one batch of writes sees them: the stored keys, overlaid with the batch’s
+ * changes.
+ */
 import { keyRecord, type StoredKey } from '#identity/api-keys.js';
 import type { Random } from '#runtime/random.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { KnownBudgets } from '../budgets/subjects.js';
 import type { ApiKeysState } from './state.js';
 
-/** The keys with one batch's changes. */
 export class KeysDraft {
   private readonly changed = new Map<number, StoredKey>();
 
@@ -16,11 +19,12 @@ export class KeysDraft {
     readonly budgets: KnownBudgets | undefined,
   ) {}
 
+  /** Returns the key in a slot, which is a reusable record key of the stream. */
   at(slot: number): StoredKey | undefined {
     return this.changed.get(slot) ?? this.state.keys.bySlot.get(slot);
   }
 
-  /** Includes ended keys. */
+  /** Finds a key, even one that has ended. */
   find(id: string): StoredKey | undefined {
     const known =
       this.state.keys.byId.get(id) ?? [...this.changed.values()].find((one) => one.id === id);

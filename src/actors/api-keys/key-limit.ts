@@ -1,4 +1,7 @@
-/** A key's own limit, which is its override in a budget with `per: key`. */
+/**
+ * What routes need to give a key a limit of its own. The limit is stored as the key’s override in a
+ * budget with `per: key`.
+ */
 import { httpProblems } from '#http/problems/problems.js';
 import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -25,7 +28,10 @@ export async function findKeyBudget(ask: Ask): Promise<BudgetInfo | undefined> {
   return budgetOfKey(await ask(budgets).list());
 }
 
-/** Rejects with `api_key_budget_missing` or `role_missing`. */
+/**
+ * Checks that the caller may give a new key this limit. Rejects with `api_key_budget_missing` or
+ * `role_missing`.
+ */
 export async function checkedLimit(
   ask: Ask,
   limit: number,
@@ -44,7 +50,10 @@ export async function checkedLimit(
   return { budget: budget.name, limit, onlyLowers: !isAdmin };
 }
 
-/** Call before the key's secret is revealed, so that it never works without its limit. */
+/**
+ * Stores a new key’s limit. Call it before the secret is revealed, so that the key never works
+ * without its limit.
+ */
 export async function applyLimit(
   ask: Ask,
   id: string,

@@ -1,4 +1,8 @@
-/** Changes a key's overrides in its budget's row, and their copy in its record, in one commit. */
+/**
+ * Changes an API key’s limit. The limit is an override in the key’s budget row, where admissions
+ * enforce it. The key’s record has a copy, so that the limit survives a renamed budget, and one
+ * commit changes both.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { KeyLimits, StoredKey } from '#identity/api-keys.js';
 import { problemError } from '#runtime/problem.js';
@@ -16,7 +20,7 @@ import type { KeysDraft } from './draft.js';
 import { INITIAL_LIMIT_REASON } from './schemas.js';
 import type { ApiKeysState } from './state.js';
 
-/** Rows per round of background work. */
+/** The most rows that one round of background work reads. */
 const SCANNED_MAX = 200;
 const SCAN_PAUSE_MS = MINUTE_MS;
 
@@ -26,20 +30,22 @@ export const LIMIT_WRITES = {
   setLimit: {
     rows,
     decide: (draft: KeysDraft, request: SetLimit) =>
-      change(draft, request, (budgets) => setLimit(budgets, request)),
+      changeLimit(draft, request, (budgets) => setLimit(budgets, request)),
   },
   removeLimit: {
     rows,
     decide: (draft: KeysDraft, request: AdminBudgetChange) =>
-      change(draft, request, (budgets) => removeLimit(budgets, request)),
+      changeLimit(draft, request, (budgets) => removeLimit(budgets, request)),
   },
   copyLimits: {
     rows,
-    decide: (draft: KeysDraft, request: BudgetSubject) => change(draft, request, () => undefined),
+    decide: (draft: KeysDraft, request: BudgetSubject) =>
+      changeLimit(draft, request, () => undefined),
   },
 };
 
-function change<Result>(
+/** Runs `apply` on the key’s budget row, and then updates the copy in the key’s record. */
+function changeLimit<Result>(
   draft: KeysDraft,
   request: BudgetSubject & Pick<SetLimit, 'isInitial'>,
   apply: (budgets: BudgetWriter) => Result,
@@ -54,28 +60,33 @@ function change<Result>(
   });
   const budgets = new BudgetWriter(unit, known);
   const budget = budgetOfKey(known.values(), key?.limits);
-  const copy = (findsOwn: boolean): void => {
+  const copyRowToKey = ({ adoptsOwn }: { readonly adoptsOwn: boolean }): void => {
     if (key === undefined || budget?.name !== request.budget) return;
     const row = budgets.row(budget.name, key.id);
-    const limits = changedLimits(key, budget, row, { nowMs: unit.nowMs, findsOwn });
+    const limits = changedLimits(key, budget, row, { nowMs: unit.nowMs, adoptsOwn });
     if (limits !== undefined) key = { ...key, limits };
     if (row.lacksKeyLimits) row.touch();
   };
-  // The change could replace a limit that release 1.4 has stored only in the row.
-  copy(true);
+  // The row is copied before the change too, which could replace a limit that release 1.4 has
+  // stored only there.
+  copyRowToKey({ adoptsOwn: true });
   const result = apply(budgets);
-  copy(request.isInitial === true);
+  copyRowToKey({ adoptsOwn: request.isInitial === true });
   budgets.finish();
   if (key !== undefined && key !== stored) draft.put(key);
   return result;
 }
 
-/** Undefined if the key's copy is current. */
+/**
+ * Returns what the key’s record must hold to match its row, or undefined if its copy is current. If
+ * `adoptsOwn` is set and the record has no limits yet, the row also supplies the limit with which
+ * the key was created.
+ */
 function changedLimits(
   { id, limits }: StoredKey,
   budget: Budget,
   row: UsageRow,
-  { nowMs, findsOwn }: { readonly nowMs: number; readonly findsOwn: boolean },
+  { nowMs, adoptsOwn }: { readonly nowMs: number; readonly adoptsOwn: boolean },
 ): KeyLimits | undefined {
   const overrides = row.overridesIn(budget);
   if (isDeepStrictEqual(overrides, unexpired(limits?.overrides ?? [], nowMs))) return undefined;
@@ -84,7 +95,7 @@ function changedLimits(
     ({ untilMs, reason, limit }) =>
       untilMs === null && (reason === INITIAL_LIMIT_REASON || (limit > 0 && limit < budget.limit)),
   );
-  const own = limits === undefined && findsOwn ? first : budget.keys?.ownLimitOf(id);
+  const own = limits === undefined && adoptsOwn ? first : budget.keys?.ownLimitOf(id);
   return { budget: budget.name, period: budget.period, atMs: nowMs, overrides, own };
 }
 
@@ -92,7 +103,7 @@ function changedLimits(
 export class LimitScan {
   private waiting: string[] = [];
   private found: BudgetSubject[] = [];
-  /** On the storage clock, as of the last `take`. */
+  /** The time of the last `take`, on the storage clock. */
   private nowMs = 0;
   private nextAtMs = 0;
   private scanned: KnownBudgets | undefined;
@@ -121,12 +132,12 @@ export class LimitScan {
     const bodies = new Map(documents.map(({ id, body }) => [id, body]));
     this.found = page.flatMap(({ key, budget }) => {
       const row = new UsageRow(key.id, bodies.get(key.id), nowMs);
-      const isOutdated = changedLimits(key, budget, row, { nowMs, findsOwn: false }) !== undefined;
+      const isOutdated = changedLimits(key, budget, row, { nowMs, adoptsOwn: false }) !== undefined;
       return isOutdated || row.lacksKeyLimits ? { budget: budget.name, subject: key.id } : [];
     });
   }
 
-  /** The keys whose copy or row is outdated. */
+  /** Returns the keys whose copy or row is outdated, each only once. */
   take(nowMs: number): BudgetSubject[] {
     this.nowMs = nowMs;
     return this.found.splice(0);

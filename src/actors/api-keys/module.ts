@@ -1,3 +1,4 @@
+/** Declares the API keys module: its stored data and the audit events of each write. */
 import { defineModule } from '#storage/writes/module.js';
 import { apiKeyAuditEvents } from './audit-events.js';
 import { apiKeys } from './contract.js';

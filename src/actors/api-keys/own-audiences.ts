@@ -1,13 +1,16 @@
-/** A key that users create for themselves opens only what their agents can. */
+/**
+ * Limits the audiences of a key that a user creates for themselves to those of their own agents, so
+ * that a key gives no new access.
+ */
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { agents } from '../agents/contract.js';
 import { apiKeyProblems } from './problems.js';
 
-/** Also open to every device, unless the gateway has `requireAgent`. */
+/** The audience of model calls. Every device has it too, unless the gateway has `requireAgent`. */
 export const MODEL_AUDIENCE = 'halo:gateway';
 
-/** Rejects with `api_key_audience_denied`. */
+/** Rejects with `api_key_audience_denied` unless the user’s agents have all these audiences. */
 export async function requireOwnAudiences(
   ask: Ask,
   user: string,

@@ -1,3 +1,4 @@
+/** The error codes of API keys. */
 import { problems } from '#runtime/problem.js';
 
 export const apiKeyProblems = problems({

@@ -1,3 +1,7 @@
+/**
+ * The reads of the API keys actor: authenticating a secret, and the lists for the console, the
+ * overview and receipts.
+ */
 import type { StoredKey } from '#identity/api-keys.js';
 import { problemFailure } from '#runtime/problem.js';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '#runtime/time/units.js';
@@ -7,13 +11,15 @@ import type { apiKeys } from './contract.js';
 import { apiKeyProblems } from './problems.js';
 import { type ApiKeysState, creatorOf, keyInfo, lifetimeMsOf, recipientOf } from './state.js';
 
-/** Enough to rotate a key after a vacation. */
+/** How long before its expiry a key is reported, which is enough to rotate it after a vacation. */
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
-/** The usage of each is looked up, as for one page of the list. */
+/**
+ * The most keys that a report names. The usage of each is looked up, as for one page of the list.
+ */
 const REPORTED_MAX = 500;
 /** A secret's use is stored this often. Rejected calls can go on for weeks. */
 const SAVE_EVERY_MS = { accepted: MINUTE_MS, rejected: 10 * MINUTE_MS };
-/** Spans two runs of a daily job. */
+/** How long a rejected call is reported. This spans two runs of a daily job. */
 const STILL_CALLS_MS = 25 * HOUR_MS;
 
 export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
@@ -23,9 +29,11 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
     const old = digest === key.digest ? undefined : key.oldSecret;
     const { expiresAtMs } = old ?? key;
     const hasExpired = !allowsExpired && nowMs >= expiresAtMs;
-    const isDue = hasExpired
-      ? nowMs - (key.lastRejectedAtMs ?? 0) >= SAVE_EVERY_MS.rejected
-      : old !== undefined && nowMs - (old.lastUsedAtMs ?? 0) >= SAVE_EVERY_MS.accepted;
+    // Calls with an old or expired secret are noted, to show who still has to switch.
+    const isRejectionDue = nowMs - (key.lastRejectedAtMs ?? 0) >= SAVE_EVERY_MS.rejected;
+    const isOldUseDue =
+      old !== undefined && nowMs - (old.lastUsedAtMs ?? 0) >= SAVE_EVERY_MS.accepted;
+    const isDue = hasExpired ? isRejectionDue : isOldUseDue;
     if (isDue && !allowsExpired && state.isListed(key, nowMs)) {
       state.unsavedUses.set(digest, { id: key.id, digest, atMs: nowMs });
     }

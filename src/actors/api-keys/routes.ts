@@ -207,7 +207,10 @@ async function requireListsKnown(ask: Ask, models: readonly string[] = ['*']): P
   if (!models.includes('*')) await requireUpgradedReplicas(ask, 'a list of models');
 }
 
-/** A temporary admin role does not count, because the key would outlast the role. */
+/**
+ * Rejects unless the caller may issue a secret for this user. A temporary admin role does not
+ * count, because the key would outlast the role.
+ */
 async function requireMayCreate(
   caller: RouteCaller,
   user: string,
@@ -229,7 +232,10 @@ async function requireMayCreate(
 
 const pages = paging('API keys', BY_KEY);
 
-/** Injected, because the module with the call totals depends on this one. */
+/**
+ * Adds usage to a page of keys. It is injected, because the module with the call totals depends on
+ * this one.
+ */
 export type AddUsage = (
   ask: Ask,
   keys: readonly KnownKey[],
@@ -290,7 +296,7 @@ const revokeKey = defineRoute({
   },
 });
 
-/** For the receipt of a deprovisioning. */
+/** Lists the keys whose secret a user received, for the receipt of their deprovisioning. */
 export const apiKeysCreatedBy: ListCreated = (ask, user) => ask(apiKeys).createdBy(user);
 
 export const keysOfUser: UserSources['keys'] = {
@@ -298,7 +304,7 @@ export const keysOfUser: UserSources['keys'] = {
   ended: (ask, user) => ask(apiKeys).endedOf(user),
 };
 
-/** A key needs no sign-in, so it can be a user's only trace. */
+/** Whether the user has or had a key. A key needs no sign-in, so it can be a user’s only trace. */
 export const knownByKeys: KnowsUser = async (ask, user) => {
   const [working, ended] = await Promise.all([
     ask(apiKeys).list({ user, after: '', limit: 1 }),

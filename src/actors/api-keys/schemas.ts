@@ -5,13 +5,16 @@ import { DAY_SECONDS } from '#runtime/time/units.js';
 import { date } from '../budgets/schemas.js';
 
 export const TTL_SECONDS_DEFAULT = 90 * DAY_SECONDS;
-/** A forgotten key stops working within about a year. */
+/** The longest lifetime, so that a forgotten key stops working within about a year. */
 export const TTL_SECONDS_MAX = 366 * DAY_SECONDS;
 
 export const OVERLAP_SECONDS_DEFAULT = DAY_SECONDS;
 export const OVERLAP_SECONDS_MAX = 30 * DAY_SECONDS;
 
-/** Stored. It identifies the limits of keys that release 1.4 created. */
+/**
+ * The reason of a key’s first limit. Do not change it: it identifies that limit in rows that
+ * release 1.4 stored.
+ */
 export const INITIAL_LIMIT_REASON = 'The limit with which the API key was created.';
 
 /** The period of a key's listed spend. A key with a call in it counts as in use. */

@@ -5,14 +5,14 @@ import { KeyStanding } from '../budgets/key-standing.js';
 import { unexpired } from '../budgets/key-subjects.js';
 import type { KnownKey, SecretUse } from './contract.js';
 
-/** An expired key stays listed, so that its user can see why calls fail. */
+/** How long an expired key stays listed, so that its user can see why calls fail. */
 const EXPIRED_KEPT_MS = 30 * DAY_MS;
 
 export class ApiKeysState extends KeyStanding {
   /** Calls with old or expired secrets that are not stored yet, by digest. */
   readonly unsavedUses = new Map<string, SecretUse>();
 
-  /** A key that is not listed can never work again. */
+  /** Whether the key is shown in lists. A key that is not listed can never work again. */
   isListed(key: StoredKey, nowMs: number): boolean {
     return !this.isRevoked(key) && nowMs < key.expiresAtMs + EXPIRED_KEPT_MS;
   }
@@ -43,7 +43,10 @@ export function lifetimeMsOf({ rotation, expiresAtMs, createdAtMs }: StoredKey):
   return rotation?.ttlMs ?? expiresAtMs - createdAtMs;
 }
 
-/** Has no digests, because a response can be stored for a repeated request. */
+/**
+ * Describes a key. The result has no digests, because a response can be stored for a repeated
+ * request.
+ */
 export function keyInfo(key: StoredKey, nowMs: number): KnownKey {
   const {
     slot,

@@ -1,5 +1,6 @@
 /**
- * Alerts when a limit is nearly used or denies a hold. Deduplicated per period, across replicas.
+ * Creates the audit events for a limit that is nearly used or has denied a hold. The subject’s row
+ * notes each alert, so that all replicas together record it once per period.
  */
 import { type AuditEvent, eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { BudgetUsage } from './budget-usage.js';

@@ -1,3 +1,4 @@
+/** Audit events for budgets, and how a restore repeats the lost changes of limits and usage. */
 import { isRecord } from '#runtime/json.js';
 import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';

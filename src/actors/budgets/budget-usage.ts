@@ -1,3 +1,8 @@
+/**
+ * Decides whether a hold fits one subject’s budget, and charges it. A subject is whatever the
+ * budget counts separately, such as a user. Its usage is kept in slots, which are spans of time
+ * (`periods.ts`), so that old usage can expire.
+ */
 import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
 import type { BudgetStatus, SubjectInfo } from './contract.js';
@@ -62,14 +67,18 @@ export class BudgetUsage {
     return { of: this.count.of, slot, cuts };
   }
 
-  /** The end of the current calendar period, or of a rolling one that starts now. Null: never. */
+  /**
+   * The end of the current calendar period, or of a rolling one that starts now. It is null for a
+   * period that never ends.
+   */
   get periodEndsAtMs(): number | null {
     return this.slots.periodEndsAtMs;
   }
 
   /**
-   * A call that holds less than its maximum takes at least a fixed share of the limit. So what is
-   * left of the limit bounds the number of such calls on all gateways, without a counter.
+   * Returns how much to hold for a call whose likely cost is below its maximum. Such a call takes
+   * at least a fixed share of the limit, so what is left of the limit bounds the number of these
+   * calls on all gateways, without a counter.
    */
   amountToHold(maximum: number, likely: LikelyCost): number {
     const { unit } = this.budget;
@@ -139,7 +148,10 @@ export class BudgetUsage {
     this.use.renew();
   }
 
-  /** `amount` is what a call needs. If it does not fit, the reset is when it will. */
+  /**
+   * Returns the limit, the usage and the next reset. `amount` is what a call needs: if that does
+   * not fit now, the reset is the time when it will.
+   */
   status(amount = 1): BudgetStatus {
     const { limit, used, slots } = this;
     let left = used;
@@ -178,7 +190,7 @@ export class BudgetUsage {
     this.use.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
   }
 
-  /** A temporary override may have ended by then. */
+  /** Returns the limit at a future time, by which a temporary override may have ended. */
   private limitAt(atMs: number): number {
     const own = this.use.ownLimit(this.budget);
     if (own?.onlyLowers) return this.limit;

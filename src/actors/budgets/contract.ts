@@ -1,3 +1,8 @@
+/**
+ * The calls of the budgets actor. A gateway reserves a call’s likely cost as a hold, and later
+ * settles the hold with the actual usage. Each budget counts separately for each subject, such as a
+ * user or a team.
+ */
 import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
@@ -15,7 +20,7 @@ import type {
   usageRecord,
 } from './schemas.js';
 
-/** `subject` is as the gateway sent it, not yet canonical. */
+/** Names a subject in a budget. `subject` is as the gateway sent it, and not yet canonical. */
 export interface BudgetSubject {
   readonly budget: string;
   readonly subject: string;
@@ -37,7 +42,7 @@ export interface BudgetStatus {
 
 /** A gateway, or an administrator acting as one. */
 export interface BudgetCaller {
-  /** Also the namespace of the caller's hold and batch IDs. */
+  /** The caller’s ID, which is also the namespace of its hold and batch IDs. */
   readonly gateway: string;
   /** The token's digest. If set, the actor verifies it and may throw `token_unknown`. */
   readonly gatewayToken?: string | undefined;
@@ -47,7 +52,7 @@ export interface CheckBudget extends BudgetAmount, Partial<BudgetCaller> {}
 
 export interface CheckedBudget extends BudgetStatus {
   readonly allowed: boolean;
-  /** From the storage clock. */
+  /** The time of the check, on the storage clock. */
   readonly atMs: number;
   readonly unit: string;
   /** The length of a rolling period; null for others. */
@@ -66,7 +71,7 @@ export interface CreateHold extends HoldKey {
   readonly metered?: Metering | null | undefined;
   /** Lowers the items' amounts: see `BudgetUsage.amountToHold`. */
   readonly likely?: LikelyCost | undefined;
-  /** Set if the caller retries while only other holds block it. Such a denial is not audited. */
+  /** Whether the caller will retry if only other holds block it. Such a denial is not audited. */
   readonly waits?: boolean;
   /** The prompt that caused the call. Without it, budgets with `per: prompt` count nothing. */
   readonly prompt?: string | undefined;
@@ -83,12 +88,15 @@ export interface SettledUsage extends Omit<BudgetStatus, 'used'> {
   readonly settled: number;
 }
 
-/** A denied hold charges nothing. */
+/** The outcome of a hold. A denied hold charges nothing. */
 export type HoldResult =
   | {
       readonly allowed: true;
       readonly expiresAtMs: number;
-      /** With `likely`: what is held on each budget and subject, in the order of the items. */
+      /**
+       * What is held on each budget and subject, in the order of the items. Only a hold with
+       * `likely` gets this.
+       */
       readonly amounts?: readonly number[];
       readonly usage?: readonly SettledUsage[];
     }
@@ -110,7 +118,7 @@ export type BatchedHoldResult = { readonly id: string } & (
   | { readonly allowed: false; readonly problem: HoldProblem }
 );
 
-/** `items` must come from `heldItems`. They determine which rows to lock. */
+/** Releases a hold. Its `items` determine which rows to lock, and must come from `heldItems`. */
 export interface ReleaseHold extends HoldKey {
   readonly items: readonly BudgetSubject[];
 }
@@ -135,7 +143,7 @@ export interface ListHolds {
   readonly limit: number;
 }
 
-/** `next` is the last hold that was examined, unless all were. */
+/** A page of open holds. `next` is the last hold that was examined, unless all were. */
 export interface HoldPage {
   readonly items: readonly OpenHold[];
   readonly next?: HoldKey;
@@ -167,7 +175,7 @@ export type UsageRecord = Omit<Info<typeof usageRecord>, 'hold'> & { readonly ho
 /** A usage batch. It counts once, even if it is retried on another replica. */
 export interface AddUsage extends BudgetCaller {
   readonly batchId: string;
-  /** Null marks an invalid record and preserves the indexes of the others. */
+  /** The records, with null for an invalid one, which preserves the indexes of the others. */
   readonly records: readonly (UsageRecord | null)[];
 }
 
@@ -191,13 +199,21 @@ export interface SetLimit extends AdminBudgetChange {
   readonly limit: number;
   readonly untilMs?: number;
   readonly reason: string;
-  /** For a new subject: an existing override stays, so that a repeated request undoes nothing. */
+  /**
+   * Marks the first limit of a new subject. An existing override then stays, so that a repeated
+   * request undoes nothing.
+   */
   readonly isInitial?: boolean;
-  /** Set by a user who may only lower the limit: the budget's own applies whenever it is lower. */
+  /**
+   * Marks an override by a user who may only lower the limit. The budget’s own limit then applies
+   * whenever it is lower.
+   */
   readonly onlyLowers?: boolean;
 }
 
-/** An actor that changes limits. That of API keys also changes the key's record. */
+/**
+ * The calls with which an actor changes limits. The API keys actor also changes the key’s record.
+ */
 export interface LimitWriter {
   setLimit(request: SetLimit): Promise<SubjectInfo>;
   removeLimit(request: AdminBudgetChange): Promise<SubjectInfo>;
@@ -215,7 +231,10 @@ export interface LimitOverride {
   readonly revertsTo?: Pick<LimitOverride, 'limit' | 'untilMs'>;
 }
 
-/** A positive amount goes to the current slot. A negative one reduces slots newest first. */
+/**
+ * Corrects a subject’s usage. A positive amount goes to the current slot, and a negative one
+ * reduces slots newest first.
+ */
 export interface AdjustUsage extends AdminBudgetChange {
   readonly amount: number;
   readonly reason: string;
@@ -225,7 +244,7 @@ export type BudgetInfo = Info<typeof budget>;
 
 /** Usage within one slot. `held` is the part that unsettled holds charged. */
 export interface SlotInfo {
-  /** Null if the slot is unbounded, as is `untilMs`. */
+  /** The slot’s start. Like `untilMs`, it is null if the slot is unbounded. */
   readonly fromMs: number | null;
   readonly untilMs: number | null;
   readonly used: number;
@@ -235,7 +254,7 @@ export interface SlotInfo {
 /** A subject's full status, including its override and slots. */
 export interface SubjectInfo extends BudgetStatus {
   readonly subject: string;
-  /** For an API key: its name and owner. */
+  /** The name and owner of a subject that is an API key. */
   readonly label?: string;
   readonly held: number;
   readonly own: LimitOverride | null;
@@ -267,7 +286,10 @@ export interface BudgetSummary extends Info<typeof budgetSpend> {
 /** The days for which daily totals are kept, and the most days that one call returns. */
 export const HISTORY_DAYS = 95;
 
-/** Requests daily totals; both dates are included. Without `subject`, those of all subjects. */
+/**
+ * Requests the daily totals of one subject, or of all if `subject` is absent. Both dates are
+ * included.
+ */
 export interface ReadHistory {
   readonly budget: string;
   readonly subject?: string | undefined;
@@ -277,24 +299,30 @@ export interface ReadHistory {
 
 export type BudgetDay = Info<typeof budgetDay>;
 
-/** Most calls throw `budget_unknown` for a budget that the policy does not define. */
+/**
+ * The budgets actor’s calls. Most throw `budget_unknown` for a budget that the policy does not
+ * define.
+ */
 export const budgets = actor(
   'budgets',
   { threadIndex: 3 },
   {
-    /** Reserves nothing. */
+    /** Returns whether an amount fits, and reserves nothing. */
     check: read<CheckBudget, CheckedBudget>(),
     list: read<void, readonly BudgetInfo[]>(),
     subjects: read<ListSubjects, readonly SubjectInfo[]>(),
     explain: read<BudgetSubject, SubjectInfo>(),
-    /** `rankedAs` is the usage by which a subject was ranked, possibly in a cached ranking. */
+    /**
+     * Lists subjects by usage. `rankedAs` is the usage by which one was ranked, possibly in a
+     * cached ranking.
+     */
     ranked: read<RankSubjects, readonly (SubjectInfo & { readonly rankedAs: number })[]>(),
     /** Subjects whose names begin with `prefix`, in the same letter case. */
     findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectInfo[]>(),
     summaries: read<void, readonly BudgetSummary[]>(),
     history: read<ReadHistory, Info<typeof budgetHistory>>(),
     hold: write<CreateHold, HoldResult>(),
-    /** Results are in request order. */
+    /** Creates several holds, and returns their results in request order. */
     holdEach: write<CreateHolds, readonly BatchedHoldResult[]>(),
     /** The budgets and subjects that a hold charged. Empty for an unknown hold. */
     heldItems: read<HoldKey, readonly BudgetSubject[]>(),
@@ -305,7 +333,7 @@ export const budgets = actor(
     acknowledgeUsage: write<AcknowledgeUsage, number>(),
     openHolds: read<ListHolds, HoldPage>(),
     releaseAsAdmin: write<ReleaseAsAdmin, OpenHold['items']>(),
-    /** Also works for a budget that the policy no longer has. */
+    /** Lists the subjects that have a row, also in a budget that the policy no longer has. */
     subjectNames: read<ListSubjects, readonly string[]>(),
     purge: write<PurgeCounters, PurgedCounters>(),
     setLimit: write<SetLimit, SubjectInfo>({ operator: true }),

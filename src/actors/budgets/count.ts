@@ -1,4 +1,4 @@
-/** The stored usage of one subject under one definition of a budget. */
+/** The types of a stored count: one subject’s usage under one unit and period of a budget. */
 import type { LimitOverride } from './contract.js';
 import type { Budget } from './settings.js';
 
@@ -18,7 +18,7 @@ export type AlertKind = 'alerted' | 'refused';
 interface SentAlert {
   readonly limit: number;
   readonly untilMs: number | null;
-  /** Set if holds caused the alert, not settled usage. */
+  /** Whether holds caused the alert, and not settled usage. */
   readonly isEstimate?: true;
 }
 
@@ -27,10 +27,11 @@ export interface Count {
   /** Identifies the budget's unit and period (`definitionOf`). */
   readonly of: string;
   readonly slots: Record<string, SlotUse>;
+  /** The alerts that have been recorded for the current period. */
   readonly told: { [What in AlertKind]?: SentAlert };
   /** How much continued holds have overdrawn since usage was last below the limit. */
   lent?: number | undefined;
-  /** With `per: prompt`: when each slot's prompt last began a call. */
+  /** When each slot’s prompt last began a call. Only a budget with `per: prompt` has this. */
   seenAtMs?: Record<string, number>;
 }
 

@@ -14,10 +14,10 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
  * bitmap. Longer than any request in flight.
  */
 export const FINISHED_ROW_KEPT_MS = HOUR_MS;
-/** Retention of a bitmap. Exceeds the maximum age of reported usage. */
+/** How long a bitmap is kept. This exceeds the maximum age of reported usage. */
 const KEPT_MS = 8 * DAY_MS;
 
-/** The bitmap to lock with the row of a hold or batch: none unless its ID is numbered. */
+/** Returns the bitmap to lock with the row of a hold or batch. Only a numbered ID has one. */
 export function bitmapRows(row: DocumentKey): DocumentKey[] {
   const location = locateBit(row);
   return location === undefined ? [] : [location.key];
@@ -48,7 +48,9 @@ export class FinishedIds {
     );
   }
 
-  /** Returns false, and does nothing, unless the ID is numbered. */
+  /**
+   * Marks the row’s ID as finished. If the ID is not numbered, it does nothing and returns false.
+   */
   add(row: DocumentKey): boolean {
     const location = locateBit(row);
     if (location === undefined) return false;

@@ -18,12 +18,15 @@ const TOTAL_ROWS = 4;
 
 type Measure = 'used' | 'adjusted';
 
-/** Rolling periods have no time zone. */
+/** Returns the time zone of a budget’s days. A rolling period has none, so its days are in UTC. */
 export function historyZone(budget: Budget): string {
   return rollingMs(budget) === undefined ? budget.zone : 'UTC';
 }
 
-/** The unit is part of the key: amounts in an earlier unit must not be charted in the new one. */
+/**
+ * Returns the prefix of a day’s counters. It includes the unit, because amounts in an earlier unit
+ * must not be charted in the new one.
+ */
 function dayKey({ name, unit }: Budget, date: string, measure: Measure): string {
   return `budget-day/${name.replace(/[%/]/g, encodeURIComponent)}/${unit}/${date}/${measure}`;
 }
@@ -37,6 +40,7 @@ function sumOf(amounts: Iterable<number>): number {
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(sum, Number.MAX_SAFE_INTEGER));
 }
 
+/** Sums a batch’s amounts by day and subject, so that each counter is changed once. */
 export class HistoryDraft {
   /** Amounts by day key, then by subject. */
   private readonly days = new Map<string, Map<string, number>>();
@@ -69,7 +73,7 @@ export class HistoryDraft {
   }
 }
 
-/** One entry per day, oldest first. `subject` is canonical, and the dates are valid. */
+/** Returns one entry per day, oldest first. The subject must be canonical, and the dates valid. */
 export async function readHistory(
   store: Pick<Store, 'counters'>,
   budget: Budget,
@@ -98,7 +102,10 @@ export async function readHistory(
   }));
 }
 
-/** Without `to`, the range ends today, or after `HISTORY_DAYS` if that is earlier. */
+/**
+ * Lists the dates of a range. If `to` is absent, the range ends today, or after `HISTORY_DAYS` if
+ * that is earlier.
+ */
 function datesBetween(from: string | undefined, to: string | undefined, today: string): string[] {
   const last = Temporal.PlainDate.from(to ?? today);
   const first =

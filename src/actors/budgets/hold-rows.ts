@@ -27,7 +27,10 @@ export interface StoredHold {
   readonly expiresAtMs: number;
 }
 
-/** Gateway IDs contain no slash. The hold ID is trimmed, as it is in URL paths. */
+/**
+ * Returns the key of a hold’s row. A gateway ID has no slash, so it needs no escaping. The hold ID
+ * is trimmed, as it is in URL paths.
+ */
 export function holdKey({ gateway, id }: HoldKey): DocumentKey {
   return { kind: `budget-hold/${gateway}`, id: id.trim() };
 }
@@ -35,7 +38,9 @@ export function holdKey({ gateway, id }: HoldKey): DocumentKey {
 /** The document kind that lists administrators with holds. Gateways are listed in their stream. */
 export const HOLDERS = 'budget-holder';
 
-/** The caller's entry in `HOLDERS`; none for a gateway. */
+/**
+ * Returns the caller’s entry in `HOLDERS`. Only an administrator, whose ID has a colon, has one.
+ */
 export function holderRows(gateway: string): DocumentKey[] {
   return gateway.includes(':') ? [{ kind: HOLDERS, id: gateway }] : [];
 }

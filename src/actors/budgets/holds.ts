@@ -35,14 +35,17 @@ interface WantedItem extends BudgetSubject {
   readonly use: BudgetUsage;
 }
 
-/** A full budget does not change the decision, so its event is committed then too. */
+/**
+ * Creates a hold, and commits the audit event of the call’s decision with it. A full budget does
+ * not change that decision, so the event is committed then too.
+ */
 export function holdWithDecision(writer: BudgetWriter, request: CreateHold): HoldResult {
   const result = makeHold(writer, request);
   if (request.decision !== undefined) writer.unit.evidence.add(request.decision, 'decision.made');
   return result;
 }
 
-/** All items or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
+/** Charges all items of a hold, or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
 export function makeHold(writer: BudgetWriter, request: CreateHold): HoldResult {
   const { unit } = writer;
   const stored = writer.holds.of(request);
@@ -102,14 +105,17 @@ function loweredAmounts({ likely }: CreateHold, { items }: StoredHold) {
   return likely && { amounts: items.map(({ amount }) => amount) };
 }
 
-/** None for a cap per prompt, which is no allowance that runs out. */
+/**
+ * Returns the item’s settled usage. A cap per prompt has none, because it is no allowance that runs
+ * out.
+ */
 function usageOf({ budget, use }: WantedItem): SettledUsage[] {
   if (use.budget.per === 'prompt') return [];
   const { limit, used, resetAtMs } = use.status();
   return [{ budget, period: use.budget.period, limit, settled: used - use.held, resetAtMs }];
 }
 
-/** An invalid hold fails alone; the others are still created. */
+/** Creates several holds. An invalid one fails alone, and the others are still created. */
 export function makeHolds(
   writer: BudgetWriter,
   { gateway, holds }: CreateHolds,
@@ -175,8 +181,9 @@ export function settleHold(
 }
 
 /**
- * A call can outlast a rolling period. Its hold has counted for a whole period by then, but the
- * rest of its usage has not, and would never count in the hold's slot.
+ * Replaces an item’s held amount with its actual usage. A call can outlast a rolling period. Its
+ * hold has counted for a whole period by then, but the rest of its usage has not, and would never
+ * count in the hold’s slot.
  */
 function replaceHeld(writer: BudgetWriter, item: HeldItem, amount: number): void {
   const held = item.isSettled ? 0 : item.amount;
@@ -188,7 +195,7 @@ function replaceHeld(writer: BudgetWriter, item: HeldItem, amount: number): void
 }
 
 /**
- * The caller referenced a hold that does not exist, perhaps because its create request timed out.
+ * Stores a tombstone for a hold that does not exist, perhaps because its create request timed out.
  * If that request is still in flight, the tombstone stops it from charging an amount that will
  * never be settled. Full storage needs no tombstone, because it rejects the hold anyway.
  */

@@ -1,4 +1,7 @@
-/** Whether API keys still work, which also depends on their users. */
+/**
+ * Tells whether an API key still works, which also depends on its user. The budgets and the API
+ * keys actors both need that, and the file is here because the API keys module imports this one.
+ */
 import { type KeyRecords, keysView, type StoredKey } from '#identity/api-keys.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';

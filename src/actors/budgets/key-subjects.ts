@@ -1,10 +1,12 @@
 /**
- * API keys as the subjects of budgets. A key's overrides are in its usage row, where release 1.4
- * enforces them. Its record has a copy, so that they outlast the budget's name.
+ * Lets a budget with `per: key` find the limits of its subjects, which are API keys. A key’s
+ * overrides are in its usage row, where release 1.4 enforces them. The key’s own record has a copy,
+ * so that they still apply after the budget is renamed.
  */
 import { type KeyLimit, type KeyLimits, keyLabel, type StoredKey } from '#identity/api-keys.js';
 import type { StoredLimit } from './overrides.js';
 
+/** The fields of a budget that decide whether it can limit API keys. */
 interface Definition {
   readonly name: string;
   readonly unit: string;
@@ -13,12 +15,16 @@ interface Definition {
   readonly models?: readonly string[] | undefined;
 }
 
+/** Looks up API keys. */
 export interface KeySource {
   find(id: string): StoredKey | undefined;
   isWorking(key: StoredKey, nowMs: number): boolean;
 }
 
-/** The budget in which a key's limits apply: the one that has them, or else the most similar. */
+/**
+ * Returns the budget in which a key’s limits apply. That is the budget in which they were last set,
+ * or else the first with the same period, or else the first that can limit keys.
+ */
 export function budgetOfKey<One extends Definition>(
   budgets: Iterable<One>,
   last?: Pick<KeyLimits, 'budget' | 'period'>,
@@ -46,12 +52,16 @@ export class KeySubjects {
     return key && keyLabel(key);
   }
 
-  /** An ended key can spend nothing more, so its usage needs no warning. */
+  /**
+   * Whether the key is revoked or expired. It can then spend nothing more, so its usage needs no
+   * warning.
+   */
   hasEnded(id: string, nowMs: number): boolean {
     const key = this.keys.find(id);
     return key === undefined ? id.startsWith('key_') : !this.keys.isWorking(key, nowMs);
   }
 
+  /** Returns the limit with which the key was created, if it has one. */
   ownLimitOf(id: string): StoredLimit | undefined {
     return this.limitsOf(id)?.own;
   }
@@ -60,7 +70,7 @@ export class KeySubjects {
   overridesOf(id: string, inRow: StoredLimit[], nowMs: number): StoredLimit[] {
     const limits = this.limitsOf(id);
     if (limits === undefined) return inRow;
-    // Release 1.4 changes only the row.
+    // The row can be newer than the key’s copy, because release 1.4 changes only the row.
     const isRowCurrent =
       limits.budget === this.budget || inRow.some(({ atMs }) => atMs > limits.atMs);
     const all = isRowCurrent ? inRow : unexpired(limits.overrides, nowMs);
@@ -68,12 +78,14 @@ export class KeySubjects {
     return hasPermanent || limits.own === undefined ? all : [...all, limits.own];
   }
 
+  /** Returns the limits in the key’s record, if this is the budget in which they apply. */
   private limitsOf(id: string): KeyLimits | undefined {
     const limits = this.keys.find(id)?.limits;
     const budget = limits && budgetOfKey(this.budgets.values(), limits);
     if (limits === undefined || budget?.name !== this.budget) return undefined;
     if (budget.name === limits.budget || budget.period === limits.period) return limits;
-    // Such as a monthly amount in a daily budget, where it must replace no lower limit.
+    // The limits were set in another budget with another period, so their amounts mean something
+    // else here. They may only lower the limit: $50 a month must not replace $5 a day.
     const lowering = (one: KeyLimit): KeyLimit => ({ ...one, onlyLowers: true });
     const { overrides, own } = limits;
     return { ...limits, atMs: 0, overrides: overrides.map(lowering), own: own && lowering(own) };

@@ -1,3 +1,7 @@
+/**
+ * Declares the budgets module: its settings file, its stored data and the audit events of each
+ * write.
+ */
 import { defineModule } from '#storage/writes/module.js';
 import { budgetAuditEvents } from './audit-events.js';
 import { budgets } from './contract.js';

@@ -7,12 +7,15 @@ import type { LimitOverride } from './contract.js';
 const COVERED_MAX = 8;
 
 /**
- * If `unit` differs from the budget's, the override applies only if its limit is 0. Without `unit`,
- * it applies to any budget unit.
+ * An override as it is stored. If its `unit` differs from the budget’s, the override applies only
+ * if its limit is 0. An override without a `unit` applies in any unit.
  */
 export interface StoredLimit extends Omit<LimitOverride, 'revertsTo'> {
   readonly unit?: string;
-  /** In the order in which they apply after this one. Set only on the outermost override. */
+  /**
+   * The overrides that this one hides, in the order in which they apply after it. Only the
+   * outermost override has this field.
+   */
   readonly covered?: readonly StoredLimit[];
 }
 
@@ -23,7 +26,10 @@ export function liveOverrides(stored: StoredLimit | undefined, nowMs: number): S
   return [outermost, ...covered].filter(({ untilMs }) => untilMs === null || untilMs > nowMs);
 }
 
-/** Omits an empty `covered`. Version 0.1 can read the result. */
+/**
+ * Nests the overrides for storage. It omits an empty `covered`, and version 0.1 can read the
+ * result.
+ */
 export function storedOverrides([first, ...covered]: StoredLimit[]): StoredLimit | undefined {
   return first === undefined || covered.length === 0 ? first : { ...first, covered };
 }

@@ -16,7 +16,7 @@ export const ROLLING_PERIODS = {
   '90d': 90 * DAY_MS,
 } as const;
 export const CALENDAR_PERIODS = ['day', 'week', 'month'] as const;
-/** In `Temporal`'s `dayOfWeek` order, which starts at 1. */
+/** The days of the week, in the order of `Temporal`’s `dayOfWeek`, which starts at 1. */
 export const WEEKDAYS = [
   'monday',
   'tuesday',
@@ -28,7 +28,7 @@ export const WEEKDAYS = [
 ] as const;
 const ROLLING_SLOTS = 30;
 
-/** `zone` and `weekStart` apply only to calendar periods. */
+/** A budget’s period. `zone` and `weekStart` apply only to calendar periods. */
 export interface Period {
   readonly period: string;
   readonly zone: string;
@@ -38,16 +38,19 @@ export interface Period {
 /** A period's slots at one instant. Times are ms since the Unix epoch. */
 export interface Slots {
   readonly now: string;
-  /** The end of the current calendar period, or of a rolling one starting now. Null: never. */
+  /**
+   * The end of the current calendar period, or of a rolling one that starts now. It is null for a
+   * `total` period.
+   */
   readonly periodEndsAtMs: number | null;
   /** The slot for usage at that time, or undefined if the slot is no longer kept. */
   at(atMs: number): string | undefined;
   counts(slot: string): boolean;
   /** Whether the slot must stay stored, because a settlement may still correct it. */
   isKept(slot: string): boolean;
-  /** Valid only for a slot that counts. Null for a `total` period. */
+  /** When a slot that counts began. It is null for a `total` period. */
   startsAtMs(slot: string): number | null;
-  /** When the slot's usage expires. Valid only for a slot that counts. Null: never. */
+  /** When the usage in a slot that counts will expire. It is null for a `total` period. */
   endsAtMs(slot: string): number | null;
 }
 
@@ -79,7 +82,7 @@ export function isSameCount(
   return other.now === current.now && other.startMs === current.startMs;
 }
 
-/** Validity by zone. Zones come from policy files, so there are few. */
+/** Caches which zones are valid. Zones come from policy files, so there are few. */
 const calendarZones = new Map<string, boolean>();
 
 /** Whether periods can be computed in the zone. Unlike `Intl`, rejects names such as PST. */
@@ -123,7 +126,10 @@ function rollingSlots(lengthMs: number, nowMs: number): Slots {
   };
 }
 
-/** Only the current slot counts. The previous one is kept so that its holds can be settled. */
+/**
+ * The slots of a calendar period. Only the current one counts, and the previous one is kept so that
+ * its holds can be settled.
+ */
 function calendarSlots(budget: Period, nowMs: number): Slots {
   const current = calendarAt(budget, nowMs);
   const { now, startMs, endMs } = current;

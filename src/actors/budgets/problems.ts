@@ -1,3 +1,4 @@
+/** The error codes of budgets, holds and usage reports. */
 import { problems } from '#runtime/problem.js';
 
 export const budgetProblems = problems({

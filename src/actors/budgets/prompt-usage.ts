@@ -12,11 +12,20 @@ import type { Budget } from './settings.js';
 
 /** A counter expires this long after its prompt last began a call. */
 export const PROMPT_IDLE_MS = 2 * HOUR_MS;
-/** Counters per caller, which keeps a row below 16 KB. Beyond it, the longest idle one goes. */
+/**
+ * The most counters that a caller can have, which keeps a row below 16 KB. A further prompt
+ * replaces the one that has been idle longest.
+ */
 export const PROMPTS_MAX = 256;
-/** Enough of a hash that a caller's prompts do not collide. */
+/**
+ * The length of a slot’s name, a hash of the prompt’s ID. It is long enough that a caller’s prompts
+ * do not collide.
+ */
 const SLOT_LENGTH = 12;
-/** No counter has this name, so whatever is charged to it is not counted. */
+/**
+ * The slot of usage that belongs to no prompt. No counter has this name, so that usage is not
+ * counted.
+ */
 const NO_SLOT = '';
 
 export class PromptUsage extends BudgetUsage {

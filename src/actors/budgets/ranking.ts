@@ -25,7 +25,7 @@ export class Rankings {
 
   constructor(private readonly store: Pick<Store, 'listDocuments'>) {}
 
-  /** Highest usage first, then by name. */
+  /** Returns a page of subjects, by highest usage and then by name. */
   async page(
     budget: Budget,
     { after, limit }: RankSubjects,

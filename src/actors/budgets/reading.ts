@@ -89,7 +89,7 @@ export class BudgetReader {
     return [...this.known().values()].map(budgetInfo);
   }
 
-  /** Ordered by name. */
+  /** Returns a page of a budget’s subjects, ordered by name. */
   async subjects(request: ListSubjects, nowMs: number): Promise<readonly SubjectInfo[]> {
     const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
     const { kind } = usageKey(budget.name, '');

@@ -33,16 +33,16 @@ import {
 } from './schemas.js';
 
 const ITEMS_MAX = 32;
-/** Keeps a full batch, including its items, below the actor's rows per commit. */
+/** The most holds in a request. With their items, they stay below the actor’s rows per commit. */
 const HOLDS_MAX = 100;
-/** A full batch locks about half of the actor's rows per commit. */
+/** The most usage records in a request. They lock about half of the actor’s rows per commit. */
 const RECORDS_MAX = 1_000;
-/** Fits a full batch of usage records with maximum-length ASCII names. */
+/** The largest body of a batch, which fits all its usage records with the longest ASCII names. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 const TTL_SECONDS_DEFAULT = 900;
 const TTL_SECONDS_MAX = DAY_SECONDS;
 
-/** Possible on every route that needs the budget definitions. */
+/** This error is possible on every route that needs the budget definitions. */
 const { budgets_awaited } = budgetProblems;
 const { budget, subject } = budgetAmount.schema;
 
@@ -307,7 +307,10 @@ function ttlMsOf(seconds: number | null | undefined): number {
   return (seconds ?? TTL_SECONDS_DEFAULT) * 1_000;
 }
 
-/** Preserves field order, because a retried batch is recognized by its digest. */
+/**
+ * Validates a usage record. It preserves the order of fields, because a retried batch is recognized
+ * by its digest.
+ */
 function parseRecord(given: unknown): UsageRecord | null {
   const record = withoutNullHold(given);
   if (!isUsageRecord(record)) return null;

@@ -17,12 +17,15 @@ import {
   word,
 } from '#http/schema/schema.js';
 
-/** Just under $1 billion in microusd. Structured fields allow 15 digits (RFC 9651 §3.3.1). */
+/**
+ * The largest amount: just under $1 billion in microusd. The `RateLimit` header allows 15 digits
+ * (RFC 9651 §3.3.1).
+ */
 export const AMOUNT_MAX = 999_999_999_999_999;
 
 export const UNITS = ['microusd', 'tokens', 'requests'] as const;
 
-/** Ten years. */
+/** The longest `retain` of a budget: ten years. */
 export const RETAIN_DAYS_MAX = 3_650;
 
 export function parseDays(text: unknown): number | undefined {
@@ -84,7 +87,7 @@ export const checkedBudget = fields({
   remaining: count('The remaining amount.'),
 });
 
-/** A denied hold charges nothing. */
+/** The outcome of a hold. A denied hold charges nothing. */
 export const madeHold = fields({
   allowed: boolean(),
   expiresAt: optional(time('The deadline for reporting usage.')),

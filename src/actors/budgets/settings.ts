@@ -33,14 +33,14 @@ const MINUTE = '1min';
 const budget = object({
   name,
   unit: budgetUnit,
-  /** Required, except with `per: prompt`. */
+  /** The period, which is required except with `per: prompt`. */
   period: optional(word(...PERIODS, MINUTE)),
-  /** Like `weekStart`, applies only to calendar periods. */
+  /** The time zone. Like `weekStart`, it applies only to calendar periods. */
   zone: defaulted(timeZone, 'UTC'),
   weekStart: defaulted(word(...WEEKDAYS), 'monday'),
-  /** In the budget's unit, or a dollar amount. */
+  /** The limit in the budget’s unit, or as a dollar amount. */
   limit,
-  /** With `user`, subjects are normalized like user names. */
+  /** Whether subjects are normalized like user names. */
   subjects: defaulted(word('user', 'any'), 'any'),
   /** The fraction of the limit that triggers an alert. */
   alertAt: defaulted(fraction, 0.8),
@@ -48,7 +48,7 @@ const budget = object({
   retain: optional(days),
   /** Makes the budget apply to every admitted model call whose caller has this subject. */
   per: optional(word(...BUDGET_SCOPES)),
-  /** With `workloads`, callers that act for a user are not charged. */
+  /** Which callers are charged. `workloads` leaves out those that act for a user. */
   callers: optional(word('workloads')),
   /** Patterns of model names. Default: all. */
   models: optional(array(name)),
@@ -60,16 +60,16 @@ const budget = object({
 /** A budget definition with defaults applied. */
 export interface Budget
   extends Omit<Infer<typeof budget>, 'limit' | 'period' | 'retain' | 'teamLimits' | 'leadsMayAdd'> {
-  /** `prompt` with `per: prompt`. */
+  /** The period, which is `prompt` for a budget with `per: prompt`. */
   readonly period: string;
   readonly leadsMayAdd?: number;
-  /** In the budget's unit. */
+  /** The limit in the budget’s unit. */
   readonly limit: number;
   readonly retainDays?: number;
   readonly teamLimits?: ReadonlyMap<string, number>;
   /** Finds the team whose `teamLimits` entry applies to a user. Set by `team-budgets.ts`. */
   readonly payingTeamOf?: (user: string, nowMs: number) => PayingTeam | undefined;
-  /** With `per: key`. Set by `withKeys`. */
+  /** Finds the limits of API keys. `withKeys` sets it on each budget with `per: key`. */
   readonly keys?: KeySubjects;
 }
 

@@ -1,3 +1,7 @@
+/**
+ * The stored row of one subject in one budget: its usage, and the overrides of its limit. A row can
+ * have two counts of usage, because replicas can briefly disagree about the budget’s period.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -17,22 +21,25 @@ import { PromptUsage } from './prompt-usage.js';
 import type { Budget } from './settings.js';
 
 /**
- * Row retention. Exceeds the longest period that resets, so it is safe under any replica's version
- * of `budgets.yaml`.
+ * How long a row is kept after its last use. This exceeds the longest period that resets, so it is
+ * safe under any replica’s version of `budgets.yaml`.
  */
 const KEPT_DAYS = 95;
 /** How long a hold can be settled. */
 const HOLD_DAYS = 8;
-/** While a period change rolls out, replicas count under the old and the new definition. */
+/**
+ * The most counts in a row. While a change of period rolls out, replicas count under both the old
+ * and the new definition.
+ */
 const COUNTS_MAX = 2;
 
 interface StoredUse {
-  /** The most recently used definition comes first. */
+  /** The usage under each definition of the budget, the most recently used first. */
   readonly counts: readonly Count[];
   readonly own?: StoredLimit | undefined;
   /**
-   * With a `total` count: the day of the last use, in days since the Unix epoch, rounded up. A
-   * write by version 0.1 drops this and `retainDays`, so neither is ever stale.
+   * The day of the last use, in days since the Unix epoch, rounded up. Only a row with a `total`
+   * count has it. A write by version 0.1 drops this and `retainDays`, so neither is ever stale.
    */
   readonly usedOn?: number;
   readonly retainDays?: number | undefined;
@@ -59,7 +66,10 @@ export class UsageRow implements CountedRow {
   private retainDays: number | undefined;
   private changed = false;
   private isMerged = false;
-  /** After `overridesIn`: the stored row differs from what its API key brings. */
+  /**
+   * Whether the stored row differs from the overrides in its API key’s record. `overridesIn` sets
+   * it.
+   */
   lacksKeyLimits = false;
 
   constructor(
@@ -78,7 +88,7 @@ export class UsageRow implements CountedRow {
     return this.changed;
   }
 
-  /** True after a purge that left nothing to store. */
+  /** Whether the row has nothing left to store, as after a purge. */
   get isEmpty(): boolean {
     return this.counts.length === 0 && this.overrides.length === 0;
   }
@@ -88,7 +98,10 @@ export class UsageRow implements CountedRow {
     return all.length === 0 ? undefined : activeOverride(all, budget.unit);
   }
 
-  /** In the order in which they apply. The row's next write stores those that a key brings. */
+  /**
+   * Returns the overrides in the order in which they apply. For an API key, they include those in
+   * the key’s record, which the row’s next write stores.
+   */
   overridesIn({ keys }: Budget): StoredLimit[] {
     if (keys !== undefined && !this.isMerged) {
       const inRow = this.overrides;
@@ -99,7 +112,7 @@ export class UsageRow implements CountedRow {
     return this.overrides;
   }
 
-  /** Undefined removes all overrides. */
+  /** Adds an override, or removes all overrides if `own` is undefined. */
   setOverride(own: LimitOverride | undefined, budget: Budget): void {
     const before = this.overridesIn(budget);
     this.overrides = own === undefined ? [] : withOverride(before, { ...own, unit: budget.unit });
@@ -139,8 +152,8 @@ export class UsageRow implements CountedRow {
     if (totals.length === 0) return false;
     const usedOn = this.changed ? this.today : this.usedOn;
     const days = totals.some(hasHolds) ? Math.max(idleDays, HOLD_DAYS) : idleDays;
-    const isIdle =
-      usedOn === undefined ? idleDays === 0 : days === 0 || this.today - usedOn >= days + 1;
+    const isOldEnough = (day: number): boolean => days === 0 || this.today - day > days;
+    const isIdle = usedOn === undefined ? idleDays === 0 : isOldEnough(usedOn);
     if (!isIdle) return false;
     this.counts = this.counts.filter((count) => !isTotal(count));
     this.changed = true;

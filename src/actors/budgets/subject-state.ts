@@ -1,3 +1,4 @@
+/** Classifies a subject by how much of its limit it has spent, for lists and the overview. */
 import type { BudgetInfo, RankedSubject } from './contract.js';
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Connects `teamLimits` to the current groups. The actor finds a user's team itself, so that
- * reports, and gateways that know no teams, use the same limit as admissions.
+ * Gives each budget what it needs to find a subject’s limit: the team that pays for a user, for
+ * `teamLimits`, and the API keys. The actor finds the team itself, so that reports, and gateways
+ * that know no teams, use the same limit as admissions.
  */
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';

@@ -54,7 +54,10 @@ function digestsOf(records: AddUsage['records']): Pick<CountedBatch, 'digest' | 
   return { digest: digestOf(asSent), ordered: inOrder === asSent ? undefined : digestOf(inOrder) };
 }
 
-/** Throws `usage_mismatch` and `store_full`. */
+/**
+ * Counts a batch of usage records, unless it was counted before. Throws `usage_mismatch` and
+ * `store_full`.
+ */
 export function addUsage(writer: BudgetWriter, usage: AddUsage): AddedUsage {
   const { unit } = writer;
   const key = batchKey(usage);

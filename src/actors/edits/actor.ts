@@ -32,7 +32,10 @@ export interface EditsEnvironment extends ProgressEnvironment, ForgeEnvironment 
   readonly edits?: { readonly isEnabled: boolean; readonly isAlone: boolean };
 }
 
-/** A server that makes no edits can still have some from before its settings changed. */
+/**
+ * How often pending edits are reviewed. A server that makes no edits can still have some from
+ * before its settings changed.
+ */
 const REVIEW_EVERY_MS = { editing: 2_000, other: MINUTE_MS };
 
 export function editsActor(environment: EditsEnvironment): ActorDefinition {
@@ -77,7 +80,7 @@ export function editsActor(environment: EditsEnvironment): ActorDefinition {
         end: { rows: documentsOf, decide: endEdit },
       },
       background: async () => {
-        // Not awaited, because it calls this actor.
+        // The review is not awaited, because it calls this actor.
         if (clock.monotonicMs() >= reviewAtMs) void review();
         await outbox.refreshStatus();
       },
@@ -87,7 +90,10 @@ export function editsActor(environment: EditsEnvironment): ActorDefinition {
   });
 }
 
-/** A forge means that Git has the policy, so a local change would be lost. */
+/**
+ * Chooses how an edit is made. If a forge such as GitHub is configured, Git has the policy, and a
+ * local change would be lost.
+ */
 async function methodFor(
   file: string,
   policy: EditablePolicy,

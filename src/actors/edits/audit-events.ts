@@ -1,3 +1,4 @@
+/** Audit events for changes of the policy’s files that administrators make through Halos. */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { CHANGES_NOTHING } from '#storage/writes/redo.js';
 

@@ -1,3 +1,8 @@
+/**
+ * The calls of the edits actor. An edit is an administrator’s change to one file of the policy. A
+ * route plans it, requests it, and then completes it, by writing the file or through a pull
+ * request.
+ */
 import type { Infer } from 'superstruct';
 import type { Info } from '#http/schema/info.js';
 import type { SettingsByFile } from '#policy/files/settings-file.js';
@@ -28,10 +33,10 @@ export interface EditPlan {
   readonly checked: CheckedChange;
   readonly text: string;
   readonly diff: string;
-  /** Any of these blocks the change. */
+  /** The reasons why the change is rejected. */
   readonly errors: readonly string[];
   readonly notes: readonly string[];
-  /** `after` is undefined if the policy would be invalid. */
+  /** The parsed settings. `after` is undefined if the policy would be invalid. */
   readonly settings: {
     readonly before: SettingsByFile;
     readonly after: SettingsByFile | undefined;
@@ -52,11 +57,11 @@ export interface RequestEdit extends ByAdmin {
 
 export interface EndEdit {
   readonly id: string;
-  /** Why it was abandoned. Undefined: it was applied. */
+  /** Why the edit was abandoned, or undefined if it was applied. */
   readonly failure?: string | undefined;
 }
 
-/** Checking or loading the largest policy takes several seconds. */
+/** The deadline of slow calls. Checking or loading the largest policy takes several seconds. */
 export const EDIT_DEADLINE_MS = 60_000;
 const slow = { timeoutMs: EDIT_DEADLINE_MS };
 
@@ -64,16 +69,22 @@ export const edits = actor(
   'edits',
   { threadIndex: 3 },
   {
-    /** Code: `policy_edit_rejected`, if the file cannot take the change at all. */
+    /**
+     * Computes and checks a change. It fails with `policy_edit_rejected` if the file cannot take
+     * the change at all.
+     */
     plan: read<PolicyChange, EditPlan & EditMethod>(slow),
     /** Pending edits, and those that ended within a week, newest first. */
     list: read<void, readonly PolicyEdit[]>(),
     exists: read<string, boolean>(),
     /** Records the request, and queues its pull request. */
     request: write<RequestEdit, void>({ replaysItself: true }),
-    /** Idempotent. Writes a requested edit's file, and waits until that is in effect. */
+    /**
+     * Writes a requested edit’s file, and waits until that is in effect. Repeating it changes
+     * nothing.
+     */
     complete: task<string, PolicyEdit & { readonly inEffect: boolean }>(slow),
-    /** Internal. Does nothing unless the edit is pending. */
+    /** Records the outcome of a pending edit. Only this actor calls it. */
     end: write<EndEdit, void>(),
   },
 );

@@ -50,7 +50,7 @@ export function editOf({ team, role, budget, hooks }: PolicyChange): DescribedEd
   });
 }
 
-/** Applies only to the text that was previewed. */
+/** Returns an edit that applies only to the text that was previewed. */
 export function previewedEdit({ change, file, before, after }: CheckedChange): FileEdit {
   return {
     file,
@@ -148,7 +148,10 @@ function changeEntry(
   }
 }
 
-/** Items that stay keep their spelling and their comments. An emptied list loses its key. */
+/**
+ * Changes a list to `names`. Items that stay keep their spelling and their comments, and an emptied
+ * list loses its key.
+ */
 function setList(
   yaml: YamlEditor,
   path: YamlPath,
@@ -174,7 +177,10 @@ function listAt(yaml: YamlEditor, path: YamlPath): unknown[] {
   throw new YamlEditError(`${path.join('.')} is not a list`);
 }
 
-/** Such as `$5000` or `$0.25`. A comma would end the value, and three decimals are ambiguous. */
+/**
+ * Formats dollars for YAML, as in `$5000` or `$0.25`. A comma would end the value, and three
+ * decimals are ambiguous.
+ */
 function plainDollars(microusd: number): string {
   return dollarsText(microusd)
     .replace(/,|\.00$/g, '')

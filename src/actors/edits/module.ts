@@ -1,3 +1,4 @@
+/** Declares the edits module: its stored data and the audit events of each write. */
 import { defineModule } from '#storage/writes/module.js';
 import { editAuditEvents } from './audit-events.js';
 import { edits } from './contract.js';

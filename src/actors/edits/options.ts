@@ -1,3 +1,4 @@
+/** The server’s option that lets administrators change the policy’s files through Halos. */
 import { defineOptions, SECRETS_GROUP } from '#cli/options/module-options.js';
 
 export const editOptions = defineOptions({

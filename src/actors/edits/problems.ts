@@ -1,3 +1,4 @@
+/** The error codes of policy edits. */
 import { problems } from '#runtime/problem.js';
 
 export const editProblems = problems({

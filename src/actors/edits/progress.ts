@@ -20,9 +20,12 @@ import { allOf, findEdit, PENDING, PROPOSALS, type StoredEdit } from './state.js
 /** The server's policy directory. */
 export interface EditablePolicy {
   plan(change: PolicyChange): Promise<EditPlan>;
-  /** Undefined if the server can replace the file. */
+  /** Returns why the server cannot replace the file, or undefined if it can. */
   whyUnwritable(file: string): Promise<string | undefined>;
-  /** Rejects, with a message for users, if any file has changed or the write fails. */
+  /**
+   * Replaces the file. Rejects, with a message for users, if any file has changed or the write
+   * fails.
+   */
   write(change: CheckedChange): Promise<void>;
   /** Removes what an interrupted write has left, and returns the file's text. */
   recover(file: string): Promise<string>;
@@ -35,13 +38,19 @@ export interface ProgressEnvironment extends SettingsEnvironment {
 }
 
 const POLL_MS = 100;
-/** A request's next step follows at once, so one without it for this long has been cut off. */
+/**
+ * When a pending write counts as interrupted. A route completes an edit immediately after
+ * requesting it.
+ */
 const INTERRUPTED_AFTER_MS = 10_000;
-/** After a merge, a newer policy that still lacks the change has had it reworked or reverted. */
+/**
+ * How long a merged change may take to be deployed. A newer policy that lacks it after that has had
+ * it reworked or reverted.
+ */
 const DEPLOYED_WITHIN_MS = 15 * MINUTE_MS;
 
 export class EditProgress {
-  /** One write or recovery at a time. */
+  /** The last write or recovery. The next one waits for it, because tasks can run concurrently. */
   private last: Promise<unknown> = Promise.resolve();
   /** When this actor first saw each edit waiting, on the monotonic clock. */
   private readonly waitingSinceMs = new Map<string, number>();
@@ -58,7 +67,7 @@ export class EditProgress {
     let inEffect = false;
     while (edit.state === 'applied' && !inEffect && clock.monotonicMs() < endMs) {
       inEffect = await this.isActive(edit);
-      // Also after a match, because the threads adopt a policy a moment apart.
+      // The pause also follows a match, because the threads adopt a policy a moment apart.
       await delay(clock, POLL_MS);
     }
     const [info = edit] = await this.withPullRequests([edit]);
@@ -93,7 +102,10 @@ export class EditProgress {
     });
   }
 
-  /** After an error, the file decides the outcome, because it may already have been replaced. */
+  /**
+   * Runs `write` for a pending edit, and records the outcome. After an error, the file’s text
+   * decides the outcome, because the file may already have been replaced.
+   */
   private settleWrite(
     id: string,
     write: (policy: EditablePolicy, edit: StoredEdit) => Promise<void>,

@@ -34,7 +34,7 @@ export async function allOf(store: Store, kind: DocumentKind<StoredEdit>): Promi
 
 export function requestEdit(unit: OpenUnitOfWork, request: RequestEdit): void {
   const { id, checked, method, reason, by, idempotency } = request;
-  // It throws if the key was used for another request.
+  // `answered` throws if the idempotency key was used for another request.
   unit.values.answered(idempotency);
   if (PENDING.get(unit, id) ?? ENDED.get(unit, id)) return;
   const { file, summary, before, after } = checked;

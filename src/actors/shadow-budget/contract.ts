@@ -25,7 +25,7 @@ export interface Reserve {
 
 export interface JobPair {
   readonly candidate: string;
-  /** Absent if `reason` is set. */
+  /** The pair’s ID. A skipped call has a `reason` instead. */
   readonly pair?: string;
   readonly reserved?: number;
   readonly reason?: NotTaken;
@@ -36,7 +36,7 @@ export interface Settle {
   readonly pair: string;
   /** The actual cost. */
   readonly charged: number;
-  /** If absent, no result is stored. */
+  /** The result to store, if any. */
   readonly kept?: KeptPair;
 }
 
@@ -52,7 +52,7 @@ export interface ShadowBudgetStatus {
   readonly limit: number;
   /** The total charged, including `held`. */
   readonly used: number;
-  /** Reserved but not settled: the call is in flight, or its worker died. */
+  /** The amount that is reserved but not settled: the call is in flight, or its worker died. */
   readonly held: number;
 }
 
@@ -68,12 +68,18 @@ export const shadowBudget = actor(
   'shadow-budget',
   { threadIndex: 0 },
   {
-    /** Only the worker that generated a returned pair ID may make that pair's call. */
+    /**
+     * Reserves a job’s calls. Only the worker that generated a returned pair ID may make that
+     * pair’s call.
+     */
     reserve: write<Reserve, readonly JobPair[]>(),
-    /** Returns false, and changes nothing, if the pair was already settled. */
+    /**
+     * Charges a call’s actual cost. It returns false, and changes nothing, if the pair was already
+     * settled.
+     */
     settle: write<Settle, boolean>(),
     standing: read<void, ShadowBudgetStatus>(),
-    /** Ordered by `place`. */
+    /** Lists the stored pairs in the order of their settlement. */
     pairs: read<KeyPage, readonly ListedPair[]>(),
   },
 );

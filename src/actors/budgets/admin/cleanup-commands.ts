@@ -1,3 +1,7 @@
+/**
+ * The `halo budget` commands that clean up: they list and release open holds, and purge the
+ * counters of idle subjects.
+ */
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';

@@ -1,3 +1,7 @@
+/**
+ * The administrators’ routes that clean up: they list and release open holds, and purge the
+ * counters of idle subjects.
+ */
 import { array, optional } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';

@@ -1,3 +1,4 @@
+/** The requests behind the `halo budget` commands, and the tables that they print. */
 import { type Api, ApiError } from '#cli/api/api.js';
 import { resolveDevice } from '#cli/api/device-name.js';
 import { fetchItems } from '#cli/api/pages.js';
@@ -10,14 +11,14 @@ import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../sche
 type Row = Readonly<Record<string, unknown>>;
 
 const PATH = '/api/v1/budgets';
-/** Enough for a terminal. Scripts can page through the API. */
+/** The most subjects that a command prints. Scripts can page through the API. */
 const SUBJECTS_MAX = 100;
 
 const cell = (heading: string, field = heading.toLowerCase()): Column<Row> => ({
   heading,
   value: (row) => String(row[field] ?? '-'),
 });
-/** Without `unit`, uses the row's `unit` field. */
+/** A column of amounts in `unit`, or else in each row’s own unit. */
 const amountCell = (heading: string, unit?: string): Column<Row> => ({
   heading,
   value: (row) => amountText(Number(row[heading.toLowerCase()]), unit ?? String(row['unit'])),
@@ -57,7 +58,10 @@ export async function unitOf(api: Api, budget: string): Promise<string | undefin
   return (await listedBudget(api, budget))?.unit;
 }
 
-/** In a budget with `per: device`, a device's name stands for its ID. */
+/**
+ * Returns the subject that the user means. In a budget with `per: device`, a device’s name stands
+ * for its ID.
+ */
 export async function resolveSubject(
   api: Api,
   budget: string,

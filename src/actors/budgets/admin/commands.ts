@@ -1,3 +1,7 @@
+/**
+ * The `halo budget` commands that show usage, override a limit and adjust usage. Amounts are
+ * checked against the budget’s unit before they are sent.
+ */
 import type { Api } from '#cli/api/api.js';
 import { readAs } from '#cli/api/read-response.js';
 import { nameWarnings } from '#cli/api/unknown-name.js';
@@ -38,7 +42,7 @@ const UNTIL_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
 
 interface TypedAmount {
   readonly text: string;
-  /** In the budget's unit. */
+  /** The amount in the budget’s unit. */
   readonly value: number;
   readonly isDollars: boolean;
 }

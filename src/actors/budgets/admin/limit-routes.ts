@@ -1,3 +1,7 @@
+/**
+ * The administrators’ routes that show a budget’s usage, override one subject’s limit, and adjust
+ * its usage.
+ */
 import { array, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
@@ -143,7 +147,10 @@ const getBudgetHistory = defineRoute({
   },
 });
 
-/** NaN for an absent date. Throws for one that the calendar lacks, such as February 30. */
+/**
+ * Returns a date’s time, or NaN if the date is absent. Throws for one that the calendar lacks, such
+ * as February 30.
+ */
 function dateMs(field: string, text: string | undefined): number {
   if (text === undefined) return Number.NaN;
   const ms = Date.parse(text);

@@ -10,7 +10,10 @@ import type { UsageRow } from '../state.js';
 import { resolveSubject } from '../subjects.js';
 import type { BudgetWriter } from '../writer.js';
 
-/** Idempotent. Throws `budget_unknown`, `limit_already_expired` or `validation_failed`. */
+/**
+ * Overrides a subject’s limit; repeating it changes nothing. Throws `budget_unknown`,
+ * `limit_already_expired` or `validation_failed`.
+ */
 export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
   const { unit, known } = writer;
   const { limit, untilMs = null, by } = request;
@@ -47,7 +50,7 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
 }
 
 /**
- * Also removes the overrides that a temporary one hides, so that the default limit applies. An API
+ * Removes a subject’s override, and those that it hides, so that the default limit applies. An API
  * key returns to the limit with which it was created.
  */
 export function removeLimit(
@@ -79,7 +82,10 @@ export function removeLimit(
   return writer.use(budget, subject).info();
 }
 
-/** Ending a key's temporary override does not also end a lasting reduction. */
+/**
+ * Returns the override that an API key keeps after a removal. Ending its temporary override does
+ * not also end a lasting reduction.
+ */
 function keptByKey(budget: Budget, row: UsageRow): LimitOverride | undefined {
   if (budget.keys === undefined) return undefined;
   const own = budget.keys.ownLimitOf(row.subject);
@@ -90,7 +96,7 @@ function keptByKey(budget: Budget, row: UsageRow): LimitOverride | undefined {
   return hidden !== undefined && hidden.limit < (own ?? budget).limit ? hidden : own;
 }
 
-/** A negative amount reduces slots newest first, never below 0. */
+/** Adds to a subject’s usage. A negative amount reduces slots newest first, never below 0. */
 export function adjustUse(
   writer: BudgetWriter,
   request: AdjustUsage,

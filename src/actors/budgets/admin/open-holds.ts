@@ -13,7 +13,9 @@ import { chargedSubjects, type KnownBudgets } from '../subjects.js';
 import type { BudgetWriter } from '../writer.js';
 
 const ROWS_PER_READ = 1_000;
-/** Holds have no index, because it would slow every write. This bounds one request's scan. */
+/**
+ * The most holds that one request scans. Holds have no index, because it would slow every write.
+ */
 const SCANNED_MAX = 100_000;
 const HOLDERS_MAX = 10_000;
 
@@ -24,7 +26,9 @@ export interface HoldSources {
   readonly nowMs: number;
 }
 
-/** Ordered by gateway and ID. A page may be short, or empty, and still have a successor. */
+/**
+ * Lists open holds by gateway and ID. A page may be short, or empty, and still have a successor.
+ */
 export async function listHolds(sources: HoldSources, request: ListHolds): Promise<HoldPage> {
   const { store, gateways, nowMs } = sources;
   const isWanted = filterOf(sources, request);

@@ -2,7 +2,10 @@
 import type { PurgeCounters, PurgedCounters } from '../contract.js';
 import type { BudgetWriter } from '../writer.js';
 
-/** Also returns the last subject examined, so that an idempotent retry gets the same cursor. */
+/**
+ * Purges the idle subjects among those given. The result includes the last one examined, so that a
+ * retry gets the same cursor.
+ */
 export function purgeCounters(writer: BudgetWriter, request: PurgeCounters): PurgedCounters {
   const { budget, subjects, idleDays, reason, by } = request;
   const purged = subjects.filter((subject) => writer.row(budget, subject).purge(idleDays));
