@@ -15,7 +15,10 @@ import { onlyQueries } from './queries.js';
 import { isReadOnly } from './read-only.js';
 import type { Invocation } from './tools.js';
 
-/** Enough for `ssh`, `sudo`, `docker exec`, `sh -c` and a client inside each other. */
+/**
+ * How many commands may be nested. Six allow `ssh`, `sudo`, `docker exec`, `sh -c` and a client
+ * inside each other.
+ */
 const DEPTH_MAX = 6;
 /** A longer script is not parsed again, and counts as a change. */
 const SCRIPT_LENGTH_MAX = 4_096;
@@ -24,21 +27,31 @@ const DIAGNOSTICS = wordSet(`uptime free top htop vmstat iostat netstat lsof lsb
   pgrep ping dig nslookup host getent traceroute zcat zgrep readlink tree pg_isready`);
 /** Programs that read with one of `READ_VERBS`. */
 const SERVICE_TOOLS = wordSet('systemctl docker docker-compose podman pm2 supervisorctl');
-/** What can precede their verb, or that of a platform. */
+/**
+ * Subcommands that only group verbs, such as `compose` in `docker compose ps`. They are skipped to
+ * find the verb of a service tool or of a hosting platform's CLI.
+ */
 const GROUPS = wordSet(`compose container image volume network service stack system app apps env
   secret secrets machine machines volumes scale checks deployments functions d1 kv key migrations`);
 const READ_VERBS =
   wordSet(`status ps log logs tail ls list show get info inspect top stats images df
   version cat is-active is-enabled list-units list-timers details history`);
-/** On a platform, these read or act on the device. */
+/** Verbs of a platform's CLI that only read, or that change nothing but the device. */
 const PLATFORM_READS = wordSet('pull build dev open whoami download diagnose');
-/** Alone, these list what they name. */
+/** Subcommands of a platform's CLI that print a list if no verb follows them. */
 const PLATFORM_LISTS = wordSet('config releases addons domains apps pg variables');
-const VALUED = /^-[acdefHpruw]$|^--(?:app|remote|context|host|file|env|env-file|user|project)$/;
-const SENDS = /^-[a-zA-Z]*[dFTK]|^--(?:data|form|json|upload|post|body|method|config)/;
-const METHOD = /(?:^| )(?:-[a-zA-Z]*X ?|--request[ =])(?! |GET\b|HEAD\b)/;
+/** Options that take a value, so that the word after them is not mistaken for the verb. */
+const OPTION_WITH_VALUE =
+  /^-[acdefHpruw]$|^--(?:app|remote|context|host|file|env|env-file|user|project)$/;
+/** Options with which an HTTP client sends a body, or takes further options from a file. */
+const SENDS_BODY = /^-[a-zA-Z]*[dFTK]|^--(?:data|form|json|upload|post|body|method|config)/;
+/** An option that sets an HTTP method other than GET or HEAD. */
+const WRITING_METHOD = /(?:^| )(?:-[a-zA-Z]*X ?|--request[ =])(?! |GET\b|HEAD\b)/;
 
-/** `input` is its standard input, or empty if that is unknown. */
+/**
+ * Whether a command only queries its destination. `input` is the command's standard input, or empty
+ * if that is unknown.
+ */
 export function onlyInspects(invocation: Invocation, input: string, depth = 0): boolean {
   const { program, args } = platformBehindRunner(invocation);
   const words = args.map(({ value }) => value);
@@ -49,7 +62,7 @@ export function onlyInspects(invocation: Invocation, input: string, depth = 0): 
   if (isPlatform(program)) return inspectsPlatform(args, input);
   if (SERVICE_TOOLS.has(program)) return inspectsService(args, input, depth);
   if (HTTP_CLIENTS.has(program))
-    return !words.some((word) => SENDS.test(word)) && !METHOD.test(words.join(' '));
+    return !words.some((word) => SENDS_BODY.test(word)) && !WRITING_METHOD.test(words.join(' '));
   if (COPIERS.has(program)) return isDownload(args);
   switch (program) {
     case 'ssh':
@@ -75,7 +88,10 @@ export function onlyInspects(invocation: Invocation, input: string, depth = 0): 
   }
 }
 
-/** Harmless on the device, but a change if it runs on the destination. */
+/**
+ * Whether a command saves a file. That is harmless on the device, but a change if the command runs
+ * on the destination.
+ */
 function savesFile(program: string, words: readonly string[]): boolean {
   const text = words.join(' ');
   if (program === 'wget') return !/O ?-(?: |$)|--spider/.test(text);
@@ -84,7 +100,9 @@ function savesFile(program: string, words: readonly string[]): boolean {
   return COPIERS.has(program);
 }
 
-/** The remote path comes first, and directly after it a local one. */
+/**
+ * Whether a copy is a download, which means that a local path directly follows the last remote one.
+ */
 function isDownload(args: readonly Text[]): boolean {
   if (args.some(({ value }) => value.startsWith('--remove-s'))) return false;
   const at = args.findLastIndex(({ value }) => REMOTE_PATH.test(value));
@@ -93,15 +111,15 @@ function isDownload(args: readonly Text[]): boolean {
 
 function inspectsHost(args: readonly Text[], input: string, depth: number): boolean {
   const { command = [], runsInput } = remoteCallOf('ssh', args) ?? {};
-  // With `-N`, it only forwards ports.
+  // `ssh -N` only forwards ports, and `ssh -G` only prints its configuration.
   if (command.length === 0 && args.some(({ value }) => /^-[fnTqv]*[NG]/.test(value))) return true;
   if (runsInput) return inspectsScript(input, '', depth);
   return inspectsScript(command.map(({ value }) => value).join(' '), input, depth);
 }
 
-/** The operands from the verb on. */
+/** Returns a command's operands, starting at its verb. */
 function fromVerb(args: readonly Text[]): Text[] {
-  const operands = operandsOf(args, (option) => VALUED.test(option));
+  const operands = operandsOf(args, (option) => OPTION_WITH_VALUE.test(option));
   return operands.slice(operands.findIndex(({ value }) => !GROUPS.has(value)));
 }
 

@@ -114,7 +114,9 @@ function* targetMistakes(part: unknown): Generator<string> {
   };
   const { left: owner, attr } = left?.['.'] ?? {};
   if (owner?.Var === 'context' && (attr === 'targets' || attr === 'destinations')) {
-    for (const { Value: name } of right?.Set ?? [right ?? { Value: '' }]) {
+    // `contains` has one literal on its right, and `containsAny` and `containsAll` have a set.
+    const literals = right?.Set?.map(({ Value }) => Value) ?? [right?.Value];
+    for (const name of literals) {
       if (typeof name !== 'string' || name.includes('=') || name === name.toLowerCase()) continue;
       yield `a hook’s context.${attr} never has ${JSON.stringify(name)}: write it in lower case`;
     }

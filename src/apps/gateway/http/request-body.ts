@@ -71,7 +71,8 @@ export class Buffers {
       pass.onEnd = fail;
       request.on('data', onData).on('close', onClose);
       request.once('end', () => {
-        // Through the promise, a listener would keep the body for as long as the call runs.
+        // The listeners are removed to free the body. They refer to this promise, which refers to
+        // the body, and the request would keep them until the call ends.
         request.off('data', onData).off('close', onClose);
         resolve(joined(chunks));
         if (chunks.length > 1) chunks.forEach(freeCopiedChunk);
@@ -86,8 +87,8 @@ export function joined(chunks: readonly Buffer[]): Buffer {
 }
 
 /**
- * Detaches the chunk's memory, except on Node 20. V8 starts a full garbage collection whenever
- * buffers pile up.
+ * Frees the memory of a chunk that was copied into the body, because V8 starts a full garbage
+ * collection whenever buffers pile up. Node 20 lacks `transfer`, and leaves this to the collector.
  */
 function freeCopiedChunk(chunk: Buffer): void {
   const memory: { byteLength: number; transfer?(length: number): unknown } = chunk.buffer;

@@ -73,28 +73,40 @@ function exclusionsOf(cache: Cache): Finding[] {
 }
 
 /**
- * Runs a setup or an undo while the client's file has no profile, so that neither records the
- * other's values as the user's. The lock keeps the background upkeep from writing meanwhile.
+ * Removes the profile's settings from the client's file, and then runs a setup or an undo, so that
+ * it does not record those settings as the user's own. The lock keeps the background upkeep from
+ * writing them again meanwhile.
  */
-export async function withoutSection(
+export async function afterRemovingProfile(
   client: CodingAgent,
   surroundings: Surroundings,
   work: () => Promise<void>,
-  isRestored: boolean,
 ): Promise<void> {
   const { state, environment } = surroundings;
   const { file } = filesOf(client, environment);
   const run = async (): Promise<void> => {
     if (isProfileAgent(client)) await writeSection({ ...surroundings, client, file }, []);
-    try {
-      await work();
-    } finally {
-      const cache = isRestored ? readCache(state, state.requireIdentity().id) : undefined;
-      if (cache !== undefined) await (await Delivery.open(surroundings)).write(cache.settings);
-    }
+    await work();
   };
   // Without a state directory, nothing runs in the background.
   await (existsSync(state.path) ? state.profileLocked(run) : run());
+}
+
+/** Runs a setup as `afterRemovingProfile` does, and writes the profile back even if it fails. */
+export function whileProfileIsRemoved(
+  client: CodingAgent,
+  surroundings: Surroundings,
+  work: () => Promise<void>,
+): Promise<void> {
+  const { state } = surroundings;
+  return afterRemovingProfile(client, surroundings, async () => {
+    try {
+      await work();
+    } finally {
+      const cache = readCache(state, state.requireIdentity().id);
+      if (cache !== undefined) await (await Delivery.open(surroundings)).write(cache.settings);
+    }
+  });
 }
 
 /** Fetches the profile for a client that was just set up, so that its first start has it. */

@@ -8,7 +8,11 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { refreshCoverage } from '../coverage/report.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
-import { refreshAfterSetup, withoutSection } from '../profile/command.js';
+import {
+  afterRemovingProfile,
+  refreshAfterSetup,
+  whileProfileIsRemoved,
+} from '../profile/command.js';
 import { serverUrl } from '../server-client.js';
 import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
 import { enrollIfLocal } from './local-enrollment.js';
@@ -56,7 +60,7 @@ export async function setupCommand(
   const isHooksOnly = given.on('hooks-only') || (!!PRODUCTS[name].keepsLogin && !wantsModels);
   const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
   if (given.on('undo')) {
-    await withoutSection(name, surroundings, () => undo(setup), false);
+    await afterRemovingProfile(name, surroundings, () => undo(setup));
     // After the last agent's undo, nothing starts halod again to report it.
     const device = await deviceOf(given, console, host).catch(() => undefined);
     if (device && !(await refreshCoverage(device, surroundings, REPORT_MS_MAX))) {
@@ -77,7 +81,7 @@ export async function setupCommand(
       await (given.on('managed') ? printManagedScript : printSettings)(setup, device);
     } else {
       try {
-        await withoutSection(name, surroundings, () => setUp(setup, device), true);
+        await whileProfileIsRemoved(name, surroundings, () => setUp(setup, device));
       } catch (error) {
         // The console's enrollment command tries every agent, also in a company that uses only two.
         const isOptional = given.on('if-installed') && isNewerAgent(name);

@@ -1,4 +1,8 @@
-/** Gathers the names that a server knows, and checks the targets of kills and limits. */
+/**
+ * Gathers the names that a server knows, so that a mistyped target of a kill or a limit is noticed.
+ * Names come from the policy, from the catalogs that gateways publish, from past decisions
+ * (`seen`), and from the directory's groups. All but the policy's are called `observed`.
+ */
 
 import { agents } from '#actors/agents/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
@@ -21,23 +25,20 @@ export interface KnownNames {
 }
 
 export async function knownNames(ask: Ask): Promise<KnownNames> {
-  const [{ policy, seen }, published, { groups, formerGroups, retainedTeams }] = await Promise.all([
-    ask(decisions).names(),
-    ask(catalogs).list(),
-    ask(agents).memberNames(),
-  ]);
-  const current = stillServed(seen, published);
-  const listed = current.filter(({ kind, isListed }) => kind === 'tool' && isListed);
+  const [{ policy, seen }, gatewayCatalogs, { groups, formerGroups, retainedTeams }] =
+    await Promise.all([ask(decisions).names(), ask(catalogs).list(), ask(agents).memberNames()]);
+  const stillServed = withoutRemovedServers(seen, gatewayCatalogs);
+  const listedTools = stillServed.filter(({ kind, isListed }) => kind === 'tool' && isListed);
   const names = [
-    ...published.flatMap(namesInCatalog),
-    ...current.map(({ kind, name }) => ({ kind, name })),
-    ...named('model', servedAliases(seen, published)),
-    ...named('mcp-server', current.flatMap(serversOf)),
+    ...gatewayCatalogs.flatMap(namesInCatalog),
+    ...stillServed.map(({ kind, name }) => ({ kind, name })),
+    ...named('model', modelAliases(seen, gatewayCatalogs)),
+    ...named('mcp-server', stillServed.flatMap(serversOf)),
     ...named('group', groups),
   ];
   const observed = {
     names: [...new Map(names.map((one) => [`${one.kind} ${one.name}`, one])).values()],
-    listedServers: [...new Set(listed.flatMap(serversOf))],
+    listedServers: [...new Set(listedTools.flatMap(serversOf))],
     formerGroups,
   };
   return {
@@ -55,7 +56,10 @@ export async function checkTarget(ask: Ask, names: NameCheck, target: Named): Pr
   return (await hasUsage(ask, 'agent', target.name)) ? { status: 'known' } : result;
 }
 
-/** A custom gateway may name its agents and users only as the subjects of a budget. */
+/**
+ * Whether a budget has recorded usage for an agent or a user. A custom gateway may name them
+ * nowhere else.
+ */
 export async function hasUsage(
   ask: Ask,
   kind: 'agent' | 'user',
@@ -91,20 +95,34 @@ function namesInCatalog({ models, mcp }: Catalog): Named[] {
   return [...ofModels, ...mcp.map(({ name }): Named => ({ kind: 'mcp-server', name }))];
 }
 
-/** Catalogs lack a model's names at its provider, so they come from the decisions about it. */
-function servedAliases(seen: readonly SeenName[], published: readonly Catalog[]): string[] {
+/**
+ * Returns the names that models have at their providers. Catalogs lack them, so they come from past
+ * decisions, except for models that a gateway's catalog no longer has.
+ */
+function modelAliases(seen: readonly SeenName[], gatewayCatalogs: readonly Catalog[]): string[] {
   const models = new Map(
-    published.map(({ gateway, models }) => [gateway, new Set(models.map(({ name }) => name))]),
+    gatewayCatalogs.map(({ gateway, models }) => [
+      gateway,
+      new Set(models.map(({ name }) => name)),
+    ]),
   );
-  return seen.flatMap(({ kind, name, gateway, aliases = [] }) =>
-    kind === 'model' && models.get(gateway)?.has(name) !== false ? aliases : [],
-  );
+  return seen.flatMap(({ kind, name, gateway, aliases = [] }) => {
+    const inCatalog = models.get(gateway);
+    const isRemoved = inCatalog !== undefined && !inCatalog.has(name);
+    return kind === 'model' && !isRemoved ? aliases : [];
+  });
 }
 
-/** A catalog overrides what its gateway served earlier, so that a removal is noticed. */
-function stillServed(seen: readonly SeenName[], published: readonly Catalog[]): SeenName[] {
+/**
+ * Drops the tools of MCP servers that their gateway's catalog no longer has, so that a removal is
+ * noticed. A gateway without a catalog keeps all its names.
+ */
+function withoutRemovedServers(
+  seen: readonly SeenName[],
+  gatewayCatalogs: readonly Catalog[],
+): SeenName[] {
   const servers = new Map(
-    published.map(({ gateway, mcp }) => [gateway, new Set(mcp.map(({ name }) => name))]),
+    gatewayCatalogs.map(({ gateway, mcp }) => [gateway, new Set(mcp.map(({ name }) => name))]),
   );
   return seen.filter((one) => {
     const served = servers.get(one.gateway);

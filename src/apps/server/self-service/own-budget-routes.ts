@@ -18,8 +18,11 @@ import { DAY_SECONDS } from '#runtime/time/units.js';
 import { needsTeam, type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
 import { ownBudget } from './schemas.js';
 
-/** A night, and at most a weekend. */
+/**
+ * How long the cap that a user sets on a session lasts by default, which covers a run overnight.
+ */
 const CAP_SECONDS_DEFAULT = 12 * 3_600;
+/** The longest that such a cap can last, which covers a run over a weekend. */
 const CAP_SECONDS_MAX = 3 * DAY_SECONDS;
 
 const byName = fields({ name: budget.schema.name });
