@@ -1,4 +1,7 @@
-/** AES-256-GCM. Callers choose how to encode the three parts. */
+/**
+ * Encrypts and decrypts with AES-256-GCM. Callers choose how to store the nonce, the ciphertext and
+ * the tag.
+ */
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import type { Random } from './random.js';
 
@@ -14,7 +17,10 @@ export interface Encrypted {
   readonly tag: Buffer;
 }
 
-/** `context` is authenticated but not stored, so `decrypt` must be given the same one. */
+/**
+ * Encrypts under a new nonce. `context` is authenticated but not stored, so `decrypt` must be given
+ * the same one.
+ */
 export function encrypt(
   key: Uint8Array,
   plaintext: Uint8Array | string,
@@ -27,7 +33,7 @@ export function encrypt(
   return { nonce, ciphertext, tag: cipher.getAuthTag() };
 }
 
-/** Throws if the key or the context is another one, or if a part was changed. */
+/** Returns the plaintext. Throws if the key or the context differs, or if a part was changed. */
 export function decrypt(key: Uint8Array, encrypted: Encrypted, context = ''): Buffer {
   const decipher = createDecipheriv(CIPHER, key, encrypted.nonce, { authTagLength: TAG_BYTES });
   decipher.setAAD(Buffer.from(context)).setAuthTag(encrypted.tag);

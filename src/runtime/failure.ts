@@ -59,8 +59,8 @@ export class CodedError extends Error {
 }
 
 /**
- * Omits absent fields instead of setting them to `undefined`, so that a failure compares equal
- * after a JSON round trip or a structured clone.
+ * Creates a `Failure`. Absent fields are omitted instead of set to `undefined`, so that a failure
+ * compares equal after a JSON round trip or a structured clone.
  */
 export function failure(code: string, detail?: string, retryAfterSeconds?: number): Failure {
   return {
@@ -70,12 +70,18 @@ export function failure(code: string, detail?: string, retryAfterSeconds?: numbe
   };
 }
 
-/** Checks only for the field `failure`, so no successful response may have a field of that name. */
+/**
+ * Whether a response is a `Failure`. Only the field `failure` is checked, so no successful response
+ * may have a field of that name.
+ */
 export function isFailure(value: unknown): value is Failure {
   return typeof value === 'object' && value !== null && 'failure' in value;
 }
 
-/** An error without a code becomes `internal_error`, and its message is not passed on. */
+/**
+ * Converts an error for another thread. One without a code becomes `internal_error`, and its
+ * message is not passed on.
+ */
 export function toFailure(error: unknown): Failure {
   if (!(error instanceof CodedError)) return failure('internal_error');
   const plain = failure(error.code, error.message, error.retryAfterSeconds);

@@ -10,7 +10,7 @@ export const LATENCY_BOUNDS_MS: readonly number[] = [
 /** Upper bounds of batch sizes: powers of four up to the largest batch taken at once. */
 export const BATCH_BOUNDS: readonly number[] = [1, 4, 16, 64, 256, 1024, 4096];
 
-/** The bounds and the sum have the unit of the observed values. */
+/** A histogram as plain data. The bounds and the sum have the unit of the observed values. */
 export interface HistogramSnapshot {
   readonly bounds: readonly number[];
   /** Observations per bucket, not cumulative; one more than bounds, the last without a bound. */
@@ -19,8 +19,8 @@ export interface HistogramSnapshot {
 }
 
 /**
- * Bounds are inclusive and ascending. The search is linear from the smallest bound, because most
- * observations are small.
+ * Counts observations in buckets whose bounds are inclusive and ascending. The search is linear
+ * from the smallest bound, because most observations are small.
  */
 export class Histogram {
   private readonly counts: number[];

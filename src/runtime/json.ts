@@ -8,17 +8,21 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
 }
 
 /**
- * As `JSON.parse`, which in Node 24 and 26 can read a key that has an escape as another key that
- * it has seen before: `"\n"` as `"\\"`, or `"for\u0063e"` as `"for\\u"`. That would hide a tool's
- * argument from a policy, and make a sound audit record look altered. The wrong key always contains
- * a backslash, so only a result with such a key is parsed again.
+ * Parses JSON, and works around a fault of `JSON.parse` in Node 24 and 26. It can read a key that
+ * has an escape as another key that it has seen before: `"\n"` as `"\\"`, or `"for\u0063e"` as
+ * `"for\\u"`. That would hide a tool's argument from a policy, and make a sound audit record look
+ * altered. The wrong key always contains a backslash, so only a result with such a key is parsed
+ * again.
  */
 export function fromJson<Value = unknown>(text: string): Value {
   const value = JSON.parse(text);
   return text.includes('\\') && hasKeyWithBackslash(value) ? parseWithNumberedKeys(text) : value;
 }
 
-/** Undefined for invalid JSON. The parser's message is dropped, because it quotes the text. */
+/**
+ * Parses JSON, or returns undefined if it is invalid. The parser's message is dropped, because it
+ * quotes the text.
+ */
 export function parseJson(text: string): unknown {
   try {
     return fromJson(text);
@@ -27,7 +31,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Undefined unless the text is a JSON object. */
+/** Parses a JSON object, or returns undefined for any other text. */
 export function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   const value = parseJson(text);
   return isRecord(value) ? value : undefined;
@@ -62,7 +66,10 @@ function objectsIn(value: unknown): Record<string, unknown>[] {
   return objects;
 }
 
-/** Runs for nearly every model request, so it builds no lists of objects or keys. */
+/**
+ * Whether any key in a value has a backslash. This runs for nearly every model request, so it
+ * builds no lists of objects or keys.
+ */
 function hasKeyWithBackslash(value: unknown): boolean {
   const open = [value];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
@@ -99,7 +106,7 @@ function renameKeys(object: Record<string, unknown>, keys: ReadonlyMap<string, s
   const members = Object.entries(object);
   for (const [placeholder] of members) delete object[placeholder];
   for (const [placeholder, value] of members) {
-    // Defined, because assigning to `__proto__` would change the prototype.
+    // The property is defined, because assigning to `__proto__` would change the prototype.
     const property = { value, enumerable: true, writable: true, configurable: true };
     Object.defineProperty(object, keys.get(placeholder) as string, property);
   }

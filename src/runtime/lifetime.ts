@@ -15,7 +15,7 @@ export class Lifetime {
     });
   }
 
-  /** Only the first reason is kept. */
+  /** Rejects all pending waits with `reason`. Later waits get the first reason that was given. */
   end(reason: unknown): void {
     this.ended ??= { reason };
     for (const reject of this.waiting) reject(reason);

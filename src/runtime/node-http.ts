@@ -1,6 +1,6 @@
 /**
- * `node:http` for the server's threads. From Node 22 on, importing it also loads Node's WebSocket
- * client and all of `fetch`, which each thread would pay for at every start.
+ * Gives the server's threads `node:http` through `require`. From Node 22 on, an ordinary import of
+ * it also loads Node's WebSocket client and all of `fetch`, in every thread and at every start.
  */
 import nodeHttp = require('node:http');
 

@@ -5,14 +5,17 @@
 import { type Random, uuidV7 } from './random.js';
 
 const SERIES_SIZE = 1_024;
-/** An ID's timestamp is that of its series, so it is at most this much too early. */
+/**
+ * A series is replaced at this age. An ID's timestamp is that of its series, so it is at most this
+ * much too early.
+ */
 const SERIES_AGE_MAX_MS = 600_000;
 /** Fixed digits that distinguish numbered IDs from other UUIDs. */
 const MARK = '-7a10-b';
 const SERIES_LENGTH = 33;
 const NUMBERED = /^[0-9a-f]{8}-[0-9a-f]{4}-7a10-b[0-9a-f]{3}-[0-9a-f]{9}[0-3][0-9a-f]{2}$/;
 
-/** Each instance has its own random series. */
+/** Generates numbered IDs. Each instance has its own random series, so instances never collide. */
 export class NumberedIds {
   private series = '';
   private startedAtMs = 0;

@@ -18,12 +18,12 @@ export interface ProblemFacts {
    * Marks an invalid credential, which counts as a failed attempt. The value is its `FailureClass`.
    */
   readonly failedAttempt?: string;
-  /** Markdown, as is `usualCause`. */
+  /** What the error means, for the reference. It is Markdown, as is `usualCause`. */
   readonly meaning: string;
   readonly usualCause: string;
 }
 
-/** The code is stable. The texts are for humans and may change. */
+/** A declared error. Its code is stable; its texts are for humans and may change. */
 export interface Problem<Code extends string = string> extends ProblemFacts {
   readonly code: Code;
 }
@@ -31,7 +31,7 @@ export interface Problem<Code extends string = string> extends ProblemFacts {
 /** Problems by code, so that a misspelled code does not compile. */
 export type Problems<Code extends string> = { readonly [Each in Code]: Problem<Each> };
 
-/** Each code may be declared only once in all of Halos. */
+/** Declares problems by their codes. Each code may be declared only once in all of Halos. */
 export function problems<Code extends string>(
   facts: Readonly<Record<Code, ProblemFacts>>,
 ): Problems<Code> {

@@ -2,7 +2,7 @@
 
 const ROOT = '/dist/src/';
 
-/** `path` is relative to `dist/src`, as in `cli/halo.js` or `../../package.json`. */
+/** Returns the URL of a file, given relative to `dist/src`, as in `cli/halo.js`. */
 export function programFile(path: string): URL {
   const here = import.meta.url;
   return new URL(path, here.slice(0, here.lastIndexOf(ROOT) + ROOT.length));

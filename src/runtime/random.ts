@@ -4,17 +4,17 @@
  */
 import { randomBytes } from 'node:crypto';
 
-/** A seeded implementation makes a run reproducible. */
+/** A source of randomness. A seeded one makes a run reproducible. */
 export interface Random {
-  /** Cryptographically secure in `systemRandom`. */
+  /** Returns random bytes, which in `systemRandom` are cryptographically secure. */
   bytes(count: number): Uint8Array;
   /** A number in [0, 1), for jitter and sampling; not for secrets. */
   fraction(): number;
 }
 
-/** IDs take 8 or 16 bytes, and a system call for each would dominate their cost. */
+/** Bytes for IDs are fetched in advance, because a system call for each would dominate its cost. */
 const POOL_BYTES = 4_096;
-/** Longer values are secrets, which are rare and are never generated in advance. */
+/** Only values up to this size come from the pool. Longer ones are secrets, which are rare. */
 const POOLED_BYTES_MAX = 16;
 let pool: Buffer = Buffer.alloc(0);
 

@@ -1,3 +1,6 @@
+/**
+ * Lets any number of callers wait for the next occurrence of an event, such as the end of a batch.
+ */
 export class Waiters {
   private waiting: (() => void)[] = [];
 

@@ -45,7 +45,9 @@ export class ActorCell {
   private readonly metrics = new ActorMetrics();
   private readonly intensity = new RestartIntensity(RESTART_BOUNDS);
   private state: CellState = 'opening';
+  /** The response to every call while the actor is not running. */
   private reason: Failure = failure('store_unavailable', 'The actor is still loading.', 1);
+  /** The read batch that is running, if any. `writing` is the write batch. */
   private reading: readonly Message[] | undefined;
   private writing: readonly Message[] | undefined;
   private backgroundTimer: Timer | undefined;
@@ -80,7 +82,7 @@ export class ActorCell {
     return this.definition.isWrite(kind);
   }
 
-  /** Resolves when the state has loaded for the first time. Retries without a deadline. */
+  /** Loads the actor's state, retrying without a deadline, and then starts its background work. */
   async open(beat: Beat): Promise<void> {
     await this.openUntilComplete();
     if (this.isStopped() || !this.handlers.background) return;
@@ -119,6 +121,7 @@ export class ActorCell {
     this.run();
   }
 
+  /** Starts a batch in each queue that has calls and no running batch. */
   run(): void {
     this.runReads();
     this.runWrites();
@@ -145,7 +148,9 @@ export class ActorCell {
     this.emptied.release();
   }
 
-  /** Actor restarts do not reset the counters. */
+  /**
+   * Returns the actor's state, queue depths and counters. A restart does not reset the counters.
+   */
   snapshot(): ActorSnapshot {
     const problem = this.state === 'running' ? this.handlers.problem?.() : undefined;
     return {
@@ -349,7 +354,7 @@ export class ActorCell {
     }
   }
 
-  /** A method, so that the compiler does not narrow `state` across an `await`. */
+  /** This check is a method so that the compiler does not narrow `state` across an `await`. */
   private isStopped(): boolean {
     return this.state === 'stopped';
   }

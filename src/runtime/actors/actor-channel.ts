@@ -17,27 +17,32 @@ export interface AskPort {
   close(): void;
 }
 
+/** The calls of one kind that travel in one message, with the callers that wait for them. */
 interface Group {
   readonly message: AskMessage & { readonly payloads: unknown[]; sinceMs?: number };
   /** A slot is cleared when its response arrives. */
   readonly sinks: (ResponseSink | undefined)[];
   readonly write: boolean;
-  /** One payload for all sinks: see `AskOptions.shared`. */
+  /** Whether one payload and one response serve all sinks: see `AskOptions.shared`. */
   readonly shared: boolean;
   readonly gathering: GatheredWrites | undefined;
+  /** The number of sinks that still wait for a response. */
   open: number;
   sent: boolean;
-  /** Held back for more callers, instead of being sent at the end of the iteration. */
+  /** Whether the group waits for more callers, instead of being sent when the iteration ends. */
   held: boolean;
 }
 
-/** Pending calls per channel: far more than one HTTP thread's sockets can produce. */
+/** The limit on a channel's pending calls, far more than one HTTP thread's sockets can produce. */
 const PENDING_MAX = 131_072;
 /** Extra capacity for operator calls, so that the call that ends an overload gets through. */
 const OPERATOR_RESERVE = 1_024;
 /** The interval between scans for calls that an unresponsive actor thread has left pending. */
 const EXPIRY_SWEEP_MS = 250;
-/** Gives the actor's own, more precise response to an expired call time to arrive. */
+/**
+ * The sweep waits this long past a deadline, so that the actor's own, more precise response can
+ * arrive.
+ */
 const EXPIRY_GRACE_MS = 500;
 
 /**
@@ -53,7 +58,7 @@ export class ActorChannel {
   private pending = 0;
   private flushScheduled = false;
   private readonly coalesced: CoalescedQueries;
-  /** By actor and kind. */
+  /** The pacing of each gathered write, by actor and kind. */
   private readonly gatherings = new Map<string, GatheredWrites>();
   private sweepTimer: Timer | undefined;
   private readonly flush = (): void => {
@@ -94,7 +99,7 @@ export class ActorChannel {
     this.gatherings.clear();
   }
 
-  /** The reference stays valid when the port is replaced. */
+  /** Returns a reference to an actor, which stays valid when the port is replaced. */
   ref(actor: string): ActorRef {
     return {
       ask: (kind, payload, sink, options) => this.ask(actor, kind, payload, sink, options),

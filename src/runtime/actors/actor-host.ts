@@ -20,7 +20,10 @@ import type { AskMessage, FromActorThread } from './protocol.js';
  * actors share one timer, because each timer wakes the thread.
  */
 const EXPIRY_PERIOD_MS = 100;
-/** The chainer's tick. Replicas that start together must not index the same records at once. */
+/**
+ * Background work is shifted by a random time up to this, which is the period of the audit chain's
+ * upkeep. Replicas that start together would otherwise index the same records at once.
+ */
 const PHASE_MAX_MS = 2_000;
 
 /** The part of a MessagePort that the host uses, so that a simulated bus can stand in for it. */
@@ -29,8 +32,8 @@ export interface ResponsePort {
 }
 
 /**
- * A call to an actor that is not on this thread fails with `internal_error`: the sender has the
- * wrong placement.
+ * Routes each incoming call to its actor's cell. A call to an actor that is not on this thread
+ * fails with `internal_error`, because the sender has the wrong placement.
  */
 export class ActorHost {
   private readonly cells = new Map<string, ActorCell>();

@@ -1,3 +1,4 @@
+/** What each actor counts about its mailbox, for `/metrics` and the status page. */
 import {
   BATCH_BOUNDS,
   Histogram,
@@ -9,8 +10,8 @@ import {
 export type CellState = 'opening' | 'running' | 'restarting' | 'stopped';
 
 /**
- * Counters and histograms start with the thread and survive actor restarts. Depths are the current
- * queue lengths.
+ * One actor's figures at one moment. Counters and histograms start with the thread and survive
+ * actor restarts. Depths are the current queue lengths.
  */
 export interface ActorSnapshot {
   readonly name: string;
@@ -33,7 +34,7 @@ export interface ActorSnapshot {
   readonly writeWaitMs: HistogramSnapshot;
   readonly readHandleMs: HistogramSnapshot;
   readonly writeHandleMs: HistogramSnapshot;
-  /** From `ActorHandlers.inspect`. */
+  /** The actor's own figures, from `ActorHandlers.inspect`. */
   readonly facts: Readonly<Record<string, unknown>>;
 }
 

@@ -27,7 +27,7 @@ export interface ActorContext {
 export interface ActorCall {
   readonly kind: string;
   readonly payload: unknown;
-  /** Monotonic time; absent until the call is queued. */
+  /** The monotonic time after which the call must not run. It is set when the call is queued. */
   readonly deadlineMs?: number;
 }
 
@@ -51,7 +51,7 @@ export interface ActorHandlers {
   refresh(batch?: readonly ActorCall[]): void | Promise<void>;
   /** Whether a catch-up read that began at `sinceMs` or later has all that this read needs. */
   hasReadSince?(sinceMs: number, call: ActorCall): boolean;
-  /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
+  /** Serves one read or task. Returns a value, a `Failure`, a promise of either, or `Escalate`. */
   read(kind: string, payload: unknown): unknown;
   /** Serves a read after a failed catch-up; undefined if the read needs a fresh view. */
   readStale?(call: ActorCall): Promise<unknown> | undefined;
@@ -76,8 +76,8 @@ export interface ActorHandlers {
 }
 
 /**
- * `create` is called at startup and to replace a discarded instance; instances share no state.
- * `bounds` defaults to `ACTOR_BOUNDS`.
+ * What the runtime needs to run an actor. `create` is called at startup and to replace a discarded
+ * instance, and instances share no state. `bounds` defaults to `ACTOR_BOUNDS`.
  */
 export interface ActorDefinition {
   readonly name: string;
@@ -89,9 +89,9 @@ export interface ActorDefinition {
 export interface ActorBounds<Write = ActorCall> {
   readonly readLane: LaneBounds;
   readonly writeLane: LaneBounds<Write>;
-  /** Reads per catch-up read. Keeps an event-loop iteration within milliseconds. */
+  /** The most reads that share one catch-up read. It keeps an event-loop iteration short. */
   readonly readBatchMax: number;
-  /** Total weight of the writes in one commit. Bounds the time under the stream's lock. */
+  /** The total weight of the writes in one commit. It bounds the time under the stream's lock. */
   readonly writeBatchMax: number;
   readonly backgroundPeriodMs: number;
 }
@@ -114,9 +114,14 @@ export const ACTOR_BOUNDS: ActorBounds = {
   backgroundPeriodMs: BACKGROUND_PERIOD_MS,
 };
 
-/** Longer than the 2 s timeout of a catch-up read on PostgreSQL. */
+/**
+ * The time that a read may take, which exceeds the 2 s timeout of a catch-up read on PostgreSQL.
+ */
 export const READ_DEADLINE_MS = 2_500;
-/** Longer than the storage lock timeout of 3 s, so that the storage error arrives first. */
+/**
+ * The time that a write may take. It exceeds the storage lock timeout of 3 s, so that the storage
+ * error arrives first.
+ */
 export const WRITE_DEADLINE_MS = 6_000;
 
 /**

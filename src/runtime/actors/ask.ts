@@ -6,7 +6,7 @@
 import { type Failure, isFailure, toError } from '../failure.js';
 import type { Clock } from '../time/clock.js';
 
-/** Called exactly once per call, in the calling thread, after `ask` has returned. */
+/** Receives a call's response: exactly once, in the calling thread, after `ask` has returned. */
 export interface ResponseSink {
   /**
    * `answer` is the actor's value or a `Failure`. `freshSinceMs` is the monotonic time at which a
@@ -23,15 +23,15 @@ export interface AskOptions {
    */
   readonly operator?: boolean;
   /**
-   * For reads that are identical for all callers: concurrent calls are sent as one, and all receive
-   * its response.
+   * Concurrent calls are sent as one, and all receive its response. This suits reads that are
+   * identical for all callers.
    */
   readonly shared?: boolean;
-  /** For frequent writes: under load, calls wait for each other. See `gathered-writes.ts`. */
+  /** Under load, calls wait for each other, to share a commit. See `gathered-writes.ts`. */
   readonly gathered?: boolean;
   /**
-   * For a read that a catch-up read may serve if it began at this monotonic time or later. Without
-   * it, the catch-up read must begin after the call. See `read-ahead.ts`.
+   * Any catch-up read that began at this monotonic time or later may serve the read. By default,
+   * the catch-up read must begin after the call. See `read-ahead.ts`.
    */
   readonly sinceMs?: number;
   /** Replaces the usual deadline, for a kind of call whose work takes longer. */

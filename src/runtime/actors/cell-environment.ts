@@ -1,8 +1,11 @@
+/** What an `ActorCell` needs from the thread that runs it. */
 import type { Log } from '../log/log.js';
 import type { Random } from '../random.js';
 import type { Clock } from '../time/clock.js';
 
-/** Shared by the cells of one thread. A simulation passes its own clock, randomness and log. */
+/**
+ * A thread's cells share one environment. A simulation passes its own clock, randomness and log.
+ */
 export interface CellEnvironment {
   readonly clock: Clock;
   readonly random: Random;

@@ -7,8 +7,8 @@ import type { Clock } from '../time/clock.js';
 /** After a query with this many callers, the next one is sent no sooner than `PAUSE_MS` later. */
 const MANY = 8;
 /**
- * Lets more requests share a catch-up read, which saves CPU time here and in the database. It is
- * the shortest possible timer.
+ * The pause lets more requests share a catch-up read, which saves CPU time here and in the
+ * database. It is the shortest possible timer.
  */
 const PAUSE_MS = 1;
 
@@ -27,7 +27,9 @@ export class CoalescedQueries {
     private readonly onFree: () => void,
   ) {}
 
-  /** If this returns true, the caller must send the query. `count` is the number of its callers. */
+  /**
+   * Returns whether a query with `count` callers may be sent now. If so, the caller must send it.
+   */
   trySend(name: string, count: number): boolean {
     const pace = this.paceOf(name);
     if (pace.isInFlight || pace.pausing) return false;
@@ -42,7 +44,7 @@ export class CoalescedQueries {
     return true;
   }
 
-  /** Call when the query has a response or has failed. */
+  /** Records that the query has a response or has failed, so that the next may be sent. */
   settled(name: string): void {
     const pace = this.paceOf(name);
     pace.isInFlight = false;

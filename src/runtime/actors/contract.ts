@@ -8,6 +8,7 @@ import { type ActorRef, type AskOptions, askForValue, type ResponseSink } from '
 /** A phantom key: it carries types and has no runtime value. */
 declare const TYPES: unique symbol;
 
+/** What a contract can declare about one call, in addition to its types. */
 export interface CallFacts extends AskOptions {
   /** A write that may revoke access: see `COMMIT_WAIT_MS`. */
   readonly revokes?: boolean;
@@ -29,7 +30,10 @@ export interface CallFacts extends AskOptions {
 
 export type CallType = 'read' | 'write' | 'task';
 
-/** The payload and the response cross threads, so they must be structured-cloneable. */
+/**
+ * One call of a contract. Its payload and its response cross threads, so they must be
+ * structured-cloneable.
+ */
 export interface DeclaredCall<Type extends CallType, Payload, Answer> {
   readonly type: Type;
   readonly facts: CallFacts;
@@ -98,6 +102,7 @@ export interface ActorContract<
   readonly facts: Facts;
 }
 
+/** Declares an actor's contract: its name, its placement and its calls. */
 export function actor<
   const Name extends string,
   ActorCalls extends Calls,

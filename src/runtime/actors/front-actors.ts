@@ -7,7 +7,10 @@ import { type ActorRef, rejectAsync } from './ask.js';
 import { type Ask, actorClients } from './contract.js';
 import type { FromActorThread } from './protocol.js';
 
-/** One per calling thread. The supervisor attaches each actor thread with its list of actors. */
+/**
+ * Each calling thread has one of these. The supervisor attaches each actor thread to it, with the
+ * list of that thread's actors.
+ */
 export class FrontActors {
   /** Calls fail with `actor_restarted` until the actor's thread is attached. */
   readonly ask: Ask = actorClients((actor) => this.placed(actor));
@@ -39,11 +42,12 @@ export class FrontActors {
     for (const channel of this.channels.values()) channel.sendNow();
   }
 
-  /** Idempotent. */
+  /** Closes every port and fails the pending calls. It is safe to repeat. */
   close(): void {
     for (const channel of this.channels.values()) channel.detach();
   }
 
+  /** Returns a reference that looks up the actor's thread at each call. */
   placed(actor: string): ActorRef {
     return {
       ask: (kind, payload, sink, options) => {

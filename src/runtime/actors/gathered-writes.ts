@@ -7,10 +7,14 @@ import type { Clock, Timer } from '../time/clock.js';
 
 /** A message waits at most until this long after the previous one was sent. */
 export const GATHER_MS = 20;
-/** A larger message would save little, and would leave the actor idle while it fills. */
+/**
+ * A message waits for at most this many callers. More would save little, and would leave the actor
+ * idle while the message fills.
+ */
 const ENOUGH = 16;
 
 export class GatheredWrites {
+  /** The number of callers that the next message waits for. */
   private expected = 1;
   private inFlight = 0;
   private waiting = 0;
@@ -29,7 +33,9 @@ export class GatheredWrites {
     return this.waiting >= this.expected;
   }
 
-  /** If this returns true, the caller must send the message of `count` callers. */
+  /**
+   * Returns whether a message of `count` callers may be sent now. If so, the caller must send it.
+   */
   trySend(count: number): boolean {
     const nowMs = this.clock.monotonicMs();
     const leftMs = this.sentAtMs + GATHER_MS - nowMs;
@@ -45,7 +51,7 @@ export class GatheredWrites {
     return true;
   }
 
-  /** Call when a sent message has all its responses, or has failed. */
+  /** Records that a sent message has all its responses, or has failed. */
   settled(count: number): void {
     this.expected = Math.min(this.inFlight + this.waiting, ENOUGH);
     this.inFlight -= count;

@@ -2,7 +2,7 @@
 
 import { failure } from '../failure.js';
 
-/** A full queue drains in less than the one second that the caller is told to wait. */
+/** The response when a queue is full. It drains in less than the second that callers must wait. */
 export const LANE_FULL = failure('overloaded', 'The mailbox is full.', 1);
 
 export interface Reply {
@@ -20,7 +20,7 @@ export interface Message {
   readonly sinceMs?: number | undefined;
   readonly operator: boolean;
   readonly to: Reply;
-  /** Its position in its group, passed to `Reply`. */
+  /** The call's position in its group, which is passed to `Reply`. */
   readonly index: number;
 }
 
@@ -29,7 +29,7 @@ export interface LaneBounds<Call = Pick<Message, 'kind' | 'payload'>> {
   readonly depthMax: number;
   /** Extra capacity for operator calls, so that the call that ends an overload gets through. */
   readonly operatorReserve: number;
-  /** Also rejects a call whose wait, estimated from the last batch, would exceed this. */
+  /** A call also fails if its wait, estimated from the last batch, would exceed this. */
   readonly waitMaxMs?: number;
   /** `waitMaxMs` applies only from this depth on, so that one slow batch cannot fail a burst. */
   readonly burstDepth?: number;
@@ -37,7 +37,7 @@ export interface LaneBounds<Call = Pick<Message, 'kind' | 'payload'>> {
   readonly weigh?: (call: Call) => number;
 }
 
-/** The duration of a smaller batch is mostly fixed overhead, so it cannot predict a wait. */
+/** The smallest batch that predicts a wait. The duration of a smaller one is mostly overhead. */
 const ESTIMATE_BATCH_MIN = 32;
 
 export class Lane {
@@ -51,7 +51,7 @@ export class Lane {
     return this.waiting.length;
   }
 
-  /** Returns false if the queue is full. The caller must then fail the call. */
+  /** Queues a call, or returns false if the queue is full. The caller must then fail the call. */
   offer(message: Message): boolean {
     const { depthMax, operatorReserve, waitMaxMs = Number.POSITIVE_INFINITY } = this.bounds;
     const depth = this.waiting.length;

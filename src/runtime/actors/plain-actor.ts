@@ -15,7 +15,10 @@ export type PlainReads<C extends ActorContract> = {
   ) => ReadResult<C, Kind>;
 };
 
-/** `context` comes from `runBatch`, for example the result of work that the writes share. */
+/**
+ * One handler for each write of the contract. `context` comes from `runBatch`, and can be the
+ * result of work that the writes share.
+ */
 export type PlainWrites<C extends ActorContract, Context = void> = {
   readonly [Kind in KindsOf<C, 'write'>]: (
     payload: PayloadOf<C, Kind>,
@@ -41,7 +44,7 @@ export interface PlainParts<C extends ActorContract, Context = void>
   ) => Promise<readonly unknown[]>;
 }
 
-/** `parts` is called at startup and after every crash. */
+/** Defines the actor. `parts` is called at startup and after every crash. */
 export function plainActor<C extends ActorContract, Context = void>(
   contract: C,
   parts: (context: ActorContext) => PlainParts<C, Context>,

@@ -1,10 +1,14 @@
-/** After a failed catch-up, separates the reads that accept the last view from those that fail. */
+/**
+ * Decides what happens to a read batch when its catch-up read fails. Most reads fail with it, but
+ * some prefer the last known state to an error (`AllowsStale`).
+ */
 import { CodedError } from '../failure.js';
 import type { ActorCall, ActorHandlers } from './actor.js';
 
 /**
- * Only a `CodedError`, such as a storage failure, allows stale reads: after any other error the
- * view cannot be trusted.
+ * Splits a batch into the reads that are served from the last known state and those that fail. Only
+ * a `CodedError`, such as a storage failure, allows stale reads: after any other error the state
+ * cannot be trusted.
  */
 export function splitStale<Call extends ActorCall>(
   handlers: ActorHandlers,

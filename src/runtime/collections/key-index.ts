@@ -8,7 +8,7 @@ import { hasPart, PartIndex } from './part-index.js';
 /** One page of the entries that begin with `prefix`, in code unit order. */
 export interface PrefixPage {
   readonly prefix: string;
-  /** Only entries for which `hasPart` holds. */
+  /** Text that the entries must also contain, as `hasPart` defines it. */
   readonly part?: string | undefined;
   readonly isDescending?: boolean | undefined;
   /** The last entry of the previous page; '' for the first page. */
@@ -16,9 +16,11 @@ export interface PrefixPage {
   readonly limit: number;
 }
 
-/** Short enough that an insertion moves little memory. */
+/** The most entries in a chunk, few enough that an insertion moves little memory. */
 const CHUNK_MAX = 512;
-/** A few milliseconds of indexing, after which the event loop serves other requests. */
+/**
+ * The keys that are indexed, in a few milliseconds, before the event loop serves other requests.
+ */
 const KEYS_PER_TURN = 2_000;
 /** With more matches of a part than this, walking in order fills a page sooner than sorting. */
 const SORTED_MAX = 500;
@@ -28,9 +30,12 @@ const LAST_UNIT = '\uffff';
 export class KeyIndex {
   /** Each chunk is sorted and nonempty, and the chunks are in order. */
   private readonly chunks: string[][] = [];
-  /** Advanced only while keys remain: an exhausted iterator would miss later keys. */
+  /**
+   * Iterates over the source's keys. It is advanced only while keys remain, because an exhausted
+   * iterator would miss later ones.
+   */
   private keys: Iterator<string> | undefined;
-  /** In the order of the source. */
+  /** The entries that are indexed so far, in the order of the source. */
   private readonly entries: string[] = [];
   private readonly parts = new PartIndex();
   private partsIndexed = 0;
@@ -59,7 +64,9 @@ export class KeyIndex {
     return found;
   }
 
-  /** In the page's order. They include all of its matches. */
+  /**
+   * Yields entries in the page's order. They include all of its matches, and `find` filters them.
+   */
   private *candidates(page: PrefixPage): Generator<string> {
     const { part = '', after, isDescending } = page;
     const few = part.length > 1 ? this.parts.find(part, SORTED_MAX)?.sort() : undefined;
@@ -68,6 +75,7 @@ export class KeyIndex {
       else yield* few.filter((entry) => entry > after);
       return;
     }
+    // A part of one character matches only at the start, so it works as a prefix.
     const prefix = page.prefix || (part.length === 1 ? part : '');
     const end = prefix + LAST_UNIT;
     const entries = isDescending
@@ -79,7 +87,7 @@ export class KeyIndex {
     }
   }
 
-  /** Returns whether keys remain. */
+  /** Indexes the next keys of the source, and returns whether more remain. */
   private indexMore(): boolean {
     this.keys ??= this.source.keys();
     const end = Math.min(this.source.size, this.entries.length + KEYS_PER_TURN);

@@ -17,7 +17,7 @@ export class MultiMap<Member extends object> {
     }
   }
 
-  /** In insertion order. */
+  /** Returns a key's values, in insertion order. */
   of(name: string): readonly Member[] {
     const group = this.groups.get(name);
     if (group === undefined) return [];

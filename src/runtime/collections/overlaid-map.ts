@@ -1,6 +1,6 @@
 /** Overlays one batch's changes on a state map without modifying the map. */
 
-/** Unlike a `Map`, it iterates over changed entries after unchanged ones. */
+/** A map with pending changes. Unlike a `Map`, it iterates over changed entries last. */
 export class OverlaidMap<Key, Value> {
   private readonly changed = new Map<Key, Value | undefined>();
   private added = 0;

@@ -1,9 +1,15 @@
-/** Finds the texts that contain a given part, by the pairs of characters in each. */
+/**
+ * Substring search for `KeyIndex`. Each entry is listed under every pair of adjacent characters in
+ * it, so a search checks only the entries of the query's rarest pair.
+ */
 
 /** Ends the searchable text of an entry. What follows only makes the entry unique. */
 export const TEXT_END = '\0';
 
-/** A single character occurs in most names, so it matches only at the start. */
+/**
+ * Whether an entry contains `part`. A single character occurs in most names, so it matches only at
+ * the start.
+ */
 export function hasPart(entry: string, part: string): boolean {
   if (part.length < 2) return entry.startsWith(part);
   const at = entry.indexOf(part);
@@ -11,11 +17,11 @@ export function hasPart(entry: string, part: string): boolean {
 }
 
 function pairAt(text: string, at: number): number {
-  // Multiplying by 2^15 keeps it a small integer. A collision only adds a candidate.
+  // The factor 2^15 keeps the result a small integer. A collision only adds a candidate.
   return text.charCodeAt(at) * 0x8000 + text.charCodeAt(at + 1);
 }
 
-/** Takes about eight bytes for each character of its entries. */
+/** The index takes about eight bytes for each character of its entries. */
 export class PartIndex {
   private readonly byPair = new Map<number, string[]>();
 
@@ -29,7 +35,10 @@ export class PartIndex {
     }
   }
 
-  /** Unsorted. `part` has two or more characters. Undefined if more than `limit` entries match. */
+  /**
+   * Returns the entries that contain `part`, unsorted, or undefined if more than `limit` do. `part`
+   * must have two or more characters.
+   */
   find(part: string, limit: number): string[] | undefined {
     let rarest: readonly string[] | undefined;
     for (let at = 0; at + 1 < part.length; at += 1) {

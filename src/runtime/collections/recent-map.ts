@@ -1,4 +1,7 @@
-/** Keeps at least the `size` most recently set entries, and at most twice as many. */
+/**
+ * A cache that keeps at least the `size` most recently set entries, and at most twice as many. It
+ * drops the older half at once, so it needs no bookkeeping per entry.
+ */
 export class RecentMap<Key, Value> {
   private newer = new Map<Key, Value>();
   private older = new Map<Key, Value>();

@@ -1,7 +1,7 @@
 /** Delivers each new version of something in order, in the background, until it is accepted. */
 import type { Clock } from '../time/clock.js';
 
-/** Beyond this, the newest waiting version is replaced, which merges two changes into one. */
+/** The most versions that wait. A further one replaces the newest, which merges two changes. */
 const WAITING_MAX = 16;
 const RETRY_MS = 5_000;
 
@@ -20,7 +20,7 @@ export class VersionQueue<Version> {
     this.waiting[Math.min(this.waiting.length, WAITING_MAX - 1)] = version;
   }
 
-  /** Call it periodically. Never rejects. */
+  /** Sends the waiting versions until one fails. Call it periodically; it never rejects. */
   async flush(): Promise<void> {
     if (this.isSending || this.clock.monotonicMs() < this.retryAtMs) return;
     this.isSending = true;

@@ -17,7 +17,7 @@ import {
 import { basename, dirname, join, resolve } from 'node:path';
 import { fsyncHandle } from './fsync.js';
 
-/** The same limit as Linux has. */
+/** The most symbolic links that are followed, as on Linux. */
 const LINKS_MAX = 40;
 
 /** A write in progress. End it with `keep` or `drop`. */
@@ -36,8 +36,9 @@ interface Target {
 }
 
 /**
- * Rejects with system call errors, and with `EINVAL` for a block device. Waits for a pipe's reader,
- * unless `flags` has `O_NONBLOCK`, in which case it rejects with `ENXIO`.
+ * Starts writing the file that will replace `path`. Rejects with system call errors, and with
+ * `EINVAL` for a block device. If `path` is a pipe, this waits for a reader, or rejects with
+ * `ENXIO` if `flags` has `O_NONBLOCK`.
  */
 export async function replaceFile(path: string, mode: number, flags = 0): Promise<AtomicFile> {
   const target = await resolveLinks(path);
@@ -94,7 +95,7 @@ async function writeAndRename(path: string, mode: number): Promise<AtomicFile> {
   };
 }
 
-/** Makes the rename durable. Some file systems do not support this, and return `EINVAL`. */
+/** Makes a rename in a folder durable, unless its file system cannot (`EINVAL`). */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {

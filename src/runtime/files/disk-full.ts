@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 /** The message of a rejected write. It must not change: 1.2's gateway looks for it in `/readyz`. */
 export const DISK_FULL = 'The disk is full.';
 
-/** A full quota counts too. */
+/** Whether a system call failed because the disk or the quota is full. */
 export function isDiskFull(error: unknown): boolean {
   const { code, errno } = (error ?? {}) as NodeJS.ErrnoException;
   // Not every version of Node has a code for a quota's error.

@@ -8,11 +8,14 @@ import { type FileSystem, writeAll } from './file-system.js';
 export interface Draft {
   readonly fileSystem: FileSystem;
   readonly path: string;
-  /** In the same directory. */
+  /** The draft's path, which must be in the same directory as `path`. */
   readonly draftPath: string;
 }
 
-/** `create` must create the draft, which is removed if anything fails. */
+/**
+ * Calls `create`, which must create the draft, and renames the draft into place. The draft is
+ * removed if anything fails.
+ */
 export function replaceByDraft({ fileSystem, path, draftPath }: Draft, create: () => void): void {
   try {
     create();
@@ -21,7 +24,7 @@ export function replaceByDraft({ fileSystem, path, draftPath }: Draft, create: (
     try {
       fileSystem.unlink(draftPath);
     } catch {
-      // It may not exist, and the first error is the one to report.
+      // The draft may not exist, and the first error is the one to report.
     }
     throw error;
   }
@@ -61,7 +64,7 @@ export function replaceContent(
   replaceByDraft(draft, () => writeContent(draft.fileSystem, draft.draftPath, content, durability));
 }
 
-/** Returns the descriptor that `fill` has written to, for further writes. */
+/** Replaces the file with what `fill` writes, and returns its descriptor for further writes. */
 export function replaceAndKeepOpen(draft: Draft, fill: (descriptor: number) => void): number {
   const descriptor = draft.fileSystem.create(draft.draftPath);
   try {

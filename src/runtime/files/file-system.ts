@@ -67,7 +67,7 @@ export interface FileSystem {
   close(descriptor: number): void;
 }
 
-/** Owner only, because the files hold hashes of credentials. */
+/** Only the owner can access the files, because they hold hashes of credentials. */
 const FILE_MODE = 0o600;
 
 export const systemFileSystem: FileSystem = {

@@ -5,7 +5,9 @@
 import { fchownSync, lchownSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Call right after creating the file. Uses the descriptor if there is one. */
+/**
+ * Gives a file that root has just created to its directory's owner, by descriptor if there is one.
+ */
 export function giveToFolderOwner(path: string, descriptor?: number): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(dirname(path));

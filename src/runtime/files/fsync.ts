@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 
 const sync = promisify(fsync);
 
-/** Uses the descriptor, because the file handles of Yarn's Plug'n'Play have no `sync` method. */
+/** Syncs a handle by its descriptor, because the handles of Yarn's Plug'n'Play have no `sync`. */
 export function fsyncHandle({ fd }: { readonly fd: number }): Promise<void> {
   return sync(fd);
 }

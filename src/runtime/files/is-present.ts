@@ -2,8 +2,9 @@ import { statSync } from 'node:fs';
 import { CodedError } from '../failure.js';
 
 /**
- * Unlike `existsSync`, it does not take an unreadable path for a missing one, which would lead to
- * advice such as restoring over intact data. Throws `CodedError` `path_unreadable` instead.
+ * Whether a path exists. Unlike `existsSync`, this throws `path_unreadable` if it cannot tell,
+ * because taking an unreadable path for a missing one would lead to advice such as restoring over
+ * intact data.
  */
 export function isPresent(path: string): boolean {
   try {

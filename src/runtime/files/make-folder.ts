@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { giveToFolderOwner } from './folder-owner.js';
 
 /**
- * Leaves an existing directory unchanged. Node's `recursive` option is not used, because it loops
- * forever where directories cannot be created, such as under /proc.
+ * Creates the directory, or leaves an existing one unchanged. Node's `recursive` option is not
+ * used, because it loops forever where directories cannot be created, such as under /proc.
  */
 export function makeFolder(path: string): void {
   try {

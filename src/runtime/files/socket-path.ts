@@ -1,9 +1,13 @@
+/** Lets a Unix socket live in a folder whose path is longer than a socket address can be. */
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 /** The size of `sun_path` (104 bytes on macOS, 108 on Linux), less the final NUL. */
 const SOCKET_PATH_BYTES_MAX = process.platform === 'darwin' ? 103 : 107;
-/** Not the user's temporary folder, whose path takes half of that on macOS. */
+/**
+ * Links are created in /tmp, because the path of the user's temporary folder takes half of the
+ * limit on macOS.
+ */
 const LINK_FOLDER_PREFIX = '/tmp/halos-socket-';
 
 /**

@@ -67,7 +67,7 @@ export interface ElectorOptions {
 
 /** A lease as of the last claim response. */
 interface SeenLease {
-  /** '' and 0 before the first response. */
+  /** The holder and its fencing token, which are '' and 0 before the first response. */
   readonly holder: string;
   readonly token: number;
   /** The monotonic time of the response. `remainingMs` counts from it. */
@@ -103,7 +103,7 @@ interface Ending {
 }
 type State = Candidate | Leader | Ending;
 
-/** Spreads out candidates, whose simultaneous claims would only contend for the row. */
+/** The jitter spreads out candidates, whose simultaneous claims would only contend for the row. */
 const JITTER_MS = 50;
 /** After a requested step-down, other replicas get this head start. */
 const STEP_DOWN_PAUSE_MS = 2_000;
@@ -140,7 +140,7 @@ export class Elector {
     return this.stopping;
   }
 
-  /** In the order of `ElectorOptions.leases`. */
+  /** Returns what is known about each lease, in the order of `ElectorOptions.leases`. */
   inspect(): readonly LeaseInfo[] {
     return this.options.leases.map((lease) => ({
       lease,
@@ -149,7 +149,10 @@ export class Elector {
     }));
   }
 
-  /** Checks the clock, because a resumed process may not have noticed yet that its term expired. */
+  /**
+   * Whether this process leads. The clock is checked, because a resumed process may not have
+   * noticed yet that its term expired.
+   */
   private leads(lease: string): boolean {
     const state = this.states.get(lease);
     if (state?.mode !== 'leader') return false;
@@ -163,7 +166,7 @@ export class Elector {
     );
   }
 
-  /** Storage rejected a write with this fence, so its term ends whatever later claims return. */
+  /** Ends a term because storage rejected a write with its fence, whatever later claims return. */
   fenced(fence: Fence): void {
     const state = this.states.get(fence.lease);
     if (state?.mode === 'leader' && isSameTerm(state.term, fence)) this.end(state, 'fenced');
@@ -198,7 +201,11 @@ export class Elector {
     this.schedule();
   }
 
-  private notBeforeHint(claimAtMs: number, sentMs: number): number {
+  /**
+   * Returns when to claim next: at `claimAtMs`, or immediately if a notification arrived after the
+   * last claim was sent.
+   */
+  private nextClaimMs(claimAtMs: number, sentMs: number): number {
     return this.hintedMs > sentMs ? this.hintedMs : claimAtMs;
   }
 
@@ -288,7 +295,7 @@ export class Elector {
       return;
     }
     const term = termOf(state.term, sentMs, timing);
-    const claimAtMs = this.notBeforeHint(sentMs + timing.renewEveryMs, sentMs);
+    const claimAtMs = this.nextClaimMs(sentMs + timing.renewEveryMs, sentMs);
     this.states.set(term.lease, { mode: 'leader', term, holder: state.holder, claimAtMs });
     board.write(term);
     if (answer.stepDownToken === term.token) this.end({ ...state, term }, 'asked');
@@ -299,7 +306,7 @@ export class Elector {
     const nowMs = clock.monotonicMs();
     if (!answer.granted) {
       const againMs = nextCampaignMs(answer, nowMs, timing, store.isHinted);
-      const claimAtMs = this.notBeforeHint(againMs + random.fraction() * JITTER_MS, sentMs);
+      const claimAtMs = this.nextClaimMs(againMs + random.fraction() * JITTER_MS, sentMs);
       this.states.set(answer.lease, { ...state, claimAtMs });
       return;
     }
@@ -309,14 +316,16 @@ export class Elector {
       this.campaign(answer.lease, nowMs + timing.retryMs);
       return;
     }
-    const claimAtMs = this.notBeforeHint(sentMs + timing.renewEveryMs, sentMs);
+    const claimAtMs = this.nextClaimMs(sentMs + timing.renewEveryMs, sentMs);
     this.states.set(answer.lease, { mode: 'leader', term, holder: state.holder, claimAtMs });
     board.write(term);
     log.info({ lease: term.lease, token: term.token }, 'This replica became the leader.');
     onBegin(fenceOf(term));
   }
 
-  /** Clears the term board first, then notifies the threads, and finally releases the lease. */
+  /**
+   * Ends a term: clears the term board, then notifies the threads, and finally releases the lease.
+   */
   private end(state: Leader, why: TermEnd): void {
     const { board, clock, log, timing, onEnd } = this.options;
     const fence = fenceOf(state.term);
@@ -343,7 +352,7 @@ export class Elector {
     this.endings.add(ending);
   }
 
-  /** A lease that cannot be released expires on its own. */
+  /** Releases a lease. A failure is only logged, because the lease then expires on its own. */
   private async release(fence: Fence): Promise<void> {
     const { store, log } = this.options;
     try {

@@ -74,7 +74,9 @@ export interface LeaseStore {
 
 export interface LeaseTiming {
   readonly ttlMs: number;
-  /** A third of the TTL, so that one lost response does not end a term. */
+  /**
+   * The interval of renewals: a third of the TTL, so that one lost response does not end a term.
+   */
   readonly renewEveryMs: number;
   /** How long a claim is trusted from the moment it was sent. */
   readonly trustMs: number;
@@ -90,15 +92,18 @@ export interface LeaseTiming {
   readonly windUpMs: number;
 }
 
-/** With a shorter TTL, a process pause or a slow commit would end terms needlessly. */
+/** The shortest TTL. With less, a process pause or a slow commit would end terms needlessly. */
 export const LEASE_TTL_MIN_MS = 1_000;
-/** With a longer TTL, a dead leader's work would stall for too long. */
+/** The longest TTL. With more, a dead leader's work would stall for too long. */
 export const LEASE_TTL_MAX_MS = 300_000;
-/** Bounds the failover delay after a release when there are no notifications. */
+/** The polling interval without notifications, which bounds the failover delay after a release. */
 const CAMPAIGN_EVERY_MS = 500;
-/** Limits polling with a short TTL. A candidate still claims when the lease is due to expire. */
+/**
+ * The shortest polling interval with notifications. A candidate still claims when the lease is due
+ * to expire.
+ */
 const HINTED_CAMPAIGN_MIN_MS = 1_500;
-/** Leader tasks are abortable, and the writes of one that outlasts this are fenced. */
+/** The longest wait for an ended term's tasks. The writes of a task that outlasts it are fenced. */
 const WIND_UP_MAX_MS = 1_000;
 
 export function leaseTiming(ttlMs: number): LeaseTiming {
@@ -124,7 +129,7 @@ export function termOf(fence: Fence, sentMs: number, timing: LeaseTiming): Term 
   return { lease, holder, token, trustedUntilMs: sentMs + timing.trustMs };
 }
 
-/** `nowMs` is on the monotonic clock. */
+/** Whether the holder may still act under a term. `nowMs` is on the monotonic clock. */
 export function isTrusted(term: Term, nowMs: number): boolean {
   return nowMs < term.trustedUntilMs;
 }

@@ -6,7 +6,7 @@
 import type { Clock } from '../time/clock.js';
 import type { Fence, Term } from './lease.js';
 
-/** Passed to each thread at startup; structured-cloneable. */
+/** The board's memory and layout, which each thread receives at startup. */
 export interface TermBoardData {
   /** Lease names, in slot order. */
   readonly leases: readonly string[];
@@ -24,7 +24,7 @@ export function termBoardData(leases: readonly string[]): TermBoardData {
   return { leases, memory: new SharedArrayBuffer(Math.max(1, leases.length) * BYTES_PER_SLOT) };
 }
 
-/** A thread's view of the board; only the elector's thread writes. */
+/** One thread's access to the board. Only the elector's thread writes. */
 export class TermBoard {
   private readonly words: BigInt64Array;
   private readonly slots: ReadonlyMap<string, number>;

@@ -1,7 +1,7 @@
 /**
- * One thread's view of the process's leadership terms. Leader tasks subscribe to a lease here and
- * are called for each term. The supervisor reports when a term begins and ends; the term board
- * shows at any moment whether it is still valid.
+ * Runs a thread's leader tasks during the process's leadership terms. A task subscribes to a lease
+ * here and is called for each term. The supervisor reports when a term begins and ends; the term
+ * board shows at any moment whether it is still valid.
  */
 
 import { CodedError, describe } from '../failure.js';
@@ -14,11 +14,11 @@ import type { TermBoard } from './term-board.js';
 export const FENCED = 'fenced';
 
 export interface ActiveTerm {
-  /** Pass it as `UnitOfWork.fence` with each write that only the leader may make. */
+  /** The fence to pass as `UnitOfWork.fence` with each write that only the leader may make. */
   readonly fence: Fence;
   /** Aborts when the term ends, possibly a little after `isTrusted` turns false. */
   readonly signal: AbortSignal;
-  /** Check this immediately before each side effect. */
+  /** Whether the term is still valid. Check this immediately before each side effect. */
   isTrusted(): boolean;
 }
 
@@ -75,7 +75,10 @@ export class ThreadTerms {
     };
   }
 
-  /** Called by the supervisor. Ignores a repeat of the current term, and aborts an earlier one. */
+  /**
+   * Starts the tasks of a term that the supervisor reports. A repeat of the current term is
+   * ignored, and an earlier term is aborted.
+   */
   begin(fence: Fence): void {
     const earlier = this.running.get(fence.lease);
     if (earlier !== undefined) {
@@ -87,7 +90,7 @@ export class ThreadTerms {
     for (const work of this.followers.get(fence.lease) ?? []) this.start(running, work);
   }
 
-  /** Resolves when all tasks of the term have stopped. */
+  /** Aborts the tasks of a term, and resolves when all have stopped. */
   async end(fence: Fence): Promise<void> {
     const running = this.running.get(fence.lease);
     if (running === undefined || !isSameTerm(running.fence, fence)) return;

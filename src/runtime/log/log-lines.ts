@@ -42,8 +42,8 @@ export class LogLines {
   ) {}
 
   /**
-   * `line` includes its newline. It is written in a microtask, so that the lines of a batch of
-   * requests share a system call. Never throws.
+   * Queues a line, including its newline. It is written in a microtask, so that the lines of a
+   * batch of requests share a system call. Never throws.
    */
   write(line: string): void {
     const bytes = Buffer.from(line);
@@ -89,7 +89,7 @@ export class LogLines {
     this.onDrained(lines);
   }
 
-  /** Returns false if the pipe is full. */
+  /** Writes the next lines, and returns false if the pipe is full. */
   private writeSome(): boolean {
     const count = this.waitingBytes <= JOINED_BYTES_MAX ? this.waiting.length : 1;
     const bytes = Buffer.concat(this.waiting.slice(0, count));

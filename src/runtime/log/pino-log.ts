@@ -26,9 +26,9 @@ export function droppedLogLines(): number {
 }
 
 /**
- * `name` identifies the thread, and `level` is a pino level. A stalled pipe loses lines but blocks
- * nothing (`LogLines`). The main thread must open its log first, which makes standard output
- * non-blocking for all threads.
+ * Opens a thread's log. `name` identifies the thread, and `level` is a pino level. A stalled pipe
+ * loses lines but blocks nothing (`LogLines`). The main thread must open its log first, which makes
+ * standard output non-blocking for all threads.
  */
 export function openLog(name: string, level: string): Log {
   if (isMainThread) makeOutputNonBlocking();
@@ -47,7 +47,7 @@ export function openLog(name: string, level: string): Log {
   const terminal = { write: (line: string) => lines.write(terminalLine(line)) };
   // Checks descriptor 1, because `process.stdout` of a worker thread is never a terminal.
   const logger = pino(options, isatty(1) ? terminal : lines);
-  // Written immediately, because the thread may be about to end.
+  // Warnings and errors are written immediately, because the thread may be about to end.
   const urgent = (name: 'warn' | 'error'): RepeatLimit =>
     new RepeatLimit(systemClock, (fields, message) => {
       logger[name](fields, message);

@@ -24,7 +24,10 @@ interface Window {
 
 /** Wraps one level of a log. At the end of a window, one line reports what was suppressed. */
 export class RepeatLimit {
-  /** By message. A program has a fixed number of messages, so this is bounded. */
+  /**
+   * The current window of each message. A program has a fixed number of messages, which bounds this
+   * map.
+   */
   private readonly windows = new Map<string, Window>();
 
   constructor(

@@ -1,3 +1,4 @@
+/** Turns a JSON log line into readable text, for a server that runs in a terminal. */
 import { fromJson } from '../json.js';
 
 /** Text that is unambiguous without quotes. */

@@ -10,7 +10,7 @@ import { type SharedStreams, SharedView, type SharedViews } from './shared-view.
 import type { StreamBehavior } from './stream-behavior.js';
 import type { StoreTypes, StreamStore } from './stream-store.js';
 
-/** Lives from one replay until the next, or until the actor closes. */
+/** An instance lives from one replay until the next, or until the actor closes. */
 export class FollowedStreams<State, T extends StoreTypes> {
   /** The position of each view when its cursors were last adopted. */
   private readonly adopted: Array<T['position'] | undefined> = [];
@@ -22,7 +22,10 @@ export class FollowedStreams<State, T extends StoreTypes> {
     private reached: T['position'],
   ) {}
 
-  /** `onApplied` is called with the size of each page of the actor's own streams. */
+  /**
+   * Builds the actor's state from the start of its streams. `onApplied` is called with the size of
+   * each page of the actor's own streams.
+   */
   static async replay<State, T extends StoreTypes>(
     behavior: StreamBehavior<State, T>,
     store: StreamStore<T>,
@@ -57,7 +60,8 @@ export class FollowedStreams<State, T extends StoreTypes> {
   }
 
   /**
-   * Includes what other actors have read into the shared views, so that it is not fetched twice.
+   * The position from which to catch up. It includes what other actors have read into the shared
+   * views, so that it is not fetched twice.
    */
   get position(): T['position'] {
     for (let at = 0; at < this.views.length; at += 1) {
@@ -98,17 +102,18 @@ export class FollowedStreams<State, T extends StoreTypes> {
     this.reached = furthest(this.reached, reached, reached);
   }
 
-  /** The storage history changed, so no other actor may keep using the shared views either. */
+  /** Marks the shared views as unusable for all actors, after the storage history has changed. */
   invalidate(): void {
     for (const view of this.views) view.break();
   }
 
-  /** Call once. */
+  /** Releases the shared views. Call it only once. */
   release(): void {
     this.subscription.release();
   }
 }
 
+/** One actor's hold on the shared views that it lists, and its listeners on them. */
 class Subscription<T extends StoreTypes> implements SharedViews<T['record']> {
   readonly views: readonly SharedView<T>[];
   private readonly unsubscribe: Array<() => void> = [];
@@ -145,7 +150,10 @@ class Subscription<T extends StoreTypes> implements SharedViews<T['record']> {
   }
 }
 
-/** A stream has one cursor per actor, so the view that lags behind would skip records. */
+/**
+ * Rejects an actor that follows a stream twice. A stream has one cursor per actor, so the follower
+ * that lags behind would skip records.
+ */
 function requireDistinctStreams<T extends StoreTypes>(behavior: StreamBehavior<unknown, T>): void {
   const { follows, shares = [] } = behavior;
   const all = [...follows, ...shares.flatMap(({ streams }) => streams)];
@@ -153,7 +161,10 @@ function requireDistinctStreams<T extends StoreTypes>(behavior: StreamBehavior<u
   if (repeated !== undefined) throw new RangeError(`An actor follows ${repeated} twice.`);
 }
 
-/** After a database restart, each actor verifies its own cursors before it adopts newer ones. */
+/**
+ * Whether two positions come from the same run of the database. After a restart, each actor must
+ * verify its own cursors before it adopts newer ones.
+ */
 function isSameServer(one: StoreTypes['position'], other: StoreTypes['position']): boolean {
   return one.epoch === other.epoch && one.serverStart === other.serverStart;
 }

@@ -1,6 +1,9 @@
-/** The type under which an actor reads a view of another module's stream. */
+/**
+ * Makes a shared view read-only for the actors that use it. Several actors hold the same object, so
+ * a change by one would corrupt the others' state.
+ */
 
-/** Its maps, sets and lists cannot be changed, and only the view's definition can call `apply`. */
+/** A state whose maps, sets and lists cannot be changed, and which has no `apply` method. */
 export type Followed<State> = {
   readonly [Name in Exclude<keyof State, 'apply'>]: Unchangeable<State[Name]>;
 };

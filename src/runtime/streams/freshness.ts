@@ -24,8 +24,9 @@ export const COMMIT_WAIT_MS = 25;
 export const FRESHNESS_MAX_MS = 1000;
 
 /**
- * Both times are monotonic. Read `nowMs` just before the response is sent. A `freshSinceMs` of 0
- * marks a response that cannot become stale.
+ * Whether a response rests on state that is too old. Both times are monotonic, and `nowMs` must be
+ * read just before the response is sent. A `freshSinceMs` of 0 marks a response that cannot become
+ * stale.
  */
 export function isStale(freshSinceMs: number, nowMs: number): boolean {
   return freshSinceMs !== 0 && nowMs - freshSinceMs > FRESHNESS_MAX_MS;

@@ -18,13 +18,16 @@ export interface ActorAccess {
 }
 
 export interface ReadAhead {
-  /** For one request. Its reads need not reflect what it has written through other actors. */
+  /**
+   * Calls actors for one request. Its reads need not reflect what that request has written through
+   * other actors.
+   */
   readonly ask: Ask;
   /** The monotonic time before which none of the reads began. */
   readonly sinceMs: number;
 }
 
-/** `contracts` are those of stream actors, and may repeat. */
+/** Starts a catch-up read in each of the stream actors in `contracts`, which may repeat. */
 export function readAhead(access: ActorAccess, contracts: readonly ActorContract[]): ReadAhead {
   const sinceMs = access.clock.monotonicMs();
   const refs = new Map<string, ActorRef>();
@@ -35,6 +38,9 @@ export function readAhead(access: ActorAccess, contracts: readonly ActorContract
   return { sinceMs, ask: (contract) => (refs.has(contract.name) ? ahead : access.ask)(contract) };
 }
 
+/**
+ * Starts an actor's catch-up read, and returns a reference whose reads wait for it and reuse it.
+ */
 function caughtUpRef(
   { refOf, clock }: ActorAccess,
   { name, calls }: ActorContract,

@@ -16,14 +16,14 @@ export interface SharedStreams<State, Change, Rec> {
 
 /** Gives an actor the shared views that it listed in `shares`, fully replayed. */
 export interface SharedViews<Rec> {
-  /** `onChange` is called for each record applied later. */
+  /** Returns a view's state. `onChange` is called for each record that is applied later. */
   use<State, Change>(
     definition: SharedStreams<State, Change, Rec>,
     onChange?: (change: Change) => void,
   ): Followed<State>;
 }
 
-/** For a state that follows nothing, such as that of an actor before its replay. */
+/** Empty stand-ins for the views, for the state that an actor has before its replay. */
 export const EMPTY_VIEWS: SharedViews<never> = {
   use: <State>(definition: { emptyState(): State }) => definition.emptyState() as Followed<State>,
 };
@@ -33,12 +33,12 @@ export type AnySharedStreams<Rec> = SharedStreams<unknown, unknown, Rec>;
 /** A store belongs to one thread, so these views are per thread. */
 const viewsByStore = new WeakMap<object, Map<object, unknown>>();
 
-/** Reference-counted: it lives as long as an actor uses it. */
+/** One shared view. It is reference-counted, and lives as long as an actor uses it. */
 export class SharedView<T extends StoreTypes> {
   readonly state: unknown;
   readonly listeners = new Set<(change: unknown) => void>();
   readonly replayed: Promise<void>;
-  /** Empty until `replayed` resolves. */
+  /** The view's cursors, which are empty until `replayed` resolves. */
   position: T['position'] = { epoch: '', cursors: {} };
   /** The view is unusable: the actors that share it have to replay. */
   isBroken = false;
@@ -92,20 +92,23 @@ export class SharedView<T extends StoreTypes> {
     if (this.users === 0) this.break();
   }
 
-  /** Idempotent. The next `acquire` starts a new view. */
+  /** Marks the view as unusable, so that the next `acquire` starts a new one. */
   break(): void {
     if (!this.isBroken) this.unregister();
     this.isBroken = true;
   }
 
-  /** Applies the records that are new to this view. `more`: the catch-up has another page. */
+  /**
+   * Applies the records that are new to this view. `more` is true if the catch-up has another page.
+   */
   advance(records: readonly T['record'][], reached: T['position'], more: boolean): void {
     const { streams } = this.definition;
     const { cursors } = this.position;
     try {
       for (const record of records) {
-        // Records of other streams have no cursor here.
-        if (!(record.id > (cursors[record.stream]?.id ?? Number.NaN))) continue;
+        // A record without a cursor here belongs to another stream.
+        const cursor = cursors[record.stream];
+        if (cursor === undefined || record.id <= cursor.id) continue;
         const change = this.definition.apply(this.state, record);
         for (const listener of this.listeners) listener(change);
       }

@@ -13,7 +13,7 @@ export interface ReadContext<T extends StoreTypes> {
   readonly storeTimeMs: number;
   /** The documents from `prefetch`, if the backend returned them with the catch-up read. */
   readonly documents?: T['documents'] | undefined;
-  /** Set only if the catch-up failed: the time since the last successful one. */
+  /** The time since the last successful catch-up read. It is set only if this one failed. */
   readonly staleMs?: number;
 }
 
@@ -50,7 +50,7 @@ export interface StreamBehavior<State, T extends StoreTypes> {
   apply(state: State, record: T['record']): void;
   /** Documents that these reads need, fetched together with the catch-up read. */
   prefetch?(batch: readonly ActorCall[]): readonly T['documentKey'][] | undefined;
-  /** Returns a value, a `Failure`, a promise of either, or `Escalate`. */
+  /** Serves one read or task. Returns a value, a `Failure`, a promise of either, or `Escalate`. */
   read(state: State, kind: string, payload: unknown, context: ReadContext<T>): unknown;
   /** Consecutive writes share a commit only if this returns the same value for them. */
   commitGroup?(call: ActorCall): string;

@@ -49,7 +49,7 @@ const SILENCE_MAX_MS = 1_500;
  * even on its own is a bug, and fails with `internal_error`.
  */
 export class StreamHandlers<State, T extends StoreTypes> implements ActorHandlers {
-  /** Undefined until the first replay is complete, and after `close`. */
+  /** The actor's state and cursors. They exist from the first complete replay until `close`. */
   private followed: FollowedStreams<State, T> | undefined;
   private storeTimeMs = 0;
   /** Monotonic time of the last successful catch-up. */
@@ -201,7 +201,9 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
     this.publishChanges(true);
   }
 
-  /** Scheduled writes go through the write queue, so that a drain waits for them. */
+  /**
+   * Queues the scheduled writes that are due. They use the write queue, so a drain waits for them.
+   */
   private offerDue(): void {
     if (this.dueOffered > 0) return;
     const due = this.behavior.due?.(this.state, this.storeTimeMs) ?? [];
@@ -245,8 +247,9 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
   }
 
   /**
-   * Created once, before the first replay. An actor may keep the views that `emptyState` gets, so a
-   * later call would replace its real ones with empty ones.
+   * Returns the empty state that stands in until the replay is complete. It is created only once,
+   * because an actor may keep the views that `emptyState` gets, and a later call would replace its
+   * real ones with empty ones.
    */
   private stateBeforeReplay(): State {
     this.placeholder ??= this.behavior.emptyState(EMPTY_VIEWS);
@@ -294,7 +297,10 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
     return delay(context.clock, COMMIT_WAIT_MS).then(() => answer);
   }
 
-  /** The commit is durable, so an error here must not tell callers that nothing was written. */
+  /**
+   * Applies the records of a commit. They are durable, so an error here must not tell callers that
+   * nothing was written.
+   */
   private applyCommitted(committed: Awaited<ReturnType<StreamStore<T>['commit']>>): void {
     try {
       this.streams().apply(committed.records, committed.position);
@@ -318,9 +324,9 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
   }
 
   /**
-   * Ignores out-of-order responses, but follows a storage clock that was corrected backward. Writes
-   * use the corrected clock, so otherwise their expirations would look already past until a
-   * restart.
+   * Records the storage clock's time. It ignores out-of-order responses, but follows a clock that
+   * was corrected backward: writes use the corrected clock, so their expirations would otherwise
+   * look already past until a restart.
    */
   private noteTime(storeTimeMs: number): void {
     const behindMs = this.storeTimeMs - storeTimeMs;

@@ -11,12 +11,12 @@ export interface StreamCursor {
 export interface StreamPosition {
   /** Identifies the storage history. It changes after a restore. */
   readonly epoch: string;
-  /** Differs after the database server restarts. */
+  /** Identifies the database server's run. It differs after a restart. */
   readonly serverStart?: string;
   readonly cursors: Readonly<Record<string, StreamCursor>>;
 }
 
-/** IDs increase within a stream, and may have gaps. */
+/** What the runtime knows of a record. IDs increase within a stream, and may have gaps. */
 export interface StreamRecord {
   readonly stream: string;
   readonly id: number;
@@ -75,7 +75,12 @@ export interface StreamStore<T extends StoreTypes> {
   replaceEpoch(seenEpoch: string, cause: unknown): Promise<unknown>;
 }
 
-/** The view's position is not in the storage history: replace the epoch and replay. */
+/**
+ * The error code for a position that is not in the storage history, as after a restore. The actor
+ * must replace the epoch and replay.
+ */
 export const HISTORY_CHANGED = 'history_changed';
-/** Storage rejected the unit of work and wrote nothing. A part of the batch may still succeed. */
+/**
+ * The error code for a unit of work that storage rejected whole. A part of it may still succeed.
+ */
 export const WRITE_REFUSED = 'write_refused';

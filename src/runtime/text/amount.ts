@@ -2,9 +2,9 @@
 
 const DOLLARS = /^(-\$|\$-?)(\d{1,9}|\d{1,3}(?:,\d{3}){1,2})(?:\.(\d{1,6}))?$/;
 const COUNT = /^-?(?:\d{1,15}|[1-9]\d{0,2}(?:,\d{3}){1,4})$/;
-/** Many languages write thousands this way. */
+/** Matches `2.000`, which means two thousand in many languages. */
 const DOTTED_THOUSANDS = /^[-$]{0,2}([1-9]\d{0,2})\.(\d{3})$/;
-/** Thousands never begin with 0, so this is a decimal comma. */
+/** Matches `0,250`, whose comma must be a decimal one, because thousands never begin with 0. */
 const COMMA_AFTER_ZERO = /^[-$]{0,2}0\d{0,2},\d{3}$/;
 
 /** Microdollars for text such as `$100` or `$0.25`; undefined for anything else. */
@@ -15,7 +15,9 @@ export function parseDollars(text: string): number | undefined {
   return sign.includes('-') ? 0 - micro : micro;
 }
 
-/** For dollars that `parseDollars` accepts but that have two readings: how to write either. */
+/**
+ * Returns advice if an amount of dollars has two readings, such as `$2.000`: how to write either.
+ */
 export function ambiguityOf(text: string): string | undefined {
   if (COMMA_AFTER_ZERO.test(text)) return `write ${text.replace(',', '.')}, or omit the leading 0`;
   const [, whole, fraction = ''] = DOTTED_THOUSANDS.exec(text) ?? [];
@@ -24,7 +26,10 @@ export function ambiguityOf(text: string): string | undefined {
   return `write ${text.replace('.', '')} or ${decimal}`;
 }
 
-/** For files and commands, which must keep accepting what they accept today. */
+/**
+ * Returns a warning about an ambiguous amount. Files and commands warn instead of rejecting it,
+ * because existing ones must keep working.
+ */
 export function ambiguityWarning(text: string): string | undefined {
   const advice = ambiguityOf(text);
   const micro = parseDollars(text);

@@ -1,3 +1,5 @@
+/** Writes CSV that is safe to open in a spreadsheet, whatever text users have put in it. */
+
 /** Spreadsheets run a cell that starts with one of these, also after leading blanks. */
 const FORMULA = /^\s*[=+\-@＝＋－＠]|^[\t\r\n]/;
 

@@ -3,7 +3,7 @@
  * editors and parsers interpret differently is rejected with its line number.
  */
 
-/** The message has the line number, but never quotes the text. */
+/** A mistake in a text file. The message has the line number, but never quotes the text. */
 export class TextError extends Error {
   override readonly name = 'TextError';
 

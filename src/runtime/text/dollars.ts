@@ -1,7 +1,7 @@
 /** Dollar amounts as users read them. They are stored in microdollars. */
 
 export const MICROUSD_PER_DOLLAR = 1_000_000;
-/** Ten cents. A smaller limit hardly pays for one call. */
+/** An amount below ten cents was probably meant as dollars, because it hardly pays for one call. */
 const SUSPICIOUS_BELOW = 100_000;
 
 /** Formats microdollars without rounding, such as `$50.00` or `$0.012345`. */
@@ -12,7 +12,7 @@ export function dollarsText(micro: number): string {
   return `${micro < 0 ? '-' : ''}$${whole}.${digits.replace(/0{1,4}$/, '')}`;
 }
 
-/** With exactly `decimals` decimals and no separators, so that amounts line up: `$1200.50`. */
+/** Formats microdollars with fixed decimals and no separators, so that they line up: `$1200.50`. */
 export function fixedDollars(micro: number, decimals: number): string {
   return `$${(micro / MICROUSD_PER_DOLLAR).toFixed(decimals)}`;
 }

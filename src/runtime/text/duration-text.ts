@@ -1,6 +1,9 @@
 import { DAY_MS, HOUR_MS } from '../time/units.js';
 
-/** Such as `40 minutes`, `5 hours` or `12 days`. For a reader whose time zone is unknown. */
+/**
+ * Formats a duration in round terms, such as `40 minutes`, `5 hours` or `12 days`. Messages use it
+ * instead of a time of day when the reader's time zone is unknown.
+ */
 export function durationText(ms: number): string {
   const counted = (unitMs: number, unit: string): string => {
     const count = Math.max(1, Math.round(ms / unitMs));

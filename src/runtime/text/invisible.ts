@@ -1,4 +1,7 @@
-/** Makes hidden characters readable. The web console uses this too. */
+/**
+ * Escapes hidden characters, so that text from an agent cannot look like something else in a
+ * terminal or in the web console.
+ */
 
 /** Characters that are invisible, look like a space or a line break, or reorder nearby text. */
 const INVISIBLE = /(?![ \n])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;

@@ -61,13 +61,13 @@ export function* parseTokens(text: string): Generator<ParsedToken> {
   }
 }
 
-/** Returns '' if there is none. Throws `TextError` if its line is malformed. */
+/** Returns a file's first token, or ''. Throws `TextError` if its line is malformed. */
 export function firstToken(text: string): string {
   const [first] = parseTokens(text);
   return first?.token ?? '';
 }
 
-/** Returns '' if there is none. Throws `TextError` for a malformed line or a second secret. */
+/** Returns a file's only secret, or ''. Throws `TextError` for a malformed or second line. */
 export function onlySecret(text: string): string {
   const [secret, second] = secretLines(text);
   if (second !== undefined)

@@ -11,16 +11,16 @@ import { systemClock } from '../time/clock.js';
 export interface CpuPool {
   /** Runs the module's export `task`. Aborting `signal` terminates the task and its worker. */
   run<Result>(task: string, input: unknown, signal?: AbortSignal): Promise<Result>;
-  /** Idempotent. */
+  /** Stops the workers. It is safe to repeat. */
   close(): Promise<void>;
 }
 
-/** About a second of work for one core. */
+/** The most queued tasks, which are about a second of work for one core. */
 const QUEUE_MAX = 10_000;
 /** Idle workers exit after this, so an idle server has none. */
 const IDLE_MS = 30_000;
 
-/** Workers start with the first task, at most `threadsMax` of them. */
+/** Opens a pool of at most `threadsMax` workers, which start with the first task. */
 export function openCpuPool(module: URL, threadsMax: number): CpuPool {
   let workers: Workers | undefined;
   let isClosed = false;
@@ -64,7 +64,7 @@ class Workers {
   private lastError: Error | undefined;
 
   constructor(module: URL, threadsMax: number) {
-    // Loaded here, because most threads never run a task.
+    // Piscina is loaded here, because most threads never run a task.
     const { Piscina }: typeof PiscinaModule = createRequire(import.meta.url)('piscina');
     this.pool = new Piscina({
       filename: module.href,
@@ -73,14 +73,14 @@ class Workers {
       maxQueue: QUEUE_MAX,
       idleTimeout: IDLE_MS,
     });
-    // Emitted for a worker that fails without a task. Unhandled, it would end the owning thread.
+    // Piscina emits this if a worker fails without a task. Unhandled, it would end this thread.
     this.pool.on('error', (error: Error) => {
       this.lastError = error;
     });
     this.pool.on('workerCreate', () => {
       this.hasStarted = true;
     });
-    // Deferred until piscina has removed the worker, reported its error and rejected its own task.
+    // The check waits until piscina has removed the worker and rejected its task.
     this.pool.on('workerDestroy', () => systemClock.afterTurn(() => this.abandonIfStranded()));
   }
 

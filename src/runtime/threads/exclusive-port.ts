@@ -48,7 +48,9 @@ const LISTEN_ERRORS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'host not found',
 };
 
-/** `port_taken` if the port is in use; otherwise `port_refused`, with the reason. */
+/**
+ * Describes a failure to listen: `port_taken` if the port is in use, and otherwise `port_refused`.
+ */
 export function listenFailure(
   what: string,
   { host, port }: { readonly host: string; readonly port: number },

@@ -7,8 +7,8 @@ export interface ThreadCounts {
 }
 
 /**
- * Half of the cores for HTTP threads, since parsing and responding take two thirds of a request's
- * time, and a quarter for actors; at least one of each.
+ * Divides the cores among the threads. HTTP threads get half, because parsing and responding take
+ * two thirds of a request's time, and actor threads get a quarter. There is at least one of each.
  */
 export function defaultThreadCounts(cores: number): ThreadCounts {
   return { front: Math.max(1, Math.floor(cores / 2)), actors: Math.max(1, Math.floor(cores / 4)) };

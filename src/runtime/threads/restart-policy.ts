@@ -3,7 +3,7 @@
 export interface RestartBounds {
   /** The first delay. It doubles with each restart within the window. */
   readonly backoffMinMs: number;
-  /** Short enough that actors recover within seconds after storage does. */
+  /** The longest delay, short enough that actors recover within seconds after storage does. */
   readonly backoffMaxMs: number;
   /** More crashes than this within `windowMs` are fatal. */
   readonly restartsMax: number;
@@ -20,6 +20,7 @@ export const RESTART_BOUNDS: RestartBounds = {
   windowMs: 60_000,
 };
 
+/** Counts the recent crashes of one actor or thread. */
 export class RestartIntensity {
   private crashesMs: number[] = [];
 

@@ -22,9 +22,9 @@ export interface ThreadSpec {
   readonly name: string;
   /** The module that the thread runs; it calls `serveControl`. */
   readonly entry: URL;
-  /** Called at each start, because ports can be transferred only once. */
+  /** Creates the thread's input at each start, because ports can be transferred only once. */
   readonly data: () => { data: unknown; transferList?: readonly TransferListItem[] };
-  /** For a thread that holds native handles: it must exit on its own, and is never terminated. */
+  /** Whether the thread must exit on its own. One that holds native handles is never terminated. */
   readonly endsItself: boolean;
   /** The thread dies if its heap exceeds this. Default: Node's limit. */
   readonly heapMaxMib?: number;
@@ -40,7 +40,7 @@ export interface SupervisionEnvironment {
   readonly onFenced?: (fence: Fence) => void;
   /** A thread published a value for all threads: see `ThreadEvent`. */
   readonly onShare?: (name: string, value: unknown) => void;
-  /** Default: `PING_TIMEOUTS`. */
+  /** When a thread counts as stuck. Default: `PING_TIMEOUTS`. */
   readonly pingTimeouts?: PingTimeouts;
 }
 
@@ -68,9 +68,9 @@ const PING_TIMEOUTS: PingTimeouts = {
 /** The timeout for a thread to acknowledge `close`, and again for it to exit. */
 const EXIT_TIMEOUT_MS = 2_000;
 
-/** Restarts use exponential backoff. Exceeding `RESTART_BOUNDS` calls `onFatal`. */
+/** Restarts its thread with exponential backoff, and calls `onFatal` beyond `RESTART_BOUNDS`. */
 export class SupervisedThread<Control extends ThreadControl> {
-  /** Only this class changes it. */
+  /** The state of the thread, which only this class changes. */
   state: ThreadState = 'stopped';
   /** Whether its worker exists, in any state. */
   alive = false;
@@ -262,7 +262,7 @@ export class SupervisedThread<Control extends ThreadControl> {
     return this.environment.pingTimeouts ?? PING_TIMEOUTS;
   }
 
-  /** A method, so that the compiler does not narrow `state` across an `await`. */
+  /** This check is a method so that the compiler does not narrow `state` across an `await`. */
   private is(state: ThreadState): boolean {
     return this.state === state;
   }

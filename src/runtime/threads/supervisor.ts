@@ -25,7 +25,7 @@ export interface ActorThreadSpec extends ThreadSpec {
 
 export interface PlacedActor extends ActorSnapshot {
   readonly thread: string;
-  /** The actor's own counters start again with its thread. */
+  /** How often the actor's thread has died. The actor's own counters start again each time. */
   readonly threadRestarts?: number;
 }
 
@@ -110,7 +110,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   }
 
-  /** Notifies every actor thread. One that is down is notified when it starts. */
+  /** Announces a new term to every actor thread. One that is down learns of it when it starts. */
   beginTerm(fence: Fence): void {
     for (const { spec, thread } of this.actorThreads) {
       if (thread.state === 'running') this.sendTerm(spec.name, thread, fence);
@@ -158,7 +158,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     return hosting.thread.call(async (control) => control.ask(actor, kind, payload));
   }
 
-  /** Storage figures are summed over the threads. */
+  /** Collects the state of all threads and actors. Storage figures are summed over the threads. */
   async inspect(): Promise<Inspection> {
     const actors: PlacedActor[] = [];
     const store: Record<string, number> = {};

@@ -47,7 +47,7 @@ export interface ActorThreadControl extends ThreadControl {
   drained(): Promise<void>;
 }
 
-/** Plain data, so that comlink can send it. */
+/** One actor thread's figures, as plain data that comlink can send. */
 export interface ActorThreadSnapshot {
   readonly actors: readonly ActorSnapshot[];
   /** Statistics of this thread's storage client. */
@@ -90,7 +90,10 @@ export function serveControl(control: ThreadControl): void {
   expose(pinged, nodeEndpoint(parentPort));
 }
 
-/** `store` is closed after the actors, which flush to it. */
+/**
+ * Implements an actor thread's control interface. It closes `store` after the actors, which flush
+ * to it.
+ */
 export function actorThreadControl(
   host: ActorHost,
   terms: ThreadTerms,

@@ -7,8 +7,9 @@ import { type Log, silentLog } from '../log/log.js';
 import { programFile } from '../program-file.js';
 import { type Clock, repeat } from '../time/clock.js';
 
+/** The cell of the shared memory that counts the main thread's heartbeats. */
 export const BEATS_CELL = 0;
-/** 0 until `endWithin` is called, then its timeout in milliseconds. */
+/** The cell that holds the timeout of `endWithin` in milliseconds, or 0 before that is called. */
 export const ARMED_CELL = 1;
 const CELLS = 2;
 
@@ -22,7 +23,9 @@ export interface WatchdogBounds {
   readonly missedBeatsMax: number;
 }
 
-/** Thirty seconds: longer than even an overloaded machine delays an idle event loop. */
+/**
+ * The default is thirty seconds, longer than even an overloaded machine delays an idle event loop.
+ */
 export const WATCHDOG_BOUNDS: WatchdogBounds = { beatPeriodMs: 1_000, missedBeatsMax: 30 };
 
 export interface WatchdogData extends WatchdogBounds {
@@ -30,12 +33,12 @@ export interface WatchdogData extends WatchdogBounds {
   readonly logLevel: string;
 }
 
-/** The thread runs only a short loop. */
+/** The watchdog's heap is small, because its thread runs only a short loop. */
 const HEAP_MAX_MIB = 16;
 /** Beat periods until a failed watchdog thread is replaced. */
 const RESTART_BEATS = 10;
 
-/** Started by the main thread before everything else. It ends with the process. */
+/** The main thread starts the watchdog before everything else, and it ends with the process. */
 export class Watchdog {
   private readonly cells = new Int32Array(
     new SharedArrayBuffer(CELLS * Int32Array.BYTES_PER_ELEMENT),

@@ -1,3 +1,4 @@
+/** Exponential backoff for every retry loop. */
 import type { Random } from '../random.js';
 
 export interface BackoffBounds {

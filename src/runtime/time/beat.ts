@@ -5,7 +5,7 @@
 import type { Clock, Timer } from './clock.js';
 
 interface Waiting {
-  /** Since the origin. */
+  /** When the work is due, counted from the origin. */
   readonly dueMs: number;
   readonly timer: Timer;
 }
@@ -14,7 +14,7 @@ export class Beat {
   private readonly originMs: number;
   private readonly waiting = new Map<() => void, Waiting>();
 
-  /** The origin was `phaseMs` ago. */
+  /** `phaseMs` moves the origin into the past, which shifts all beats. */
   constructor(
     private readonly clock: Clock,
     phaseMs = 0,

@@ -1,3 +1,4 @@
+/** Parses the durations that users write in files and on command lines, such as `15m`. */
 import { DAY_MS, HOUR_MS } from './units.js';
 
 export const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: HOUR_MS, d: DAY_MS } as const;

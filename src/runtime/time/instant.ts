@@ -5,8 +5,8 @@ const TIME_OF_DAY = /^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d{1,9})?(Z|[+-]([01]\d|
 const UTC = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 
 /**
- * Rejects nonexistent dates, since `Date.parse` reads February 30 as March 2. Also rejects times
- * whose UTC year is outside 0 to 9999, which RFC 3339 cannot represent.
+ * Whether a text is an RFC 3339 timestamp. Nonexistent dates are rejected, since `Date.parse` reads
+ * February 30 as March 2, and so are times whose UTC year is outside 0 to 9999.
  */
 export function isInstant(text: string): boolean {
   const [date = '', timeOfDay = '', ...rest] = text.split(/t/i);

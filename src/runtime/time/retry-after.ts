@@ -4,7 +4,7 @@ import { SECOND_MS } from './units.js';
 
 const SECONDS = /^\d+$/;
 
-/** Never negative; undefined if the header is missing or malformed. */
+/** Returns how long to wait, never less than 0, or undefined for a missing or malformed header. */
 export function retryAfterMs(
   header: string | null | undefined,
   wallMs: number,

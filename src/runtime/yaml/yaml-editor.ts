@@ -25,11 +25,15 @@ type Collection = YAMLMap | YAMLSeq;
 /** The text is not valid YAML, or has a layout that the editor cannot change. */
 export class YamlEditError extends Error {}
 
+/** A string that needs no quotes. */
 const PLAIN = /^[A-Za-z$][\w@.*/+-]*$/;
-/** Including those of YAML 1.1, which other tools read. */
+/** Words that YAML reads as other types, including in version 1.1, which other tools use. */
 const KEYWORD = /^(?:true|false|null|yes|no|on|off|y|n)$/i;
 
-/** Each change is read back, and throws `YamlEditError` unless it had exactly its effect. */
+/**
+ * Edits one file's text. Each change is read back, and throws `YamlEditError` unless it had exactly
+ * the intended effect.
+ */
 export class YamlEditor {
   private document;
 
@@ -38,13 +42,13 @@ export class YamlEditor {
     this.document = parsed(text);
   }
 
-  /** Undefined if the value is missing or empty. */
+  /** Returns the value at a path, or undefined if it is missing or empty. */
   get(path: YamlPath): unknown {
     const node = this.nodeAt(path);
     return (isNode(node) ? node.toJS(this.document) : undefined) ?? undefined;
   }
 
-  /** Creates missing maps on the way. */
+  /** Sets the value at a path, creating missing maps on the way. */
   set(path: YamlPath, value: unknown): void {
     if (isDeepStrictEqual(this.get(path), value)) return;
     const above = path.slice(0, -1);
@@ -87,7 +91,7 @@ export class YamlEditor {
       if (!isFirst) this.addLast(list, lines);
       else if (list.flow)
         this.splice(startOf(neighbor), startOf(neighbor), `${lines.join(', ')}, `);
-      // Above the comments of the item that was first.
+      // The new items go above the comments of the item that was first.
       else this.addLines(this.colonOf(this.pairAt(path)), this.columnOf(list), lines);
     });
   }
@@ -103,7 +107,7 @@ export class YamlEditor {
     const kept = Object.entries(this.get(above) as object).filter(([name]) => !names.has(name));
     const rest = isSeq(parent) ? kept.map(([, value]) => value) : Object.fromEntries(kept);
     this.verified(above, rest, () => {
-      // From the end, so that the offsets of the others stay valid.
+      // Items are removed from the end, so that the offsets of the others stay valid.
       for (const item of items.reverse()) {
         const start = startOf(item);
         if (parent.flow) this.cutFromFlow(parent, item);
@@ -145,6 +149,7 @@ export class YamlEditor {
     } else this.splice(at, at, `${last === undefined ? '' : ', '}${lines.join(', ')}`);
   }
 
+  /** Removes an item from a list or map in brackets, together with one comma. */
   private cutFromFlow({ items }: Collection, item: unknown): void {
     const previous = items[(items as unknown[]).indexOf(item) - 1];
     const start = startOf(item);
@@ -159,7 +164,10 @@ export class YamlEditor {
     this.splice(at, at + (/^ *,(?: +(?![ #]))?/.exec(this.text.slice(at))?.[0].length ?? 0), '');
   }
 
-  /** A key that shares its line with a dash leaves that behind. */
+  /**
+   * Removes an item's lines, except for comment lines. If the item is a key that shares its line
+   * with a list's dash, the dash stays.
+   */
   private cutLines(start: number, end: number): void {
     const comments =
       this.text
@@ -178,6 +186,7 @@ export class YamlEditor {
     this.splice(at, at, at === this.lineStart(at) ? `${added}\n` : `\n${added}`);
   }
 
+  /** Makes a change, and checks that the text now parses as before, with `value` at `path`. */
   private verified(path: YamlPath, value: unknown, change: () => void): void {
     const expected = withValue(this.get([]), path, value);
     change();
@@ -201,7 +210,7 @@ export class YamlEditor {
     return pair;
   }
 
-  /** The end of its last value. The parser's range can include later comments. */
+  /** Returns where an item's last value ends. The parser's range can include later comments. */
   private endOf(item: unknown): number {
     if (isPair(item)) {
       const isEmpty =
@@ -260,12 +269,12 @@ function indexIn(parent: Collection, key: string | number): number {
   return parent.items.findIndex((pair) => isScalar(pair.key) && pair.key.value === key);
 }
 
-/** A list of maps, which gets a line for each. */
+/** Whether a value is a list of maps, which is written with a line for each. */
 function isTable(value: unknown): value is object[] {
   return Array.isArray(value) && isRecord(value[0]);
 }
 
-/** On one line. A JSON string is also a YAML string, whatever it contains. */
+/** Writes a value on one line. Strings are quoted as in JSON, which is valid YAML for any text. */
 function flowText(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(flowText).join(', ')}]`;
   if (isRecord(value)) return `{${pairTexts(value).join(', ')}}`;

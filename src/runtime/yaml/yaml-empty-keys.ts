@@ -7,6 +7,7 @@ import type { Struct } from 'superstruct';
 import { isMap, isScalar, isSeq, YAMLSeq } from 'yaml';
 import { isRecord } from '../json.js';
 
+/** Whether a key has nothing under it, or an explicit null. */
 export function isEmptyNode(node: unknown): boolean {
   return node === null || (isScalar(node) && node.value === null);
 }
@@ -33,7 +34,7 @@ export function withEmptyKeys(value: unknown, struct: object): unknown {
   return Object.fromEntries(entries);
 }
 
-/** For free-form data without a schema: turns every empty key below `node` into an empty list. */
+/** Turns every empty key below `node` into an empty list, for free-form data without a schema. */
 export function fillEmptyKeys(node: unknown): void {
   if (isSeq(node)) for (const item of node.items) fillEmptyKeys(item);
   if (!isMap(node)) return;

@@ -21,7 +21,7 @@ import { durationMs } from '../time/duration.js';
 import type { ConfigIssue } from './issue.js';
 import { isEmptyNode, withEmptyKeys } from './yaml-empty-keys.js';
 
-/** Both are 1-based. */
+/** A position in a file. Lines and columns start at 1. */
 export interface YamlLocation {
   readonly line: number;
   readonly column: number;
@@ -37,14 +37,16 @@ export interface YamlFile {
 export type KnownKeys = Readonly<Record<string, (value: unknown) => void>>;
 
 const NAME_CHARACTERS_MAX = 256;
-/** One wrong bracket can cause thousands of syntax errors. */
+/** The most syntax errors that are reported. One wrong bracket can cause thousands. */
 const YAML_FAULTS_MAX = 20;
 
 const DOTTED_THOUSANDS = /^[1-9]\d{0,2}\.000$/;
-/** Inside braces, the digits after the comma parse as another key. */
+/** Matches a number such as `2,000`. Inside braces, the digits after the comma parse as a key. */
 const COMMA_OF_THOUSANDS = /^.*: +\d{1,3},\d{3}\b/;
 const COMMA_IN_DOLLARS = /: +\$[\d.]+,\d/;
-/** Bounds the work per error: a one-line file may have thousands. */
+/**
+ * How much of a line is searched for a hint, because a one-line file may have thousands of errors.
+ */
 const LINE_SCANNED_MAX = 500;
 
 const REWORDED: Readonly<Record<string, string>> = {
@@ -77,7 +79,10 @@ function commaHint(line: string): string {
   return COMMA_IN_DOLLARS.test(line) ? ' (write dollars without a comma: $2000 or $750.50)' : '';
 }
 
-/** For an invalid value, methods report an issue and return undefined. */
+/**
+ * Reads the values of one file. For an invalid value, a method reports an issue and returns
+ * undefined.
+ */
 export class YamlReader {
   private readonly lines = new LineCounter();
   private document: Document | undefined;
@@ -237,7 +242,7 @@ export class YamlReader {
     return this.locationAt((node as Node | null)?.range?.[0] ?? 0);
   }
 
-  /** The start of the file if the path is absent. */
+  /** Returns a value's position, or the start of the file if the path is absent. */
   locationOfPath(path: readonly (string | number)[]): YamlLocation {
     return this.locationOf(this.document?.getIn(path, true));
   }

@@ -24,7 +24,10 @@ export function word<const Word extends string>(...words: readonly Word[]): Stru
 
 const BUDGET_UNITS = ['microusd', 'tokens', 'requests'] as const;
 
-/** `usd` is not an alias, because `limit: 100` would then be misread by a factor of a million. */
+/**
+ * A budget's unit. `usd` is not accepted, because `limit: 100` would then be misread by a factor of
+ * a million.
+ */
 export const budgetUnit = value<(typeof BUDGET_UNITS)[number]>(
   `one of ${BUDGET_UNITS.join(', ')}; for dollars, use microusd and write limits as $100`,
   (one) => BUDGET_UNITS.some((unit) => unit === one),
@@ -43,7 +46,10 @@ export const fraction = value<number>(
 
 export const timeZone = value<string>('a time zone such as Europe/Berlin', isTimeZone);
 
-/** Accepts only IANA names. Newer Node versions also accept offsets, and replicas must agree. */
+/**
+ * Whether a value is an IANA time zone. Newer Node versions also accept offsets, but replicas must
+ * agree.
+ */
 export function isTimeZone(one: unknown): boolean {
   if (typeof one !== 'string' || !/^[A-Za-z]/.test(one)) return false;
   try {
