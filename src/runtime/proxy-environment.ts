@@ -6,7 +6,9 @@
 const VARIABLES = ['http_proxy', 'https_proxy', 'all_proxy'];
 
 /** A note for an error message; '' if no proxy variable is set, or if Node itself uses it. */
-export function unusedProxy(environment: Readonly<Record<string, string | undefined>>): string {
+export function ignoredProxyNote(
+  environment: Readonly<Record<string, string | undefined>>,
+): string {
   if (environment['NODE_USE_ENV_PROXY'] === '1') return '';
   const found = VARIABLES.flatMap((name) => [name, name.toUpperCase()]).find(
     (name) => (environment[name] ?? '') !== '',

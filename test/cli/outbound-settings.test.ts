@@ -67,7 +67,7 @@ t.test('a private CA adds to the public roots and to NODE_EXTRA_CA_CERTS', async
 t.test('HTTPS_PROXY selects no proxy, and errors say so without its value', async (t) => {
   matches(t, await settingsOf({ HTTPS_PROXY: 'http://user:secret@proxy.test:3128' }), {
     proxyUrl: undefined,
-    unusedProxy:
+    ignoredProxyNote:
       'HTTPS_PROXY is set but ignored: Halos connects directly unless HALO_OUTBOUND_PROXY is set',
   });
 });

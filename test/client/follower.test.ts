@@ -7,7 +7,7 @@ import { followKillList } from '#client/gateway.js';
 import { Follower } from '#client/kill-list/follower.js';
 import { currentMoment } from '#client/kill-list/moment.js';
 import { PAUSE_MAX_MS, PAUSE_MIN_MS, ReconnectPause } from '#client/kill-list/reconnect-pause.js';
-import { unusedProxy } from '#runtime/proxy-environment.js';
+import { ignoredProxyNote } from '#runtime/proxy-environment.js';
 import { seededRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
@@ -364,11 +364,15 @@ t.test('it uses the given agent, and a silent server does not delay close', asyn
 });
 
 t.test('an ignored proxy environment variable is reported', async (t) => {
-  t.equal(unusedProxy({}), '');
-  t.equal(unusedProxy({ HTTP_PROXY: '' }), '');
-  t.equal(unusedProxy({ HTTP_PROXY: 'http://p:1', NODE_USE_ENV_PROXY: '1' }), '');
+  t.equal(ignoredProxyNote({}), '');
+  t.equal(ignoredProxyNote({ HTTP_PROXY: '' }), '');
+  t.equal(ignoredProxyNote({ HTTP_PROXY: 'http://p:1', NODE_USE_ENV_PROXY: '1' }), '');
   for (const name of ['http_proxy', 'HTTPS_PROXY', 'ALL_PROXY']) {
-    matches(t, unusedProxy({ [name]: 'http://p:1' }), containing(`${name} is set but ignored`));
+    matches(
+      t,
+      ignoredProxyNote({ [name]: 'http://p:1' }),
+      containing(`${name} is set but ignored`),
+    );
   }
 });
 

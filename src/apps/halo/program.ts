@@ -33,7 +33,7 @@ import {
   UsageError,
 } from '#cli/program/exit-codes.js';
 import { packageVersion } from '#cli/program/version.js';
-import { unusedProxy } from '#runtime/proxy-environment.js';
+import { ignoredProxyNote } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { declareBackup } from './backup/command.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
@@ -180,7 +180,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
           )
         : await callServer(
             work,
-            { ...readApiOptions(common), unusedProxy: unusedProxy(console.environment) },
+            { ...readApiOptions(common), ignoredProxyNote: ignoredProxyNote(console.environment) },
             output,
           );
     if (shown)

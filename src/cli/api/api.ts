@@ -21,7 +21,7 @@ export interface ApiOptions {
   /** The option that sets `tokenFile`. Default: `--token-file`. */
   readonly tokenOption?: string;
   /** A hint about an ignored proxy variable, appended to connection errors. */
-  readonly unusedProxy?: string;
+  readonly ignoredProxyNote?: string;
 }
 
 interface TimeLimits {
@@ -59,14 +59,14 @@ export class Api {
     readonly token: string,
     /** Where the token was read from, for messages. */
     readonly tokenFile: string,
-    private readonly unusedProxy: string,
+    private readonly ignoredProxyNote: string,
     /** The option that selects another token file, for messages. */
     readonly tokenOption: string,
     private readonly limits = DEFAULT_LIMITS,
   ) {}
 
   static async open(options: ApiOptions): Promise<Api> {
-    const { url, tokenFile, tokenVariable, unusedProxy = '' } = options;
+    const { url, tokenFile, tokenVariable, ignoredProxyNote = '' } = options;
     const { tokenOption = '--token-file' } = options;
     let token: string;
     try {
@@ -80,7 +80,7 @@ export class Api {
     }
     // Checked here because `fetch` reports an invalid header value with a confusing message.
     if (!/^[\x21-\x7e]+$/.test(token)) throw new ApiError(`${tokenFile} contains no token`);
-    return new Api(url.replace(/\/+$/, ''), token, tokenFile, unusedProxy, tokenOption);
+    return new Api(url.replace(/\/+$/, ''), token, tokenFile, ignoredProxyNote, tokenOption);
   }
 
   static anonymous(url: string): Api {
@@ -89,15 +89,15 @@ export class Api {
 
   /** Reads the token file again, for commands that outlive a credential rotation. */
   reopened(): Promise<Api> {
-    const { url, tokenFile, unusedProxy, tokenOption } = this;
-    return Api.open({ url, tokenFile, unusedProxy, tokenOption });
+    const { url, tokenFile, ignoredProxyNote, tokenOption } = this;
+    return Api.open({ url, tokenFile, ignoredProxyNote, tokenOption });
   }
 
   /** The same client with a shorter timeout, for a caller that has a deadline of its own. */
   limitedTo(ms: number): Api {
-    const { url, token, tokenFile, unusedProxy, tokenOption } = this;
+    const { url, token, tokenFile, ignoredProxyNote, tokenOption } = this;
     const limits = { responseMs: ms, retriesMs: ms };
-    return new Api(url, token, tokenFile, unusedProxy, tokenOption, limits);
+    return new Api(url, token, tokenFile, ignoredProxyNote, tokenOption, limits);
   }
 
   postForm(path: string, form: URLSearchParams): Promise<unknown> {
@@ -195,8 +195,8 @@ export class Api {
       const reason = abort.signal.aborted
         ? `timed out after ${responseMs / 1000} s`
         : reasonOf(error);
-      const isUnused = this.unusedProxy !== '' && outbound === undefined;
-      const proxy = isUnused ? `; ${this.unusedProxy} unless HALO_OUTBOUND_PROXY is set` : '';
+      const isUnused = this.ignoredProxyNote !== '' && outbound === undefined;
+      const proxy = isUnused ? `; ${this.ignoredProxyNote} unless HALO_OUTBOUND_PROXY is set` : '';
       const why = `${reason}${connectionAdvice(reason)}${proxy}`;
       throw new ApiError(`no response from ${this.url}: ${why}`, {
         outage: outageOfConnection(reason),

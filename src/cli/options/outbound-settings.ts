@@ -1,7 +1,7 @@
 /** Reads the files that the outbound options name, and creates a thread's client. */
 import { OutboundClient } from '#http/outbound/client.js';
 import { CodedError } from '#runtime/failure.js';
-import { unusedProxy } from '#runtime/proxy-environment.js';
+import { ignoredProxyNote } from '#runtime/proxy-environment.js';
 import { readCaFile } from '../files/ca-file.js';
 import { readText, whyUnreadable } from '../files/private-file.js';
 import { type OutboundChoices, outboundOptionsIn, type Variables } from './outbound-options.js';
@@ -11,7 +11,7 @@ export interface OutboundSettings extends OutboundChoices {
   /** `user:password`, as read at startup. */
   readonly proxyKey: string | null;
   readonly ca: readonly string[] | undefined;
-  readonly unusedProxy: string | undefined;
+  readonly ignoredProxyNote: string | undefined;
 }
 
 /** Throws `CodedError` `usage`, which never quotes a file. */
@@ -31,12 +31,12 @@ export async function readOutboundSettings(
     caFile === undefined
       ? undefined
       : await readCaFile(caFile).catch(unusable('outbound CA file', caFile));
-  const unused = proxyUrl === undefined ? unusedProxy(environment) : '';
+  const unused = proxyUrl === undefined ? ignoredProxyNote(environment) : '';
   return {
     ...choices,
     proxyKey,
     ca: own && [...(await extraCertificates(environment)), ...own],
-    unusedProxy: unused === '' ? undefined : `${unused} unless HALO_OUTBOUND_PROXY is set`,
+    ignoredProxyNote: unused === '' ? undefined : `${unused} unless HALO_OUTBOUND_PROXY is set`,
   };
 }
 
@@ -50,7 +50,7 @@ export function openOutbound(settings: OutboundSettings | undefined): OutboundCl
     return last;
   };
   const proxy = url === undefined ? undefined : { url, exceptions, key };
-  return new OutboundClient({ proxy, ca, unusedProxy: settings.unusedProxy });
+  return new OutboundClient({ proxy, ca, ignoredProxyNote: settings.ignoredProxyNote });
 }
 
 /** For `halo`, which takes the settings from `HALO_OUTBOUND_…` variables. */

@@ -1,7 +1,7 @@
 /** Chooses the HTTP agent, so that every part of the library reaches a server in the same way. */
 import { Agent, type AgentOptions, type RequestOptions } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import { unusedProxy } from '../../runtime/proxy-environment.js';
+import { ignoredProxyNote } from '../../runtime/proxy-environment.js';
 import type { HttpAgent } from './server-access.js';
 
 /** Close idle connections early, or a server or proxy could close one just as it is reused. */
@@ -29,7 +29,7 @@ export function closeIdle({ agent, hostname, port }: RequestOptions): void {
 
 /** Appends a hint to a connection error if a proxy environment variable is set but unused. */
 export function withProxyHint(reason: string, given: HttpAgent | undefined): string {
-  const hint = given === undefined ? unusedProxy(process.env) : '';
+  const hint = given === undefined ? ignoredProxyNote(process.env) : '';
   return hint === '' ? reason : `${reason}; ${hint}`;
 }
 

@@ -20,15 +20,21 @@ export interface Authenticated<Caller extends RouteCaller = RouteCaller> {
 export type Authentication = RouteCaller | (() => Promise<Authenticated>);
 
 export interface BearerAuthenticator {
-  /** Undefined for a credential of another kind; throws for an invalid one of this kind. */
+  /**
+   * Identifies the caller. Returns undefined for a credential of another kind, and throws for an
+   * invalid one of this kind.
+   */
   authenticate(credential: string, route: Route): Authentication | undefined;
-  /** Rejects if the caller has lost its access. Undefined if there is nothing to look up. */
+  /**
+   * Checks that the caller still has access, and rejects if not. Returns undefined if there is
+   * nothing to look up.
+   */
   confirm?(caller: RouteCaller, route: Route): Promise<void> | undefined;
   /** Maps a handler's error to the error to respond with. */
   handlerFailed?(caller: RouteCaller, error: unknown): unknown;
 }
 
-/** A program supplies only the kinds that it has. `admin` serves every role. */
+/** A program's authenticators, for the kinds of caller that it has. `admin` serves every role. */
 export type BearerAuthenticators = Partial<Record<BearerKind | 'admin', BearerAuthenticator>>;
 
 export function authenticateBearer(
@@ -58,7 +64,10 @@ export function adminAuthenticator(tokens: () => AdminTokens): BearerAuthenticat
   };
 }
 
-/** SCIM tokens. Failures have their own rate limit, so a stale client cannot lock out admins. */
+/**
+ * Authenticates SCIM tokens. Their failures have their own rate limit, so that a client with an old
+ * token cannot lock out administrators.
+ */
 export function scimAuthenticator(tokens: () => AdminTokens): BearerAuthenticator {
   return {
     authenticate: (credential, { method }) => {
@@ -70,7 +79,10 @@ export function scimAuthenticator(tokens: () => AdminTokens): BearerAuthenticato
   };
 }
 
-/** `admit` returns the device of a usage token, or null if the token is invalid. */
+/**
+ * Authenticates the token with which a device's agents report usage. `admit` returns the token's
+ * device, or null if the token is invalid.
+ */
 export function usageAuthenticator(
   admit: (token: string) => Promise<string | null>,
 ): BearerAuthenticator {

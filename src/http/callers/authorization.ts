@@ -1,27 +1,33 @@
+/**
+ * Reads the bearer token from an `Authorization` header, and looks it up among the admin or SCIM
+ * tokens that the operator has configured.
+ */
 import { timingSafeEqual } from 'node:crypto';
 import type { Role } from '#identity/roles.js';
 import { digestOf } from '#identity/secrets.js';
 
-/** RFC 6750 §2.1; the scheme is case-insensitive (RFC 9110 §11.1). */
+/** The syntax of RFC 6750 §2.1. The scheme is case-insensitive (RFC 9110 §11.1). */
 const BEARER = /^bearer +(\S+)$/i;
 const BEARER_ALONE = /^bearer *$/i;
 
-/** Returns undefined if there is no credential, and '' if it is not a well-formed bearer token. */
+/**
+ * Returns a header's bearer token: undefined if there is none, and '' if the header is malformed.
+ */
 export function bearerCredential(header: string): string | undefined {
   if (header === '' || BEARER_ALONE.test(header)) return undefined;
   return BEARER.exec(header)?.[1] ?? '';
 }
 
-/** `name` identifies the caller in audit records. */
+/** One configured token. Its `name` identifies the caller in audit records. */
 export interface AdminToken {
   readonly name: string;
   /** The canonical user name that the token is explicitly named after. Absent if it is unnamed. */
   readonly holder?: string;
-  /** Default: `admin`. */
+  /** The token's role. Default: `admin`. */
   readonly role?: Role;
-  /** The process issued it to itself, and it is in no file. */
+  /** Set for a token that the process issued to itself, and that is in no file. */
   readonly isInternal?: true;
-  /** From `digestOf`. The token itself is never stored. */
+  /** The token's digest, from `digestOf`. The token itself is never stored. */
   readonly digest: string;
 }
 
@@ -36,7 +42,7 @@ export class AdminTokens {
     }));
   }
 
-  /** Compares with every token in constant time, so that timing reveals nothing. */
+  /** Finds a token. It compares with every one in constant time, so that timing reveals nothing. */
   of(credential: string): AdminToken | undefined {
     const digest = Buffer.from(digestOf(credential), 'base64url');
     let found: AdminToken | undefined;

@@ -1,3 +1,4 @@
+/** The vocabulary in which a route states who may call it (`Route.callers`), and the role check. */
 import { mayActAs, ROLES, type Role } from '#identity/roles.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';

@@ -24,8 +24,9 @@ export interface ProblemResponse {
 }
 
 /**
- * Undefined if the problem is not a failed attempt: a missing credential is not a guess, and a 403
- * implies a valid one. `error` is the exception that caused the problem.
+ * Returns the class under which a problem counts as a failed attempt, or undefined if it is none: a
+ * missing credential is not a guess, and a 403 implies a valid one. `error` is the exception that
+ * caused the problem.
  */
 export function failureClassOf(problem: Problem, error?: unknown): FailureClass | undefined {
   if (error instanceof TokenUnknown) return error.failureClass;

@@ -1,6 +1,6 @@
 /**
- * Each class has its own limit, so that a script with an old device credential cannot lock out the
- * administrator who is investigating it.
+ * The classes in which failed authentication attempts are counted. Each has its own limit, so that
+ * a script with an old device credential cannot lock out the administrator who is investigating it.
  */
 export const FAILURE_CLASSES = [
   'device',

@@ -12,13 +12,16 @@ import { TokenUnknown } from './failed-attempts.js';
 /** Replies with the ID of the gateway whose token has this digest, or `token_unknown`. */
 export type AuthenticateGateway = (tokenDigest: string, sink: ResponseSink) => void;
 
-/** Far more than the number of gateways that call one replica. */
+/** The most cached tokens, far more than the number of gateways that call one replica. */
 const CACHED_MAX = 4_096;
 const TOKEN_UNKNOWN = httpProblems.token_unknown.code;
 
-/** One per HTTP thread. */
+/**
+ * Each HTTP thread has one. The cache serves only routes whose actor verifies the token again, so a
+ * revoked token is never accepted from it.
+ */
 export class GatewayCallers implements BearerAuthenticator {
-  /** By token digest. A token's owner never changes; only its validity does. */
+  /** The gateways by token digest. A token's owner never changes; only its validity does. */
   private readonly cache = new BoundedCache<string, RouteCaller>(CACHED_MAX);
 
   constructor(private readonly query: AuthenticateGateway) {}

@@ -17,19 +17,19 @@ import { isRole, requireRole } from './caller-kinds.js';
 
 /** The `__Host-` prefix prevents sibling hosts from setting the cookie. */
 export const SESSION_COOKIE = '__Host-halo_session';
-/** For an http public URL on loopback, because browsers require https for `__Host-` cookies. */
+/** The cookie's name for an http URL on loopback, because browsers require https for `__Host-`. */
 export const SESSION_COOKIE_ON_LOOPBACK = 'halo_session';
 
 export interface SessionAuthenticator {
   /** Responds with the packed session that `parseCaller` parses, or with a failure. */
   ask(secretDigest: string, sink: ResponseSink, isBackground: boolean): void;
-  /** Undefined for a secret that identifies a user but does not authorize API calls. */
+  /** Parses the response, or returns undefined for a secret that does not authorize API calls. */
   parseCaller(answer: string): UserCaller | undefined;
   /** The error for a cookie that is not a valid session. */
   readonly sessionOver: Problem;
 }
 
-/** One per HTTP thread. */
+/** Authenticates the session cookies of API requests. Each HTTP thread has one. */
 export class UserCallers {
   private readonly names: readonly string[];
 
@@ -64,8 +64,9 @@ export class UserCallers {
   }
 
   /**
-   * Rejects if the session is invalid or lacks the route's role. Freshness is checked here, not
-   * when the response is sent, because by then the handler's work cannot be undone.
+   * Returns the session's user, or rejects if the session is invalid or lacks the route's role.
+   * Freshness is checked here, not when the response is sent, because by then the handler's work
+   * cannot be undone.
    */
   async of(secretDigest: string, route: Route, isBackground = false): Promise<UserCaller> {
     const { caller, freshSinceMs } = await this.lookUp(secretDigest, isBackground);

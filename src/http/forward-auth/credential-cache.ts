@@ -22,7 +22,9 @@ import { isStale } from '#runtime/streams/freshness.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { SharedRevision } from '#storage/store.js';
 
-/** Together with the actors' own delay, this keeps last-seen times accurate to a minute. */
+/**
+ * How long an entry is used. With the actors' own delay, last-seen times are accurate to a minute.
+ */
 export const CACHED_MAX_MS = 24_000;
 /** Entries in each of the two generations: about 30 MB. Further credentials are not cached. */
 const GENERATION_MAX = 32_768;
@@ -44,17 +46,17 @@ export interface AuthenticatingActor {
 
 export interface PendingAuthentication extends ResponseSink {
   readonly digest: string;
-  /** On the monotonic clock. */
+  /** When the request began, on the monotonic clock. */
   readonly startedMs: number;
   /** If true, the actor is only asked to confirm that the cache is current. */
   isCached: boolean;
 }
 
-/** `Answer` is the prebuilt response for a credential. */
+/** The cache of one kind of credential. `Answer` is the prebuilt response for a credential. */
 export class CredentialCache<Answer> {
   private incarnation = '';
   private revision: SharedRevision | undefined;
-  /** On the monotonic clock. */
+  /** When the read lease is due for renewal, and when it ends, on the monotonic clock. */
   private renewFromMs = 0;
   private leasedUntilMs = 0;
   private isRenewing = false;
@@ -110,8 +112,9 @@ export class CredentialCache<Answer> {
   }
 
   /**
-   * Call this as soon as a successful result arrives. If the cached entry is no longer valid, it
-   * calls the actor again and returns undefined, or returns 'stale' if it is too late to retry.
+   * Turns the actor's successful result into the response, and must be called as soon as it
+   * arrives. If the cached entry is no longer valid, it calls the actor again and returns
+   * undefined, or returns 'stale' if it is too late to retry.
    */
   allowedBy(
     pending: PendingAuthentication,

@@ -9,11 +9,12 @@ export interface KnownCredentials {
 }
 
 /**
- * `RequestData` is what must be copied from a request for use after its handler has returned.
- * `digest`, `capture` and `missingCredentialError` run in that handler, with `currentHeaders`.
+ * How one kind of credential, such as a device's, is read and answered. `RequestData` is what must
+ * be copied from a request for use after its handler has returned. `digest`, `capture` and
+ * `missingCredentialError` run in that handler, with `currentHeaders`.
  */
 export interface Credentials<Answer extends Allowed, RequestData> {
-  /** Served for any method. A trailing `/*` matches all subpaths. */
+  /** The paths to serve, for any method. A trailing `/*` matches all subpaths. */
   readonly paths: readonly string[];
 
   /** The digest of the first credential to check; '' if the request has no plausible one. */
@@ -25,6 +26,7 @@ export interface Credentials<Answer extends Allowed, RequestData> {
   /** The error for a request whose `digest` was ''. */
   missingCredentialError(): ProblemResponse;
 
+  /** Builds the success response from the actor's packed authentication. */
   allowed(packed: string): Answer;
 
   /** After the actor denies a credential, returns the error to send or the next digest to try. */

@@ -45,6 +45,7 @@ interface Endpoint {
   readonly durationMs: Histogram;
 }
 
+/** A request that waits for the actor. It is its own response sink, which saves a closure. */
 class Pending<Answer extends Allowed, RequestData> implements PendingAuthentication {
   /** The response was sent or the client disconnected, so nothing more may be written. */
   isDone = false;
@@ -101,7 +102,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     this.agingTimer = repeat(clock, CACHED_MAX_MS / 2, () => this.cache.rotate());
   }
 
-  /** Idempotent, and safe before `start`. */
+  /** Stops the cache's timer. It is safe to repeat, and before `start`. */
   stop(): void {
     this.agingTimer?.cancel();
   }
@@ -206,7 +207,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     if (typeof next !== 'string') {
       this.deny(pending, next);
     } else if (isStale(pending.startedMs, this.clock.nowMs())) {
-      // Too late to try another credential.
+      // It is too late to try another credential.
       this.deny(pending, STALE);
     } else {
       pending.digest = next;
@@ -309,7 +310,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     };
   }
 
-  /** Call this before responding. Afterward the front end no longer has the address. */
+  /** Returns the client's address. The front end no longer has it after the response. */
   private clientOf({ http, forwarded, xForwardedFor }: Pending<Answer, RequestData>): string {
     return this.host.addresses.of(http.address(), { forwarded, xForwardedFor });
   }

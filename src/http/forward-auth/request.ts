@@ -1,3 +1,7 @@
+/**
+ * Reads the headers that forward authentication needs into one reused object, so that the hot path
+ * allocates nothing for them.
+ */
 import type { HttpRequest } from '../front/http-server.js';
 import type { RequestHeader } from '../request/header-names.js';
 
@@ -16,7 +20,10 @@ export const currentHeaders = {
   xForwardedFor: '',
 };
 
-/** One pass costs less than a lookup per header, and detects a repeated `Authorization`. */
+/**
+ * Notes one header. A single pass costs less than a lookup per header, and detects a repeated
+ * `Authorization`. Switching on the length avoids most string comparisons.
+ */
 function noteHeader(name: RequestHeader, value: string): void {
   switch (name.length) {
     case 13:

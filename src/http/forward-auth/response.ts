@@ -9,7 +9,10 @@ export interface Allowed extends CompleteResponse {
 const JSON_TYPE = { 'content-type': 'application/json' };
 const NO_STORE = { 'cache-control': 'no-store' };
 
-/** `identity` holds the headers that name the caller, in visible ASCII. `body` is JSON. */
+/**
+ * Builds that response. `identity` holds the headers that name the caller, in visible ASCII, and
+ * `body` is JSON.
+ */
 export function allowedResponse(identity: Readonly<Record<string, string>>, body: string): Allowed {
   return { head: new ResponseHead(200, JSON_TYPE, identity, NO_STORE), body };
 }

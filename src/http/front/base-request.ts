@@ -1,4 +1,8 @@
-/** What both front ends' requests share: one response, one outcome, and the timing of the body. */
+/**
+ * The base class of the native and the portable front end's requests. It ensures that a request
+ * gets one response and one outcome (sent or aborted), and delays a response until the request's
+ * body has arrived: see `incoming-body.ts`.
+ */
 
 import { systemClock } from '#runtime/time/clock.js';
 import type { RequestHeader } from '../request/header-names.js';
@@ -15,16 +19,16 @@ const ABORTED_STREAM: StreamedResponse = { write: async () => false, end: () => 
 export interface StreamWriter {
   /** Calls `onWritable` when there is room for more, unless the connection ends first. */
   write(bytes: Buffer, onWritable: () => void): void;
-  /** Must lead to `sent`, unless the connection ends first. */
+  /** Ends the response. It must lead to `sent`, unless the connection ends first. */
   end(): void;
 }
 
 export abstract class BaseRequest implements HttpRequest {
-  /** Undefined if the request has no body. */
+  /** The request's body, if it has one. */
   protected readonly body: IncomingBody | undefined;
   protected isAborted = false;
   private isAnswered = false;
-  /** Either `onSent` or the abort handler has had its turn. */
+  /** Whether either `onSent` or the abort handler has had its turn. */
   private isSettled = false;
   private abortHandler: (() => void) | undefined;
   private onSent: (() => void) | undefined;
@@ -41,9 +45,9 @@ export abstract class BaseRequest implements HttpRequest {
   abstract path(): string;
   abstract query(): string;
   abstract address(): ArrayBuffer;
-  /** Must lead to `sent`, unless the connection ends first. */
+  /** Writes a whole response. It must lead to `sent`, unless the connection ends first. */
   protected abstract write(response: CompleteResponse, requestId: string): void;
-  /** See `WaitingResponse`. */
+  /** Writes a response before the body has arrived: see `WaitingResponse`. */
   protected abstract writeEarly(response: CompleteResponse, requestId: string): void;
   protected abstract endEarly(): void;
   protected abstract beginStream(head: ResponseHead, requestId: string): StreamWriter;
@@ -115,7 +119,7 @@ export abstract class BaseRequest implements HttpRequest {
     }
   }
 
-  /** Call this when the connection has closed. Idempotent. */
+  /** Reports that the connection has closed. It is safe to repeat. */
   aborted(): void {
     this.isAborted = true;
     this.body?.abort();
@@ -123,7 +127,7 @@ export abstract class BaseRequest implements HttpRequest {
     this.settle(this.abortHandler);
   }
 
-  /** False if the request already has a response, or can no longer get one. */
+  /** Claims the one response. Returns false if the request has one, or can no longer get one. */
   protected beginAnswer(): boolean {
     if (this.isAnswered || this.isAborted) return false;
     this.isAnswered = true;

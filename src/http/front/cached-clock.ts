@@ -1,7 +1,7 @@
 /** The monotonic clock, cached for one event-loop iteration unless precision matters. */
 import type { Clock } from '#runtime/time/clock.js';
 
-/** For durations and freshness checks where one clock read per response would cost too much. */
+/** Serves durations and freshness checks where a clock read per response would cost too much. */
 export class CachedClock {
   private readMs = 0;
   private fresh = false;

@@ -10,7 +10,7 @@ export const FRONT_CHOICES = ['auto', 'native', 'portable'] as const;
 export type FrontChoice = (typeof FRONT_CHOICES)[number];
 export type FrontKind = Exclude<FrontChoice, 'auto'>;
 
-/** Chosen once for all threads of a process. */
+/** The front end of a process, which is chosen once for all its threads. */
 export interface ChosenFront {
   readonly kind: FrontKind;
   /** The reason for the choice, as a phrase without a final period. */
@@ -24,7 +24,10 @@ export interface ChosenFront {
 /** From this major version on, every Node release can share a port between threads. */
 const REUSE_PORT_SINCE = 24;
 
-/** `directory` holds a copy of uWebSockets.js that replaces the bundled one. */
+/**
+ * Decides which front end runs. `directory` holds a copy of uWebSockets.js that replaces the
+ * bundled one.
+ */
 export function chooseFront(choice: FrontChoice, directory?: string): ChosenFront {
   const libraryDir = directory === undefined ? undefined : resolve(directory);
   const major = Number(process.versions.node.split('.')[0]);
@@ -66,7 +69,7 @@ function whyNotNative(error: unknown, libraryDir: string | undefined): string {
   return `${library} does not load with ${system}: ${cause}`;
 }
 
-/** Warns if the user's own library is not what runs. */
+/** Logs the choice, as a warning if the user's own library is not what runs. */
 export function logFront(log: Log, { kind, why, libraryDir }: ChosenFront, threads: number): void {
   const level = kind === 'portable' && libraryDir !== undefined ? 'warn' : 'info';
   log[level]({ front: kind, threads, why }, 'HTTP front end selected.');

@@ -13,8 +13,8 @@ import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 
 /**
- * The rest of the limit is kept for connections that close after one request. Idle keep-alive
- * connections are not evicted.
+ * The share of the limit that keep-alive connections may use. The rest is kept for connections that
+ * close after one request, because idle ones are not evicted.
  */
 export const CROWDED_SHARE = 0.8;
 /** How often a paused thread checks whether it can accept connections again. */
@@ -23,9 +23,9 @@ const POLL_MS = 250;
 const QUIET_MS = 10_000;
 
 export interface ConnectionCounts {
-  /** Includes WebSocket connections. */
+  /** The open connections, including WebSocket connections. */
   readonly open: number;
-  /** Infinity if there is no limit. */
+  /** The limit, or Infinity if there is none. */
   readonly max: number;
   /** How often the thread has stopped accepting because it reached the limit. */
   readonly pauses: number;
@@ -34,14 +34,14 @@ export interface ConnectionCounts {
 export interface ConnectionLimitHost {
   readonly clock: Clock;
   readonly log: Log;
-  /** Includes WebSocket connections. */
+  /** Counts the open connections, including WebSocket connections. */
   readonly open: () => number;
   readonly stop: () => void;
   /** Listens again. Resolves with whether that succeeded. */
   readonly resume: () => Promise<boolean>;
 }
 
-/** One per HTTP thread. */
+/** Pauses and resumes one HTTP thread's listener. */
 export class ConnectionLimit {
   pauses = 0;
   private isPaused = false;
@@ -59,12 +59,12 @@ export class ConnectionLimit {
     this.listening = new FaultSeries(host.log, host.clock);
   }
 
-  /** If true, every response must close its connection. */
+  /** Whether the thread is so near its limit that every response must close its connection. */
   get isCrowded(): boolean {
     return this.host.open() >= this.max * CROWDED_SHARE;
   }
 
-  /** Call this for each new connection. */
+  /** Notes a new connection, and stops listening if it reaches the limit. */
   opened(): void {
     if (!this.isPaused && this.host.open() >= this.max) this.pause();
   }

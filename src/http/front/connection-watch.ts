@@ -11,11 +11,11 @@ import { repeat, systemClock, type Timer } from '#runtime/time/clock.js';
 import { cutConnection } from './cut-connection.js';
 
 export interface ConnectionTimeouts {
-  /** For a whole request head, counted from the previous response, and for progress of a body. */
+  /** The time for a whole request head, from the previous response, and for progress of a body. */
   readonly receivingMs: number;
   /** The bytes of a body that count as progress. */
   readonly bodyBytesMin: number;
-  /** For a write that the client does not read. */
+  /** The time for a write that the client does not read. */
   readonly sendingMs: number;
   /** Replaces `sendingMs` until the response has ended, if the handler has deadlines of its own. */
   readonly streamingMs?: number;
@@ -33,7 +33,7 @@ type Phase = 'waiting' | 'receiving' | 'handling' | 'sending';
 interface Watched {
   /** The response whose turn it is, or the last one. */
   response: ServerResponse | undefined;
-  /** Pipelined requests behind it. */
+  /** The number of pipelined requests behind that response. */
   queued: number;
   phase: Phase;
   /** The bytes read or sent when the connection last made progress. */
@@ -53,7 +53,7 @@ export class ConnectionWatch {
     server.on('connection', (socket) => this.add(socket));
   }
 
-  /** Call this for every request. */
+  /** Notes a new request. The server must call this for each one. */
   began(response: ServerResponse): void {
     const { socket } = response.req;
     const watched = this.watched.get(socket);

@@ -1,16 +1,17 @@
+/** Closes a `node:http` connection so that an unfinished response cannot look complete. */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** Like `response.destroy()`; see `cutConnection`. */
+/** Destroys a response, and closes its connection as `cutConnection` does. */
 export function cutResponse(response: ServerResponse): void {
   if (response.socket !== null) cutConnection(response.socket, response);
   response.destroy();
 }
 
 /**
- * Closes a connection of `node:http`, so that an unfinished response cannot look complete. HTTP/1.0
- * has no chunks, and an orderly close would mark the end of the body, so it gets a TCP reset. nginx
- * speaks HTTP/1.0 to its upstreams unless it is told otherwise.
+ * Closes a connection. HTTP/1.0 has no chunks, and an orderly close would mark the end of the body,
+ * so an unfinished response gets a TCP reset. nginx speaks HTTP/1.0 to its upstreams unless it is
+ * told otherwise.
  */
 export function cutConnection(socket: Socket, response: ServerResponse | undefined): void {
   if (socket.destroyed) return;

@@ -11,16 +11,16 @@ import type { CompleteResponse, ResponseHead } from '../response/response.js';
  * `cut`. Only the first response counts, and after an abort every call is ignored.
  */
 export interface HttpRequest {
-  /** In upper case. */
+  /** The method, in upper case. */
   readonly method: string;
   /** Names and values alternate, in the order received. Names are in lower case. */
   readonly headers: readonly string[];
   readonly hasBody: boolean;
   /** The first header of that name. */
   header(name: RequestHeader): string | undefined;
-  /** Still percent-encoded, without the query. Call it before the handler returns. */
+  /** Returns the path, still percent-encoded. Call it before the handler returns. */
   path(): string;
-  /** Without the `?`. Call it before the handler returns. */
+  /** Returns the query without its `?`. Call it before the handler returns. */
   query(): string;
   /** The peer's 4 or 16 bytes. Call it before responding; it is empty after an abort. */
   address(): ArrayBuffer;
@@ -37,8 +37,8 @@ export interface HttpRequest {
   onAbort(handler: () => void): void;
 
   /**
-   * A HEAD request gets only the head. `onSent` runs when the operating system has the whole
-   * response, so that a shutdown can no longer cut it.
+   * Sends a whole response, or only its head for a HEAD request. `onSent` runs when the operating
+   * system has all of it, so that a shutdown can no longer cut it.
    */
   send(response: CompleteResponse, requestId: string, onSent?: () => void): void;
   /** Begins a response of unknown length. Not for HEAD. */
@@ -64,9 +64,9 @@ export interface UpgradeRequest<Data> extends HttpRequest {
   upgrade(data: Data): void;
 }
 
-/** Must not be used after the route's `closed`. */
+/** An open WebSocket connection. It must not be used after the route's `closed`. */
 export interface WebSocketConnection {
-  /** Sent, but not yet accepted by the operating system. */
+  /** The bytes that were sent, but that the operating system has not yet accepted. */
   readonly bufferedBytes: number;
   /** Sends a text message, and with `ping` a ping after it. False if it was dropped. */
   send(text: Buffer, ping?: boolean): boolean;
@@ -77,7 +77,10 @@ export interface WebSocketConnection {
   cut(): void;
 }
 
-/** `Data` is what the route knows about one connection. */
+/**
+ * The limits and event handlers of one WebSocket path. `Data` is what the route knows about one
+ * connection.
+ */
 export interface WebSocketRoute<Data> {
   readonly subprotocol: string;
   /** A larger message closes the connection. */
@@ -100,13 +103,18 @@ export interface WebSocketRoute<Data> {
 export type RequestHandler = (request: HttpRequest) => void;
 
 export interface HttpServer {
-  /** `pattern` is a path, or a prefix followed by `/*`. The most specific one serves any method. */
+  /**
+   * Adds a handler for all methods. `pattern` is a path, or a prefix followed by `/*`, and the most
+   * specific one wins.
+   */
   route(pattern: string, handler: RequestHandler): void;
   /** Requests to `path` that are not an `UpgradeRequest` go to the other routes. */
   webSocket<Data>(path: string, route: WebSocketRoute<Data>): void;
   /** Resolves with the port, or with undefined if it cannot be bound. */
   listen(host: string, port: number): Promise<number | undefined>;
-  /** Existing connections are still served, and `listen` can be called again. Idempotent. */
+  /**
+   * Stops accepting connections. Existing ones are still served, and `listen` can be called again.
+   */
   stopListening(): void;
   /** Cuts every connection. Must be called before the thread exits. */
   close(): void;
@@ -116,7 +124,7 @@ export interface HttpServer {
 export interface HttpServerHost {
   /** While this is true, every response tells the client to close its connection. */
   closesConnections(): boolean;
-  /** 1 for an opened connection, and -1 for a closed or upgraded one. */
+  /** Reports 1 for an opened connection, and -1 for a closed or upgraded one. */
   connectionsChanged(by: number): void;
   bodyReceived(bytes: number): void;
   /** A handler threw. Its connection is cut, and the thread goes on. */

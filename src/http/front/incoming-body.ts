@@ -23,9 +23,9 @@ const DROPPING_MAX_MS = 10_000;
 
 /** The ways to deliver a response that waits for the body. */
 export interface WaitingResponse {
-  /** Sends it as usual. */
+  /** Sends the response as usual. */
   write(): void;
-  /** Sends it with `connection: close`, but keeps reading. */
+  /** Sends the response with `connection: close`, but keeps reading. */
   writeEarly(): void;
   /** Closes the connection after `writeEarly`, without losing what is still buffered. */
   endEarly(): void;
@@ -44,7 +44,7 @@ export class IncomingBody {
 
   constructor(private readonly clock: Clock) {}
 
-  /** `chunk` need only be valid during the call. */
+  /** Takes the next part of the body. `chunk` need only be valid during the call. */
   receive(chunk: Buffer, isLast: boolean): void {
     this.receivedBytes += chunk.length;
     this.isComplete = isLast;
@@ -54,7 +54,7 @@ export class IncomingBody {
     }
   }
 
-  /** See `HttpRequest.readBody`. */
+  /** Collects the body for a handler: see `HttpRequest.readBody`. */
   read(bytesMax: number, done: (body: Buffer | undefined) => void): void {
     const chunks: Buffer[] = [];
     this.collect = (chunk, isLast) => {
@@ -69,13 +69,16 @@ export class IncomingBody {
     };
   }
 
-  /** Call this at most once, and only while the body is incomplete. */
+  /**
+   * Holds a response back until the body has arrived. Call it at most once, and only while the body
+   * is incomplete.
+   */
   delay(response: WaitingResponse): void {
     this.onComplete = () => response.write();
     this.wait(response, WAIT_INTERVALS_MAX);
   }
 
-  /** Call this when the connection has closed. */
+  /** Gives up on the body, because the connection has closed. */
   abort(): void {
     this.isAborted = true;
     this.collect = undefined;
@@ -100,7 +103,10 @@ export class IncomingBody {
     response.writeEarly();
   }
 
-  /** Deferred, because the native library keeps using the socket after its callback returns. */
+  /**
+   * Schedules `onComplete`. It is deferred, because the native library keeps using the socket after
+   * its callback returns.
+   */
   private scheduleCompletion(): void {
     const { onComplete } = this;
     this.onComplete = undefined;

@@ -73,7 +73,7 @@ export interface LoadSheddingHost {
   readonly sendAsks: () => void;
 }
 
-/** One per HTTP thread. */
+/** Decides which of one HTTP thread's requests are served. */
 export class LoadShedding {
   private allowance = ALLOWANCE_MAX;
   // The current iteration.

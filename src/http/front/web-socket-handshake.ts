@@ -12,9 +12,9 @@ export function isUpgradeRequest(request: HttpRequest): boolean {
 }
 
 /**
- * The native library would upgrade any request with a key. If the request also asks to close, the
- * library closes it mid-upgrade and crashes the process. It treats any first `Connection` header of
- * five bytes as `close`.
+ * Whether a request is a valid handshake. The native library would upgrade any request with a key.
+ * If the request also asks to close, the library closes it mid-upgrade and crashes the process. It
+ * treats any first `Connection` header of five bytes as `close`.
  */
 export function isValidHandshake(request: HttpRequest): boolean {
   const first = request.header('connection') ?? '';

@@ -7,7 +7,7 @@ import { createServer } from '#runtime/node-http.js';
 import { type ConnectionTimeouts, ConnectionWatch } from '../front/connection-watch.js';
 import type { MetricsSnapshot } from './text-format.js';
 
-/** Called for every scrape. If it rejects, the scrape gets 503. */
+/** Collects the figures for one scrape. If it rejects, the scrape gets 503. */
 export type CollectMetrics = () => Promise<MetricsSnapshot> | MetricsSnapshot;
 
 /** The timeout for receiving a request, which is normally one packet. */
@@ -25,7 +25,7 @@ export class MetricsListener {
     readonly url: string,
   ) {}
 
-  /** Port 0 selects a free port. Rejects if the port cannot be bound. */
+  /** Starts listening, or rejects if the port cannot be bound. Port 0 selects a free one. */
   static open(
     { host, port }: { readonly host: string; readonly port: number },
     collect: CollectMetrics,
@@ -54,7 +54,7 @@ export class MetricsListener {
     });
   }
 
-  /** Also closes open connections. Idempotent. */
+  /** Stops listening, and closes the open connections. */
   close(): Promise<void> {
     return new Promise((closed) => {
       this.server.close(() => closed());
@@ -64,8 +64,9 @@ export class MetricsListener {
 }
 
 /**
- * Answers only after the body. Most clients read the response only then, and after an offer to
- * upgrade, Node would drop a next request that arrives together with the body's end.
+ * Builds the handler of scrapes, which responds only after the request's body. Most clients read
+ * the response only then, and after an offer to upgrade, Node would drop a next request that
+ * arrives together with the body's end.
  */
 function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
   const respond: RequestListener = (request, response) => {

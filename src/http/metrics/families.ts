@@ -1,3 +1,7 @@
+/**
+ * Turns the snapshots of HTTP threads, actors and storage into Prometheus metric families.
+ * `docs/reference/metrics.md` describes each metric.
+ */
 import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
 import type { HistogramSnapshot } from '#runtime/histogram.js';
 import type { FrontKind } from '../front/choose-front.js';
@@ -231,7 +235,6 @@ function addHistograms(a: HistogramSnapshot, b: HistogramSnapshot): HistogramSna
   };
 }
 
-/** The metrics are described in `docs/reference/metrics.md`. */
 export function storeFamilies(store: Readonly<Record<string, number>>): MetricFamily[] {
   const none = { labels: {} };
   return [
@@ -262,7 +265,6 @@ export function clockFamily(aheadMs: number): MetricFamily {
   return gauge('halo_clock_ahead_seconds', help, [{ labels: {}, value }]);
 }
 
-/** Log lines are dropped when standard output is not being read. */
 export function logFamilies(droppedLines: number): MetricFamily[] {
   const help = 'Log lines dropped because standard output was full or could not be written.';
   return [counter('halo_log_dropped_lines_total', help, [{ labels: {}, value: droppedLines }])];

@@ -3,7 +3,9 @@
 import { Histogram, type HistogramSnapshot, LATENCY_BOUNDS_MS } from '#runtime/histogram.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** Hot paths keep a reference to their counter, so that counting is a single addition. */
+/**
+ * The count of one label set. Hot paths keep a reference to it, so counting is a single addition.
+ */
 export interface RequestCounter {
   readonly route: string;
   readonly method: string;
@@ -47,7 +49,9 @@ export class FrontMetrics {
     if (by < 0) this.onConnectionEnded?.();
   }
 
-  /** `route` is a template, never a path. */
+  /**
+   * Returns the counter for these labels. `route` must be a template, because paths are unbounded.
+   */
   counter(route: string, method: string, status: number): RequestCounter {
     const label = METHODS.has(method) ? method : OTHER_METHOD;
     const counters = this.counters.get(route) ?? [];

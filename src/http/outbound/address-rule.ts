@@ -1,4 +1,7 @@
-/** Applies a request's address rule, for URLs that someone other than the operator can choose. */
+/**
+ * Limits the IP addresses that an outbound request may reach. It is for URLs that someone other
+ * than the operator can choose, and that must not lead into the private network.
+ */
 import { isIP } from 'node:net';
 import type { Clock } from '#runtime/time/clock.js';
 import type { HostAddress, HostLookup } from './host-lookup.js';
@@ -11,7 +14,10 @@ import {
   OutboundError,
 } from './outbound-error.js';
 
-/** A network that forces a proxy may drop DNS queries, and one sign-in makes several requests. */
+/**
+ * How long an optional lookup may take. A network that forces a proxy may drop DNS queries, and one
+ * sign-in makes several requests.
+ */
 export const OPTIONAL_LOOKUP_MAX_MS = 500;
 
 export type Hosts = Pick<HostLookup, 'find'>;
@@ -44,8 +50,9 @@ export async function allowedAddresses(
 }
 
 /**
- * The proxy picks the address, so every address that is known here must be allowed. Without
- * `hosts`, only an address in the URL is known.
+ * Checks a request that goes through a proxy. The proxy picks the address, so every address that is
+ * known here must be allowed. If there are no `hosts` to look it up, only an address in the URL is
+ * known.
  */
 export async function checkProxied(
   host: string,
@@ -83,7 +90,7 @@ function briefly(
   });
 }
 
-/** A name lookup cannot be aborted, so the caller stops waiting for it. */
+/** Stops waiting for `work` when the signal aborts, because a name lookup cannot be aborted. */
 function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(new OutboundError(ABORTED));

@@ -38,8 +38,11 @@ export interface OutboundOptions {
     | undefined;
   /** PEM certificates to trust in addition to the public roots. */
   readonly ca?: readonly string[] | undefined;
-  /** Added to the error of a direct connection, if the environment names a proxy. */
-  readonly unusedProxy?: string | undefined;
+  /**
+   * Advice to add to the error of a direct connection, if the environment names a proxy that Halos
+   * ignores.
+   */
+  readonly ignoredProxyNote?: string | undefined;
   readonly hosts?: Hosts;
   readonly clock?: Clock;
 }
@@ -47,12 +50,12 @@ export interface OutboundOptions {
 export interface OutboundRequest {
   readonly url: URL;
   readonly method: string;
-  /** With lowercase names. */
+  /** The headers, with lowercase names. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Buffer | undefined;
   /** The caller's deadline. It also ends the response's body. */
   readonly signal: AbortSignal;
-  /** Default: any address. */
+  /** The addresses that the request may reach. Default: any. */
   readonly rule?: AddressRule;
   /** Replaces the client's proxy and its exceptions. */
   readonly proxy?: ProxySettings | undefined;
@@ -62,7 +65,9 @@ export interface OutboundRequest {
 
 type Route = RequestOptions & Pick<ConnectionOptions, 'secureContext'>;
 
-/** One per thread. Without options, it connects directly and trusts what Node trusts. */
+/**
+ * Each thread has one client. Without options, it connects directly and trusts what Node trusts.
+ */
 export class OutboundClient {
   private readonly hosts: Hosts;
   private readonly clock: Clock;
@@ -73,7 +78,9 @@ export class OutboundClient {
     this.clock = options.clock ?? systemClock;
   }
 
-  /** The caller must read or destroy the response. Rejects with `OutboundError`. */
+  /**
+   * Sends a request, or rejects with `OutboundError`. The caller must read or destroy the response.
+   */
   async send(request: OutboundRequest): Promise<IncomingMessage> {
     const proxy = request.proxy ?? (await this.proxyFor(request.url));
     let tunnel: Socket | undefined;
@@ -109,7 +116,10 @@ export class OutboundClient {
     return !proxy.exceptions.some((entry) => isExempt(url, entry));
   }
 
-  /** Undefined for Node's default. It is built on first use, which takes about 30 ms. */
+  /**
+   * The trusted certificates, or undefined for Node's default. The context is built on first use,
+   * which takes about 30 ms.
+   */
   private get secureContext(): SecureContext | undefined {
     const { ca } = this.options;
     this.trusted ??= ca && createSecureContext({ ca: trustedCertificates(ca) });
@@ -172,7 +182,7 @@ export class OutboundClient {
       : { servername, ca };
   }
 
-  /** Adds the proxy's name, and the setting that would help. */
+  /** Converts an error to one that names the proxy, and the setting that would help. */
   private explained(
     error: unknown,
     request: OutboundRequest,
@@ -207,7 +217,7 @@ export class OutboundClient {
       return 'allow the host at the proxy, or list it in HALO_OUTBOUND_NO_PROXY';
     }
     const isBlocked = !isProxied && BLOCKED.test(code) && !isLocalHost(hostOf(request.url));
-    return isBlocked ? this.options.unusedProxy : undefined;
+    return isBlocked ? this.options.ignoredProxyNote : undefined;
   }
 }
 

@@ -5,7 +5,7 @@ import { createBrotliDecompress, createUnzip } from 'node:zlib';
 import type { OutboundClient } from './client.js';
 import { ABORTED, codeOf, OutboundError } from './outbound-error.js';
 
-/** `Response` rejects a body with these. */
+/** The statuses with which `Response` rejects a body. */
 const BODILESS_STATUSES = [204, 205, 304];
 
 export interface FetchOptions {
@@ -16,7 +16,7 @@ export interface FetchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Follows no redirect. It and the response's body reject with `OutboundError`. */
+/** A `fetch` that follows no redirect. It and the response's body reject with `OutboundError`. */
 export type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
 
 export function fetchWith(client: OutboundClient): Fetch {
@@ -45,7 +45,10 @@ function headersOf({ headersDistinct }: IncomingMessage): [string, string][] {
   );
 }
 
-/** Object stores send a file in the encoding that it was stored in, whatever was requested. */
+/**
+ * Decompresses a body. Object stores send a file in the encoding that it was stored in, whatever
+ * was requested.
+ */
 function decoded(response: IncomingMessage): Readable {
   const encoding = response.headers['content-encoding']?.toLowerCase() ?? '';
   if (!/^(x-gzip|gzip|deflate|br)$/.test(encoding)) return response;
@@ -54,7 +57,10 @@ function decoded(response: IncomingMessage): Readable {
   return pipeline(response, decoder, () => undefined);
 }
 
-/** `Readable.toWeb` of Node 20 can throw an uncaught error when its reader cancels. */
+/**
+ * Converts a body to a web stream. `Readable.toWeb` of Node 20 can throw an uncaught error when its
+ * reader cancels.
+ */
 function streamOf(source: Readable, signal: AbortSignal): ReadableStream<Uint8Array> {
   const chunks = source[Symbol.asyncIterator]();
   return new ReadableStream({

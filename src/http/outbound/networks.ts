@@ -18,7 +18,7 @@ export function parseNetwork(text: unknown): Network | undefined {
   return [ipaddr.parse(address), Number(bits ?? bitsMax)];
 }
 
-/** IPv4 inside IPv6 counts as IPv4. */
+/** Whether an address is in one of the networks. IPv4 inside IPv6 counts as IPv4. */
 export function isWithin(text: string, networks: readonly Network[]): boolean {
   const address = ipaddr.process(text);
   return networks.some(

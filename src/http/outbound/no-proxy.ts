@@ -20,12 +20,15 @@ export function exceptionsIn(list: string): string[] {
     .filter(Boolean);
 }
 
-/** False for an entry that can never match, such as a URL or `10.*`. */
+/** Whether an entry can ever match. A URL or `10.*` cannot. */
 export function isValidException(entry: string): boolean {
   return entry === '*' || networkOf(entry) !== undefined || HOST_ENTRY.test(entry);
 }
 
-/** A domain covers itself and its subdomains. A network covers only URLs with an IP address. */
+/**
+ * Whether an entry exempts a URL from the proxy. A domain covers itself and its subdomains, and a
+ * network covers only URLs with an IP address.
+ */
 export function isExempt(url: URL, entry: string): boolean {
   if (entry === '*') return true;
   const host = hostOf(url);

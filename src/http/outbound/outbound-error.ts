@@ -14,8 +14,8 @@ const ABORTED_MESSAGE = 'timeout';
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)|CERT_(UNTRUSTED|SIGNATURE_FAILURE)/;
 
 /**
- * The message is a phrase for parentheses, and contains no credential, path or query. The code is
- * one of those above, a system or TLS code, or starts with `PROXY_`.
+ * A failed outbound request. The message is a phrase for parentheses, and contains no credential,
+ * path or query. The code is one of those above, a system or TLS code, or starts with `PROXY_`.
  */
 export class OutboundError extends Error {
   override readonly name = 'OutboundError';

@@ -5,13 +5,17 @@ import { openTunnel, type ProxySettings } from './tunnel.js';
 
 export type { ProxySettings };
 
-/** The library's own proxy agent merges repeated headers, and cannot change its password. */
+/**
+ * Returns an undici connector that tunnels through the proxy. undici's own proxy agent merges
+ * repeated headers, and cannot change its password.
+ */
 export function proxyConnector(proxy: ProxySettings): buildConnector.connector {
   const secure = buildConnector({});
   return (target, done) => {
     const isTls = target.protocol === 'https:';
     const { hostname } = target;
-    const host = /^[^[].*:|^:/.test(hostname) ? `[${hostname}]` : hostname;
+    const isBareIpv6 = hostname.includes(':') && !hostname.startsWith('[');
+    const host = isBareIpv6 ? `[${hostname}]` : hostname;
     openTunnel(proxy, `${host}:${target.port || (isTls ? 443 : 80)}`, { clock: systemClock }).then(
       (httpSocket) => (isTls ? secure({ ...target, httpSocket }, done) : done(null, httpSocket)),
       (error: Error) => done(error, null),

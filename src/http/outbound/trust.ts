@@ -2,8 +2,8 @@
 import tls from 'node:tls';
 
 /**
- * Node's `ca` option replaces the default roots, so they are listed again. From Node 22.15 on, they
- * include the system's store if Node was told to use it.
+ * Returns the default roots together with `added`, because Node's `ca` option would replace them.
+ * From Node 22.15 on, they include the system's store if Node was told to use it.
  */
 export function trustedCertificates(added: readonly string[]): string[] {
   const { getCACertificates } = tls as { getCACertificates?: (type: 'default') => string[] };

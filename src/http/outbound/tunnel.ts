@@ -8,7 +8,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import { hostOf, portOf } from './no-proxy.js';
 import { codeOf, OutboundError } from './outbound-error.js';
 
-/** Covers connecting to the proxy, and its own name lookup and connection. */
+/** The timeout of a tunnel. It covers connecting to the proxy, and the proxy's own connection. */
 export const TUNNEL_MAX_MS = 10_000;
 
 export interface ProxySettings {
@@ -20,13 +20,14 @@ export interface ProxySettings {
 export interface TunnelOptions {
   readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
-  /** For an `https` proxy's own certificate. */
+  /** The certificates to trust for an `https` proxy itself. */
   readonly secureContext?: SecureContext | undefined;
 }
 
 /**
- * `authority` is `host:port`, which the proxy resolves. Rejects with an `OutboundError` that names
- * the proxy, and whose code is `PROXY_` followed by a status, a system code or `TIMEOUT`.
+ * Opens a tunnel to `authority`, a `host:port` that the proxy resolves. Rejects with an
+ * `OutboundError` that names the proxy, and whose code is `PROXY_` followed by a status, a system
+ * code or `TIMEOUT`.
  */
 export function openTunnel(
   { url, key }: ProxySettings,
@@ -84,7 +85,7 @@ export function openTunnel(
   });
 }
 
-/** No password helps with a proxy that offers only NTLM or Kerberos. */
+/** Returns a note if the proxy offers only NTLM or Kerberos, with which no password helps. */
 function schemeNote({ headers }: IncomingMessage): string {
   const offered = headers['proxy-authenticate'];
   if (offered === undefined || /\bbasic\b/i.test(offered)) return '';

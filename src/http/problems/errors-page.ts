@@ -3,7 +3,7 @@ import type { Problem } from '#runtime/problem.js';
 import { escaped, htmlPage } from '../response/html-page.js';
 import type { Catalog } from './catalog.js';
 
-/** Each code is a heading and an anchor. */
+/** Renders the page, on which each code is a heading and an anchor. */
 export function errorsPage(catalog: Catalog): string {
   const problems = [...catalog.values()].sort((a, b) => (a.code < b.code ? -1 : 1));
   return htmlPage('Errors', problems.flatMap(entry));

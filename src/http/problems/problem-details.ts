@@ -136,7 +136,7 @@ const REASON_PHRASES: Readonly<Record<number, string>> = {
   503: 'Service Unavailable',
 };
 
-/** Such as `Not Found`. A status line may leave it empty (RFC 9112 §4). */
+/** Returns a phrase such as `Not Found`, or '', which a status line allows (RFC 9112 §4). */
 export function reasonPhrase(status: number): string {
   return REASON_PHRASES[status] ?? '';
 }

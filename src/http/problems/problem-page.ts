@@ -27,8 +27,8 @@ export function prefersPage(accept: string): boolean {
 }
 
 /**
- * A stricter test, for routes that programs call. Java's default `Accept` prefers HTML too, but
- * only browser navigations also name XHTML.
+ * Whether a request is a browser's navigation. Routes that programs call need this stricter test,
+ * because Java's default `Accept` prefers HTML too, but only navigations also name XHTML.
  */
 export function isNavigation(accept: string): boolean {
   return accept.includes('application/xhtml+xml') && prefersPage(accept);
@@ -41,7 +41,10 @@ function nextStep({ status, retryable }: ProblemDetails): string {
   );
 }
 
-/** Omits `errors` and similar extras. Pages served on an application's host have no `link`. */
+/**
+ * Renders an error as a page, without `errors` and similar extras. Pages that are served on an
+ * application's host have no `link`.
+ */
 export function problemPage(
   details: ProblemDetails,
   link?: PageLink,

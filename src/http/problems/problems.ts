@@ -28,8 +28,8 @@ export const INTERNAL_CODES = {
 type LowerLayerCode = Exclude<RuntimeCode | StoreCode | EvidenceCode, keyof typeof INTERNAL_CODES>;
 
 /**
- * Longer than a typical reconnect or actor restart, but too short for a device to notice. Clients
- * add their own jitter.
+ * The default `Retry-After`. It is longer than a typical reconnect or actor restart, but too short
+ * for a device to notice. Clients add their own jitter.
  */
 const RETRY_AFTER_SECONDS = 1;
 /**

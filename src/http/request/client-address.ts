@@ -12,7 +12,7 @@ const MAPPED_BITS = 96;
 /** More hops than any real proxy chain has. Earlier entries are ignored. */
 const HOPS_MAX = 32;
 
-/** Each is '' if the header is absent. */
+/** The forwarding headers of a request. Each is '' if it is absent. */
 export interface ForwardedHeaders {
   readonly forwarded: string;
   readonly xForwardedFor: string;
@@ -30,7 +30,9 @@ export class ClientAddresses {
     return this.trusted.length > 0;
   }
 
-  /** Returns IPv4-mapped addresses as IPv4, and 'unknown' if the socket has no address. */
+  /**
+   * Returns the client's address, with an IPv4-mapped one as IPv4, or 'unknown' if there is none.
+   */
   of(socketAddress: ArrayBuffer, headers: ForwardedHeaders): string {
     if (!this.trustsHeaders && socketAddress.byteLength === 4) {
       // This fast path for the common case costs a tenth of parsing.
@@ -110,8 +112,9 @@ function unmapped(address: Address): Address {
 }
 
 /**
- * A proxy writes one of the two headers and passes the other through from the client. If both are
- * present, either could be forged, so neither is trusted.
+ * Returns the hops that the proxies report. A proxy writes one of the two headers and passes the
+ * other through from the client. If both are present, either could be forged, so neither is
+ * trusted.
  */
 function hopsOf({ forwarded, xForwardedFor }: ForwardedHeaders): string[] {
   if (forwarded === '') return xForwardedFor.split(',').map((hop) => hop.trim());

@@ -3,7 +3,10 @@ import { gunzipSync } from 'node:zlib';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** Stops as soon as the result exceeds `bytesMax`, so a small body cannot cause much work. */
+/**
+ * Returns the plain body. It stops as soon as that exceeds `bytesMax`, so a small body cannot cause
+ * much work.
+ */
 export function decodedBody(bytes: Buffer, header: string | undefined, bytesMax: number): Buffer {
   const encoding = header?.trim().toLowerCase() || 'identity';
   if (encoding === 'identity') return bytes;

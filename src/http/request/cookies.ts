@@ -1,8 +1,8 @@
 /** Parses the `Cookie` header (RFC 6265 §5.4). */
 
 /**
- * If a name is repeated, the first cookie wins, which is the one with the longer path. HTTP/2
- * proxies may send one header per cookie.
+ * Returns the cookies by name. If a name is repeated, the first cookie wins, which is the one with
+ * the longer path. HTTP/2 proxies may send one header per cookie.
  */
 export function cookiesIn(headerValues: readonly string[]): ReadonlyMap<string, string> {
   const cookies = new Map<string, string>();

@@ -1,10 +1,14 @@
+/**
+ * Reads the `Idempotency-Key` header, and turns it into the form under which storage keeps a
+ * write's first response, so that a retry does not repeat the write.
+ */
 import { createHmac } from 'node:crypto';
 import { canonicalJson, type Json } from '#audit/format/canonical-json.js';
 import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
-/** Fits the key formats in common use. The key becomes part of a storage key. */
+/** The longest key. It fits the formats in common use, and becomes part of a storage key. */
 export const IDEMPOTENCY_KEY_LENGTH_MAX = 255;
 const VISIBLE_ASCII = /^[!-~]+$/;
 
@@ -27,7 +31,10 @@ export interface KeyedCall {
   readonly body: unknown;
 }
 
-/** The body is compared by HMAC, since a plain hash of guessable fields can be reversed. */
+/**
+ * Identifies a keyed write. Its body is compared by HMAC, since a plain hash of guessable fields
+ * can be reversed.
+ */
 export function idempotencyOf(call: KeyedCall, principal: string, hmacKey: Buffer): Idempotency {
   const body = call.body === undefined ? '' : canonicalJson(call.body as Json);
   return {

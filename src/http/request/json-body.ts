@@ -7,7 +7,7 @@ import { httpProblems } from '../problems/problems.js';
 
 const BYTE_ORDER_MARK = 0xfeff;
 
-/** Error details never quote the body. */
+/** Parses a body, or throws `body_invalid_json`. Error details never quote the body. */
 export function parseJsonBody(bytes: Buffer): unknown {
   if (bytes.length === 0) throw invalid('The body is empty.');
   if (!isUtf8(bytes)) throw invalid('The body is not UTF-8.');
@@ -16,6 +16,7 @@ export function parseJsonBody(bytes: Buffer): unknown {
   const text = written.charCodeAt(0) === BYTE_ORDER_MARK ? written.slice(1) : written;
   const value = parseJson(text);
   if (value === undefined) throw invalid('The body is not JSON.');
+  // The text has more members than the value if a key is repeated. Counting is cheaper than a scan.
   if (countMembers(value) !== countColons(text)) rejectAmbiguousKeys(text);
   return value;
 }

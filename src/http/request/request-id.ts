@@ -1,7 +1,7 @@
 /** Request IDs. A well-formed ID from the caller is kept, so that logs can be correlated. */
 import type { Random } from '#runtime/random.js';
 
-/** Longer than common IDs (a UUID has 36), and short enough for a header and a log line. */
+/** The limit exceeds common IDs (a UUID has 36), and still suits a header and a log line. */
 const REQUEST_ID_LENGTH_MAX = 128;
 const VALID = /^[0-9A-Za-z._:=+/@-]+$/;
 
@@ -10,7 +10,7 @@ export function isValidRequestId(header: string): boolean {
   return header.length > 0 && header.length <= REQUEST_ID_LENGTH_MAX && VALID.test(header);
 }
 
-/** One per HTTP thread. A random prefix and a counter make the IDs unique. */
+/** Generates one HTTP thread's IDs, which a random prefix and a counter make unique. */
 export class RequestIds {
   private readonly prefix: string;
   private count = 0;

@@ -10,13 +10,13 @@ export interface OriginHeaders {
   readonly host?: string | undefined;
 }
 
-/** Other values are treated as absent. `none` is a direct navigation, such as the address bar. */
+/** The known values of `Sec-Fetch-Site`. `none` is a direct navigation, as from the address bar. */
 const SITES = new Set(['same-origin', 'same-site', 'cross-site', 'none']);
 
 /**
- * `own` is this server's origin, such as `https://halo.example.com`; if undefined, `Host` is used.
- * `Sec-Fetch-Site` takes precedence. Older browsers, and any on plain http, send `Origin` with
- * every method but GET.
+ * Whether a request comes from a page of this server. `own` is its origin, such as
+ * `https://halo.example.com`; if undefined, `Host` is used. `Sec-Fetch-Site` takes precedence.
+ * Older browsers, and any on plain http, send `Origin` with every method but GET.
  */
 export function isSameOrigin(
   { secFetchSite, origin, host = '' }: OriginHeaders,

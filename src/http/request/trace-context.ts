@@ -5,8 +5,8 @@ const NO_TRACE = '0'.repeat(32);
 const NO_PARENT = '0'.repeat(16);
 
 /**
- * Returns 32 lowercase hex digits. By §3.2, version ff and all-zero IDs are invalid, and only
- * versions after 00 may have additional fields.
+ * Returns the trace ID, as 32 lowercase hex digits. By §3.2, version ff and all-zero IDs are
+ * invalid, and only versions after 00 may have additional fields.
  */
 export function traceIdOf(header: string): string | undefined {
   if (header === '') return undefined;

@@ -12,9 +12,9 @@ export function decodedSegment(segment: string): string {
 }
 
 /**
- * Throws `url_invalid` (400) for bad encoding or a repeated name. Some proxies insert the original
- * URL unencoded, so if the value of `addressField` contains a `?`, the rest of the query is part of
- * it.
+ * Decodes a query, or throws `url_invalid` (400) for bad encoding or a repeated name. Some proxies
+ * insert the original URL unencoded, so if the value of `addressField` contains a `?`, the rest of
+ * the query is part of it.
  */
 export function decodedQuery(query: string, addressField?: string): Map<string, string> {
   const written = addressField === undefined ? null : unencodedField(query, addressField);

@@ -4,12 +4,12 @@ import { hash } from 'node:crypto';
 /** 22 base64url characters hold over 128 bits, which rules out accidental collisions. */
 const TAG_LENGTH = 22;
 
-/** Equal bodies have equal tags on every replica. */
+/** Returns a body's tag. Equal bodies have equal tags on every replica. */
 export function entityTag(body: string | Buffer): string {
   return `"${hash('sha256', body, 'base64url').slice(0, TAG_LENGTH)}"`;
 }
 
-/** Uses weak comparison, as `If-None-Match` requires. A malformed tag does not match. */
+/** Whether `If-None-Match` includes the tag, by the weak comparison that it requires. */
 export function matchesEntityTag(ifNoneMatch: string, tag: string): boolean {
   if (ifNoneMatch.trim() === '*') return true;
   return ifNoneMatch

@@ -1,8 +1,9 @@
+/** The frame, style and security headers of the server's own plain pages, such as error pages. */
 import { hash } from 'node:crypto';
 
 /**
- * Inline, because these pages also appear on application hosts, which serve none of our files. The
- * nginx and Caddy configurations have a copy, and a test keeps it equal.
+ * The style is inline, because these pages also appear on application hosts, which serve none of
+ * our files. The nginx and Caddy configurations have a copy, and a test keeps it equal.
  */
 export const PAGE_STYLE = [
   ':root{color-scheme:light dark;--line:light-dark(#e2e5eb,#292e3c)}',
@@ -22,8 +23,8 @@ export const PAGE_STYLE = [
 const STYLE_SOURCE = `'sha256-${hash('sha256', PAGE_STYLE, 'base64')}'`;
 
 /**
- * Forbids external resources, scripts and framing. No referrer is sent, because the URL may hold an
- * authorization code.
+ * The headers forbid external resources, scripts and framing. No referrer is sent, because the URL
+ * may hold an authorization code.
  */
 export const PAGE_HEADERS = {
   'content-type': 'text/html; charset=utf-8',
@@ -45,7 +46,7 @@ const ESCAPED: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** `lines` must already be escaped. */
+/** Renders a page. `lines` must already be escaped. */
 export function htmlPage(title: string, lines: readonly string[]): string {
   const page = [
     '<!doctype html>',
@@ -60,7 +61,7 @@ export function htmlPage(title: string, lines: readonly string[]): string {
   return `${page.join('\n')}\n`;
 }
 
-/** Safe for both element content and quoted attributes. */
+/** Escapes text for both element content and quoted attributes. */
 export function escaped(text: string): string {
   return text.replace(/[&<>"']/g, (character) => ESCAPED[character] ?? '');
 }

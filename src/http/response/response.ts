@@ -1,6 +1,6 @@
 /** A response as data, which either front end can send. */
 
-/** An array is written as repeated headers, as `Set-Cookie` requires. */
+/** Headers by name. An array is written as repeated headers, as `Set-Cookie` requires. */
 export type ResponseHeaders = Readonly<Record<string, string | readonly string[]>>;
 
 /** The native library allows CR and LF in values, which would permit header injection. */
@@ -31,7 +31,7 @@ export class ResponseHead {
     this.fields = fields;
   }
 
-  /** Such a response is also sent without a `content-length` (RFC 9110 §8.6). */
+  /** Whether the status forbids a body, and with it a `content-length` (RFC 9110 §8.6). */
   get forbidsBody(): boolean {
     return this.status === 204 || this.status === 304;
   }
@@ -39,7 +39,7 @@ export class ResponseHead {
 
 export interface CompleteResponse {
   readonly head: ResponseHead;
-  /** '' for none. Undefined only in the response to a HEAD request, if the length is unknown. */
+  /** The body, or '' for none. It is undefined only if a HEAD response's length is unknown. */
   readonly body: string | Buffer | undefined;
 }
 

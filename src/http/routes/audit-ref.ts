@@ -1,4 +1,8 @@
-/** Collects the audit ref of an administrative write for the `x-halo-evidence` header. */
+/**
+ * Tells an administrator which audit event a write has recorded. The route's calls to actors are
+ * wrapped, so that every handler reports that event's ID (its ref) in `x-halo-evidence` without
+ * code of its own.
+ */
 import type { ActorContract, Ask, Client } from '#runtime/actors/contract.js';
 import { isAudited } from '#storage/writes/audited-response.js';
 import { acceptsSessions } from '../callers/caller-kinds.js';
@@ -6,7 +10,10 @@ import type { Route } from './route.js';
 
 export const AUDIT_REF_HEADER = 'x-halo-evidence';
 
-/** Excludes frequent calls, which return their ref in the body or record nothing. */
+/**
+ * Whether a route sends the header. Frequent calls do not: they return their ref in the body, or
+ * record nothing.
+ */
 export function reportsAuditRef({ method, callers, isFrequent }: Route): boolean {
   return method !== 'GET' && isFrequent !== true && acceptsSessions(callers);
 }

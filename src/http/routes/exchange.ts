@@ -47,7 +47,10 @@ const NO_ROUTE = '(unknown)';
 /** The status under which an upgrade is counted (RFC 9110 §15.2.2). */
 const SWITCHING_PROTOCOLS = 101;
 
-/** These must not be repeated, because a proxy might act on a different copy. */
+/**
+ * The headers that must not be repeated, because a proxy might act on a different copy. Each has a
+ * bit, so that `faultIn` needs no set.
+ */
 const SINGLE_HEADERS = new Map(
   ['authorization', 'content-type', 'host', 'idempotency-key', 'if-none-match'].map((name, at) => [
     name,
@@ -62,27 +65,29 @@ const NO_STORE: ResponseHeaders = { 'cache-control': 'no-store' };
 /** How often a streamed response checks whether the server is shutting down. */
 const DRAIN_POLL_MS = 250;
 
-/** The creator must eventually call `answer`, `stream`, `reject` or `markUpgraded`. */
+/**
+ * Whoever creates an exchange must eventually call `answer`, `stream`, `reject` or `markUpgraded`.
+ */
 export class Exchange {
   readonly method: string;
-  /** As received, still percent-encoded, without the query. */
+  /** The path as received, still percent-encoded, without the query. */
   readonly path: string;
   readonly query: string;
   readonly requestId: string;
   readonly headerFault: string | undefined;
-  /** 0 if the header is absent. */
+  /** The announced length of the body, or 0 if the header is absent. */
   readonly contentLength: number;
   readonly isChunked: boolean;
   /** The route's template, once it is known. */
   template = NO_ROUTE;
   isFrequent = false;
-  /** If undefined, responses are JSON and errors follow RFC 9457. */
+  /** The route's wire format. By default, responses are JSON and errors follow RFC 9457. */
   dialect: Dialect | undefined;
   problemLink: PageLink | undefined;
   ref: string | undefined;
   private about: string | undefined;
   private readonly startedMs: number;
-  /** Copied early: the front end cannot report it once the client has disconnected. */
+  /** The peer's address is copied, because the front end loses it when the client disconnects. */
   private readonly address: ArrayBuffer;
   private ended = false;
   private settled = false;
@@ -177,7 +182,7 @@ export class Exchange {
     }
   }
 
-  /** Whether everything was sent. */
+  /** Sends the pieces, and returns whether all were sent. */
   private async sendAll(
     status: number,
     sending: StreamedResponse,
@@ -262,7 +267,7 @@ export class Exchange {
     metrics.duration(this.template).observe(durationMs);
     const isRoutine = this.isFrequent && code === undefined && !this.host.logAllowed;
     if (this.shed || isRoutine) return;
-    // Assigned one by one: conditional spreads cost more than writing the line.
+    // The fields are assigned one by one, because conditional spreads cost more than the line.
     const fields: Record<string, unknown> = { route: this.template, method: this.method, status };
     if (code !== undefined) fields['code'] = code;
     if (this.about !== undefined) fields['about'] = this.about;
@@ -293,7 +298,7 @@ function faultIn(headers: readonly string[]): string | undefined {
   return undefined;
 }
 
-/** Excludes 304, which does not redirect. */
+/** Whether a status redirects. 304 does not. */
 function isRedirection(status: number): boolean {
   return status >= 300 && status < 400 && status !== 304;
 }

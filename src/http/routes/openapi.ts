@@ -39,7 +39,7 @@ export function openApiDocument({ routes, authentications }: Interface, version:
       description: 'A control plane for fleets of AI agents.',
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
     },
-    // Relative, so that it is right behind any proxy.
+    // The URL is relative, so that it is right behind any proxy.
     servers: [{ url: '/', description: 'The server that returned this document.' }],
     paths,
     components: {

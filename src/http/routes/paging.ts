@@ -15,9 +15,10 @@ export interface CursorFormat<Position> {
   readonly read: (text: string) => Position | undefined;
 }
 
+/** The cursor of a list that is sorted by a text key: the previous page's last key. */
 export const BY_KEY: CursorFormat<string> = {
-  // Fits a full-length name in base64url. NFC can expand one character into three, of four bytes
-  // each.
+  // The limit fits a full-length name in base64url. NFC can expand one character into three, of
+  // four bytes each.
   lengthMax: 4_096,
   write: (key) => Buffer.from(key).toString('base64url'),
   read: (text) => {
@@ -53,7 +54,10 @@ export interface Paging<Position> {
   parse(query: PageQuery): { readonly limit: number; readonly after: Position | undefined };
   /** The `next` cursor for the page's last position. Pass undefined on the final page. */
   nextOf(last: Position | undefined): string | undefined;
-  /** `found` must come from a query for `limit + 1` items, which reveals whether more exist. */
+  /**
+   * Cuts a page. `found` must come from a query for `limit + 1` items, which reveals whether more
+   * exist.
+   */
   pageOf<Item>(
     found: readonly Item[],
     limit: number,
@@ -62,8 +66,9 @@ export interface Paging<Position> {
 }
 
 /**
- * `what` is the plural name of the items. Unless overridden, the default page size is 100 and the
- * maximum 500, which stays well under a megabyte even with full-length names.
+ * Defines a list's pagination. `what` is the plural name of the items. Unless overridden, the
+ * default page size is 100 and the maximum 500, which stays well under a megabyte even with
+ * full-length names.
  */
 export function paging<Position>(
   what: string,

@@ -1,3 +1,4 @@
+/** `/healthz` and `/readyz`, which orchestrators and load balancers poll. */
 import { enums } from 'superstruct';
 import type { Condition } from '#runtime/failure.js';
 import { HttpProblem } from '../problems/problem-details.js';

@@ -35,7 +35,7 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   readonly query: unknown;
   body: unknown;
   caller = ANONYMOUS;
-  /** A poll, which does not count as use of the session. */
+  /** Whether the request is a poll, which does not count as use of the session. */
   readonly isBackground: boolean;
   /** The audit ref of the first write that the handler made. */
   auditRef: string | undefined;
@@ -147,7 +147,10 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   }
 }
 
-/** Trims the blanks around a pasted ID. Control characters stay, so that validation fails. */
+/**
+ * Decodes a path's parameters, and trims the blanks around a pasted ID. Control characters stay, so
+ * that validation fails.
+ */
 function decodedParameters(encoded: Readonly<Record<string, string>>): Record<string, string> {
   const decoded: Record<string, string> = {};
   for (const name in encoded) {
@@ -157,7 +160,7 @@ function decodedParameters(encoded: Readonly<Record<string, string>>): Record<st
   return decoded;
 }
 
-/** One spelling per resource, however the client encoded the parameters. */
+/** Returns one spelling of the path per resource, however the client encoded the parameters. */
 function canonicalPath(template: string, path: unknown): string {
   const values = (path ?? {}) as Readonly<Record<string, string>>;
   return template

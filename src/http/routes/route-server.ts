@@ -45,11 +45,15 @@ export interface RouteServerOptions {
   readonly routes: readonly Route[];
   readonly host: ExchangeHost;
   readonly context: RouteContext;
-  /** For `Route.readsAhead`. Absent if a catch-up read takes no round trip. */
+  /**
+   * Resolves actors for `Route.readsAhead`. It is absent if a catch-up read takes no round trip.
+   */
   readonly refOf?: ((actor: string) => ActorRef) | undefined;
   readonly hmacKey: Buffer;
   readonly bearers: BearerAuthenticators;
-  /** Absent in a program that has no sessions: cookies are ignored. */
+  /**
+   * Authenticates session cookies. A program that has no sessions omits it, and ignores cookies.
+   */
   readonly sessions?: UserCallers;
   readonly failures: FailureCounter;
 }
@@ -61,13 +65,13 @@ const NO_BODY = Buffer.alloc(0);
 /** A request whose head has passed every check. */
 interface AcceptedCall {
   readonly call: RouteCall;
-  /** Undefined for a public route or a session. */
+  /** The bearer token's caller or lookup, unless the route is public or a session is used. */
   readonly bearer: Authentication | undefined;
   /** The digest of the session secret, which is not verified yet. */
   readonly session: string | undefined;
 }
 
-/** One per HTTP thread. */
+/** Runs the pipeline for one HTTP thread. */
 export class RouteServer {
   private readonly router: Router;
   private readonly shed: RequestCounter;
@@ -99,7 +103,10 @@ export class RouteServer {
     shedding.reject(request);
   }
 
-  /** `isTaken` is the load shedding decision, if it has already been made. */
+  /**
+   * Starts a request's way through the pipeline. `isTaken` is the load shedding decision, if it has
+   * already been made.
+   */
   private start(request: HttpRequest, isTaken: boolean | undefined): void {
     const { host } = this.options;
     const exchange = new Exchange(host, request);
@@ -158,7 +165,10 @@ export class RouteServer {
     });
   }
 
-  /** `bytes` are valid only until the first `await`. Never rejects. */
+  /**
+   * Authenticates the caller, runs the handler and responds. `bytes` are valid only until the first
+   * `await`. Never rejects.
+   */
   private async handle({ call, bearer, session }: AcceptedCall, bytes: Buffer): Promise<void> {
     const { exchange, route } = call;
     const { host, bearers, sessions } = this.options;
@@ -236,7 +246,10 @@ export class RouteServer {
   }
 }
 
-/** The reads run together, so that the result is as fresh as it can be. */
+/**
+ * Renews a result that is too old to send, by looking up its caller and its state again. The reads
+ * run together, so that the result is as fresh as it can be.
+ */
 async function recheck(
   late: LateAnswer<unknown>,
   lookUp: () => Promise<Authenticated>,
@@ -252,8 +265,8 @@ async function recheck(
 }
 
 /**
- * A small, frequent call of a known gateway costs about as much to reject as to serve, so only the
- * actor's queue limits it.
+ * Whether only the actor's queue limits a call. A small, frequent call of a known gateway costs
+ * about as much to reject as to serve.
  */
 function isBoundedByMailbox({ call: { route, exchange }, bearer }: AcceptedCall): boolean {
   const isKnownGateway = typeof bearer === 'object' && bearer.kind === 'gateway';
@@ -262,8 +275,8 @@ function isBoundedByMailbox({ call: { route, exchange }, bearer }: AcceptedCall)
 }
 
 /**
- * Exempt from load shedding: administrative writes, because a kill or a revocation may end the
- * overload, and public routes, such as health checks.
+ * Whether a call is exempt from load shedding. Administrative writes are, because a kill or a
+ * revocation may end the overload, and so are public routes, such as health checks.
  */
 function mayEndOverload({ call: { route }, bearer, session }: AcceptedCall): boolean {
   const kind = typeof bearer === 'object' ? bearer.kind : undefined;

@@ -80,12 +80,15 @@ export interface RouteInput<Path, Query, Body> {
   matches(entityTag: string): boolean;
 }
 
-/** A handler's result, with one of `info`, `body` or `stream`. By default, it has no info. */
+/** A handler's result, with one of `info`, `body` or `stream`. */
 export interface Answer<Info = never, Status extends number = number> {
   readonly status: Status;
-  /** An actor's data. Only the fields in the response schema are sent, with times as text. */
+  /**
+   * An actor's data, which the response schema converts: only its fields are sent, with times as
+   * text.
+   */
   readonly info?: Info;
-  /** Serialized as JSON. A Buffer is sent as is. */
+  /** A body to send without that conversion, as JSON, or as it is if it is a Buffer. */
   readonly body?: unknown;
   /** For routes with `caching`: the tag, including quotes. Default: a hash of the body. */
   readonly entityTag?: string;
@@ -94,11 +97,11 @@ export interface Answer<Info = never, Status extends number = number> {
   readonly stream?: AnswerStream;
   /** The audit ref, for the access log and, except on frequent routes, `x-halo-evidence`. */
   readonly ref?: string;
-  /** For a result that is costly to repeat. Without it, a late response fails with `stale`. */
+  /** How to renew a result that is late and costly to repeat. By default, it fails with `stale`. */
   readonly whenLate?: LateAnswer<Info, Status>;
 }
 
-/** A result whose info matches the response schema `Body`. */
+/** A result whose `info` matches the response schema `Body`. */
 export type InfoAnswer<Body extends Described, Status extends number = 200> = Answer<
   ResponseInfo<Body>,
   Status
@@ -139,7 +142,7 @@ export interface ResponseShape {
   readonly description: string;
   /** Default: JSON. */
   readonly mediaType?: string;
-  /** Absent if there is no body, as in a redirect. */
+  /** The body's schema, unless there is no body, as in a redirect. */
   readonly body?: Struct<unknown, unknown>;
   /** Route-specific headers and their descriptions. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -176,7 +179,7 @@ export interface Route {
   readonly returnsRef?: boolean;
   /** The response grants nothing, so it is sent however long ago the token was verified. */
   readonly isReceipt?: true;
-  /** For routes called once per agent action. Successes are logged only with `logAllowed`. */
+  /** The route is called once per agent action, so successes are logged only with `logAllowed`. */
   readonly isFrequent?: boolean;
   readonly pathParameters?: Struct<unknown, unknown>;
   readonly query?: Struct<unknown, unknown>;
@@ -199,10 +202,13 @@ export interface Route {
   readonly ignoresUnknown?: boolean;
   /** The query field that holds a URL, which may be unencoded; see `decodedQuery`. */
   readonly addressField?: string;
-  /** For routes that browsers visit: errors are rendered as a page with this link. */
+  /** A link for error pages. A route that browsers visit sets it, and its errors become pages. */
   readonly problemLink?: PageLink;
   readonly answers: readonly ResponseShape[];
-  /** In addition to those implied by the callers, parameters and body; see `problemsOf`. */
+  /**
+   * The route's errors, in addition to those that its callers, parameters and body imply: see
+   * `problemsOf`.
+   */
   readonly problems: readonly Problem[];
   /**
    * Adds an ETag and 304 responses; the tag ignores a top-level `asOf`. With `private-entity-tag`,
@@ -238,12 +244,15 @@ export interface AuthenticationRoute {
   readonly problems: readonly Problem[];
 }
 
-/** Far larger than a typical body (a few 256-character fields), but still cheap to buffer. */
+/**
+ * The default limit of a body. It is far larger than a typical one (a few 256-character fields),
+ * but still cheap to buffer.
+ */
 export const BODY_BYTES_MAX = 64 * 1024;
 
 type TypedShape = Omit<ResponseShape, 'body'> & { readonly body?: Described };
 
-/** The results that a handler may return: one with an info needs a status that has a schema. */
+/** The results that a handler may return. One with `info` needs a status that has a schema. */
 type AnswerOf<Shape extends TypedShape> =
   | Answer
   | (Shape extends { readonly body: infer Body extends Described }
@@ -300,12 +309,12 @@ export function administrator(caller: RouteCaller): Party {
   throw new Error('the route accepts callers other than administrators');
 }
 
-/** Set for a caller who holds some role through an access request. */
+/** The roles that the caller holds through an access request, if any, as a field for a write. */
 export function temporaryRoles(caller: RouteCaller): { readonly temporary?: TemporaryRoles } {
   return caller.kind === 'person' && caller.temporary ? { temporary: caller.temporary } : {};
 }
 
-/** Set for a caller whose admin token is named after a user. */
+/** The user after whom the caller's admin token is named, if any, as a field for a write. */
 export function tokenHolder(caller: RouteCaller): { readonly holder?: string } {
   return caller.kind === 'admin' && caller.holder !== undefined ? { holder: caller.holder } : {};
 }
@@ -316,7 +325,10 @@ export function requirePermanentAdmin(caller: RouteCaller): void {
   throw problemError(httpProblems.permanent_role_needed);
 }
 
-/** For routes that list `session` and `admin`: the only user whose data the caller may access. */
+/**
+ * The only user whose data the caller may access, or undefined for an administrator. It is for
+ * routes that list both `session` and `admin`.
+ */
 export function onlyUser(caller: RouteCaller): string | undefined {
   return caller.kind === 'person' && !mayActAs(caller.roles, 'admin') ? caller.user : undefined;
 }

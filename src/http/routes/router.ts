@@ -1,3 +1,7 @@
+/**
+ * Finds the route for a method and a path, such as `/api/v1/devices/{id}`. It also knows a path's
+ * other methods, for the `Allow` header of a 405.
+ */
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Dialect } from './dialect.js';
 import type { Route } from './route.js';
@@ -14,9 +18,9 @@ interface Template {
 }
 
 export interface Matched {
-  /** Undefined if the path does not support the method. */
+  /** The route, or undefined if the path does not support the method. */
   readonly route: Route | undefined;
-  /** Still percent-encoded. */
+  /** The path's parameters, still percent-encoded. */
   readonly parameters: Readonly<Record<string, string>>;
   readonly template: Template;
   /** The validated parameters, once known. A cached match keeps them. */
@@ -25,7 +29,7 @@ export interface Matched {
 
 /** A template that ends in this matches every deeper path that no other template matches. */
 const WILDCARD = '{rest}';
-/** Far more than the number of budgets, whose frequent routes have one path each. */
+/** The most cached paths, far more than the budgets, whose frequent routes have one path each. */
 const CACHED_MAX = 1_024;
 
 export class Router {
@@ -33,7 +37,7 @@ export class Router {
   private readonly literal = new Map<string, Template>();
   /** The others by number of segments, fewest parameters first: a literal segment wins. */
   private readonly parameterized: Template[][] = [];
-  /** By the text before the wildcard. */
+  /** Templates that end in the wildcard, by the text before it. */
   private readonly wildcards = new Map<string, Template>();
   /** Matches of frequent POST routes, by path. */
   private readonly cache = new BoundedCache<string, Matched>(CACHED_MAX);
@@ -69,7 +73,7 @@ export class Router {
     }
   }
 
-  /** `method` is in upper case; HEAD matches the GET route. */
+  /** Finds a route. `method` is in upper case, and HEAD matches the GET route. */
   match(method: string, path: string): Matched | undefined {
     const cached = method === 'POST' ? this.cache.get(path) : undefined;
     if (cached !== undefined) return cached;
@@ -104,12 +108,13 @@ export function parameterOf(segment: string): string | undefined {
   return segment.startsWith('{') && segment.endsWith('}') ? segment.slice(1, -1) : undefined;
 }
 
-/** Compares from the end, where templates differ. */
+/** Whether a path fits a template. It compares from the end, where templates differ. */
 function fits({ segments }: Template, sent: readonly string[]): boolean {
   for (let at = sent.length - 1; at >= 0; at -= 1) {
     const segment = segments[at];
-    if (segment?.parameter === undefined ? segment?.text !== sent[at] : sent[at] === '')
-      return false;
+    const isLiteral = segment?.parameter === undefined;
+    const isMatch = isLiteral ? segment?.text === sent[at] : sent[at] !== '';
+    if (!isMatch) return false;
   }
   return true;
 }

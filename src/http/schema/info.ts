@@ -6,7 +6,7 @@
 import { instantMs, timeText } from '#runtime/time/instant.js';
 import type { TimeLeaf } from './schema.js';
 
-/** `TYPE` is the type that the struct validates. */
+/** The part of a struct that these types read. `TYPE` is the type that it validates. */
 export interface Described {
   readonly TYPE: unknown;
   readonly type: string;
@@ -16,7 +16,10 @@ export interface Described {
 type Shape = Readonly<Record<string, Described>>;
 type Absent<T> = Extract<T, null | undefined>;
 
-/** The form between threads. Contracts import only this type, not the validators. */
+/**
+ * A struct's value in the form that crosses threads. Contracts import only this type, not the
+ * validators.
+ */
 export type Info<S extends Described> = S['schema'] extends TimeLeaf
   ? number | Absent<S['TYPE']>
   : S['schema'] extends Described

@@ -7,13 +7,13 @@
 import { is, type Struct } from 'superstruct';
 import { isRecord } from '#runtime/json.js';
 
-/** False means that Superstruct must validate the value, not that it is invalid. */
+/** Whether a value is known to be valid. False means only that Superstruct must validate it. */
 export type QuickCheck = (value: unknown) => boolean;
 
 type AnyStruct = Struct<unknown, unknown>;
 type Shape = Readonly<Record<string, AnyStruct>>;
 
-/** Keyed by a struct's `schema`, which `optional` preserves. */
+/** Checks are keyed by a struct's `schema`, which `optional` preserves. */
 const leaves = new WeakMap<object, QuickCheck>();
 const shapes = new WeakSet<object>();
 const checks = new WeakMap<AnyStruct, QuickCheck>();
@@ -31,7 +31,9 @@ export function quickStruct(struct: AnyStruct, check: QuickCheck): void {
   checks.set(struct, check);
 }
 
-/** For an unregistered struct, the check passes only an absent optional value. */
+/**
+ * Returns a struct's check. For an unregistered struct, it passes only an absent optional value.
+ */
 export function quickCheck(struct: AnyStruct): QuickCheck {
   let check = checks.get(struct);
   if (check === undefined) {

@@ -16,7 +16,7 @@ export type JsonSchema = { readonly [keyword: string]: unknown };
 
 export interface Leaf {
   readonly json: JsonSchema;
-  /** Completes "must be …". */
+  /** The words that complete "must be …" in an error. */
   readonly expected: string;
 }
 
@@ -105,8 +105,8 @@ export function listOf<T, Schema>(
 }
 
 /**
- * Documented as the given struct, but accepts anything. For list items that are validated
- * individually, so that one invalid item does not reject the rest.
+ * A value that is documented as the given struct, but accepts anything. It suits list items that
+ * are validated individually, so that one invalid item does not reject the rest.
  */
 export function asGiven<Schema>({
   type,
@@ -120,9 +120,9 @@ export function asGiven<Schema>({
   return struct;
 }
 
-/** In Unicode code points. */
+/** The longest name, in Unicode code points. */
 export const NAME_LENGTH_MAX = 256;
-/** Includes Unicode line separators, because exports have one record per line. */
+/** Control characters include Unicode line separators, because exports have one record per line. */
 const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}]/u;
 
 function isName(value: unknown): boolean {
@@ -161,7 +161,7 @@ export function userName(): Struct<string, Leaf> {
   );
 }
 
-/** For bodies only: a query's text is not converted to a boolean. */
+/** A boolean, for bodies only: a query's text is not converted to one. */
 export function yesOrNo(description: string): Struct<boolean, Leaf> {
   const json = { type: 'boolean', description };
   return leaf('boolean', json, 'true or false', (value) => typeof value === 'boolean');
@@ -171,7 +171,7 @@ export function jsonObject(description: string): Struct<Record<string, unknown>,
   return leaf('JSON object', { type: 'object', description }, 'an object', isRecord);
 }
 
-/** In a query, the integer is written in decimal digits. */
+/** An integer in a range, with an optional default. In a query, it is written in decimal digits. */
 export function integerBetween(
   minimum: number,
   maximum: number,
@@ -223,7 +223,7 @@ export function integerFromText(text: string): number | string {
   return /^-?\d{1,15}$/.test(text) ? Number(text) : text;
 }
 
-/** `expected` describes the pattern in words. */
+/** Text that matches a pattern, which `expected` describes in words. */
 export function textLike(
   pattern: RegExp,
   expected: string,

@@ -34,7 +34,10 @@ export function firstFault(value: unknown, struct: Struct<unknown, unknown>): st
   return `${pointer || 'It'} ${detail}.`;
 }
 
-/** For rules that a struct cannot express, such as dependencies between fields. */
+/**
+ * Builds a validation error for a rule that a struct cannot express, such as a dependency between
+ * fields.
+ */
 export function fieldProblem(
   place: FieldError['in'],
   pointer: string,

@@ -223,7 +223,7 @@ t.test('a request’s own proxy wins, and uses local DNS only if that responds',
 
 t.test('a failed direct connection mentions an ignored proxy variable', async (t) => {
   const { get } = await setUp(t);
-  const options = { proxy: undefined, unusedProxy: 'a note', hosts: { find: async () => [] } };
+  const options = { proxy: undefined, ignoredProxyNote: 'a note', hosts: { find: async () => [] } };
   await rejectsWith(t, get(SITE, { rule: ANY }, options), { message: 'ENOTFOUND; a note' });
 });
 

@@ -26,7 +26,7 @@ export function hasLibrary(directory: string): boolean {
   }
 }
 
-/** Throws the loader's own error if no binary fits this system. */
+/** Loads the library, or throws the loader's own error if no binary fits this system. */
 export function loadLibrary(directory: string | undefined): NativeLibrary {
   raiseHeadLimit();
   const library = require(directory === undefined ? bundledBinary() : join(directory, ENTRY_FILE));
@@ -35,7 +35,7 @@ export function loadLibrary(directory: string | undefined): NativeLibrary {
   return library;
 }
 
-/** There is one binary per platform, architecture and Node ABI version. */
+/** Returns the bundled binary for this platform, architecture and Node ABI version. */
 function bundledBinary(): string {
   const { platform, arch, versions } = process;
   return fileURLToPath(programFile(`native/uws_${platform}_${arch}_${versions.modules}.node`));

@@ -1,4 +1,7 @@
-/** A request of uWebSockets.js. Using its response after the end throws, or ends the process. */
+/**
+ * Implements `HttpRequest` on uWebSockets.js. Most of the code works around the library: using its
+ * response after the end throws or ends the process, and it accepts some malformed framing.
+ */
 
 import type { HttpResponse, HttpRequest as LibraryRequest } from 'uWebSockets.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -48,9 +51,9 @@ function readHeaders(req: LibraryRequest): string[] {
   return reading.headers;
 }
 
-/** Create it in the library's handler, and call `serve` there. */
+/** A request must be created in the library's handler, and `serve` must be called there. */
 export class NativeRequest extends BaseRequest {
-  /** The library has invalidated `res`. */
+  /** Whether the library has invalidated `res`. */
   protected isOver = false;
   /** The library corks the response while its handler runs. */
   private isCorked = true;
@@ -124,7 +127,10 @@ export class NativeRequest extends BaseRequest {
     });
   }
 
-  /** Deferred, because the library keeps using a socket that one of its callbacks has closed. */
+  /**
+   * Closes the connection in a later iteration, because the library keeps using a socket that one
+   * of its callbacks has closed.
+   */
   protected closeConnection(): void {
     systemClock.afterTurn(() => {
       if (!this.isOver) this.res.close();
@@ -139,8 +145,9 @@ export class NativeRequest extends BaseRequest {
   }
 
   /**
-   * A proxy may disagree about where the next request starts (RFC 9112 §6.3), which allows request
-   * smuggling. While the response is pending, a pipelined request closes the connection.
+   * Rejects a request whose length is ambiguous. A proxy may disagree about where the next request
+   * starts (RFC 9112 §6.3), which allows request smuggling. While the response is pending, a
+   * pipelined request closes the connection.
    */
   private rejectFraming(): void {
     systemClock.afterTurn(() => {
@@ -158,8 +165,8 @@ export class NativeRequest extends BaseRequest {
   }
 
   /**
-   * The library closes the connection only after a response that `end` writes at once. After the
-   * others, the client closes it.
+   * Writes a response inside a cork. The library closes the connection only after a response that
+   * `end` writes at once. After the others, the client closes it.
    */
   private writeCorked(response: CompleteResponse, requestId: string): void {
     const { res } = this;

@@ -14,7 +14,7 @@ import {
 export const CLOSE_LINE = '\r\nconnection: close';
 
 /**
- * The library is given no string beyond ASCII. With Node 24, it sends a string in Latin-1 if V8
+ * Converts text beyond ASCII to bytes. With Node 24, the library sends a string in Latin-1 if V8
  * stores it that way (uNetworking/uWebSockets.js#1280). Heads are always ASCII.
  */
 export function asciiOrBytes(text: string | Buffer): string | Buffer {
@@ -22,7 +22,7 @@ export function asciiOrBytes(text: string | Buffer): string | Buffer {
   return Buffer.from(text);
 }
 
-/** From the status code to the end of the last header's value. */
+/** Returns a head's text, from the status code to the end of the last header's value. */
 export function headText(head: ResponseHead, requestId: string): string {
   head.encoded ??= encoded(head);
   return head.encoded + requestId;

@@ -1,4 +1,4 @@
-/** The native front end, on uWebSockets.js. */
+/** The native front end: an `HttpServer` on uWebSockets.js. */
 
 import type { TemplatedApp, us_listen_socket } from 'uWebSockets.js';
 import { systemClock } from '#runtime/time/clock.js';

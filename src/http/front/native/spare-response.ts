@@ -47,7 +47,7 @@ export class SpareResponse {
     }
   }
 
-  /** Idempotent. Must be called before the thread exits. */
+  /** Releases the spare response and its port. It must be called before the thread exits. */
   close(): void {
     this.isClosed = true;
     this.opening?.end();

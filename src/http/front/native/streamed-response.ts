@@ -4,21 +4,23 @@ import type { HttpResponse } from 'uWebSockets.js';
 import { NO_BYTES, type StreamWriter } from '../base-request.js';
 
 /**
- * Twice the library's cork buffer. A write that fits that buffer always reports success, so only a
- * larger one reveals backpressure from the kernel.
+ * The size of a write: twice the library's cork buffer. A write that fits that buffer always
+ * reports success, so only a larger one reveals backpressure from the kernel.
  */
 const PIECE_BYTES = 32 * 1024;
 
 interface StreamedRequest {
   isOpen(): boolean;
-  /** Must be called within a cork. */
+  /** Writes the head. It must be called within a cork. */
   writeHead(): void;
   ended(): void;
 }
 
-/** The library closes a connection whose write stays blocked for about 12 s. */
+/**
+ * The writer needs no timeout: the library closes a connection that stays blocked for about 12 s.
+ */
 export class NativeStreamWriter implements StreamWriter {
-  /** Not yet given to the library. Less than a piece, unless a write is blocked. */
+  /** The bytes that the library has not been given yet: less than a piece, unless it is blocked. */
   private rest: Buffer = NO_BYTES;
   private hasHead = false;
   private onWritable: (() => void) | undefined;

@@ -12,7 +12,7 @@
 import type { WebSocket } from 'uWebSockets.js';
 import type { SpareResponse } from './spare-response.js';
 
-/** Nothing is ever published to it. */
+/** The topic whose subscription triggers the callback. Nothing is ever published to it. */
 const TOPIC = 'upgrade';
 
 export class UpgradeBatch {

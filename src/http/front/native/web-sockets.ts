@@ -1,4 +1,7 @@
-/** One WebSocket route on uWebSockets.js. */
+/**
+ * Implements a `WebSocketRoute` on uWebSockets.js. It tracks the open connections because an
+ * upgrade needs one of them: see `upgrade-batch.ts`.
+ */
 
 import type {
   HttpResponse,
@@ -76,7 +79,9 @@ export class NativeWebSockets<Data> {
 
 class NativeUpgradeRequest<Data> extends NativeRequest implements UpgradeRequest<Data> {
   readonly canUpgrade = isValidHandshake(this);
-  /** Copied, because the route may get this request after the library's handler has returned. */
+  /**
+   * The target is copied, because the route may get it after the library's handler has returned.
+   */
   private readonly target: { readonly path: string; readonly query: string };
 
   constructor(
@@ -142,7 +147,7 @@ class NativeConnection implements WebSocketConnection {
     this.socket.close();
   }
 
-  /** In one write, because writes dominate the cost of a heartbeat. */
+  /** Sends a message and a ping in one write, because writes dominate the cost of a heartbeat. */
   private sendWithPing(text: Buffer): boolean {
     let isSent = false;
     this.socket.cork(() => {

@@ -91,8 +91,8 @@ export class Connection {
   }
 
   /**
-   * Node has handed over the socket after an offer to upgrade. Calls `onDeclined` if that request
-   * gets an ordinary response and the connection stays open.
+   * Keeps the input of a socket that Node has handed over after an offer to upgrade. Calls
+   * `onDeclined` if that request gets an ordinary response and the connection stays open.
    */
   hold(rest: Buffer, onDeclined: () => void): void {
     this.releaseInput = holdInput(this.socket, rest);
@@ -117,7 +117,7 @@ export class Connection {
     this.last = undefined;
   }
 
-  /** Does nothing if that response closes the connection. */
+  /** Calls `next` once the last response is sent, unless that response closes the connection. */
   private afterLastResponse(next: () => void): void {
     const { last, socket } = this;
     const proceed = (): void => {

@@ -1,4 +1,4 @@
-/** A request of `node:http`. */
+/** Implements `HttpRequest` on `node:http`, for systems on which uWebSockets.js does not load. */
 
 import type { ServerResponse } from 'node:http';
 import { reasonPhrase } from '../../problems/problem-details.js';
@@ -112,7 +112,10 @@ export class PortableRequest extends BaseRequest {
     this.writePieces(bytes, () => this.end(undefined));
   }
 
-  /** Uses write callbacks, because Node emits no `drain` after an offer to upgrade. */
+  /**
+   * Writes bytes piece by piece. It uses write callbacks, because Node emits no `drain` after an
+   * offer to upgrade.
+   */
   private writePieces(bytes: Buffer, onWritten: () => void): void {
     if (bytes.length === 0) {
       onWritten();
@@ -132,7 +135,10 @@ export class PortableRequest extends BaseRequest {
     else this.awaitFinish();
   }
 
-  /** Runs first, before Node gives the connection to the next request or closes it. */
+  /**
+   * Reports the outcome when the response finishes, before Node gives the connection to the next
+   * request or closes it.
+   */
   private awaitFinish(): void {
     this.response.prependOnceListener('finish', () => {
       if (this.connection.socket.destroyed) this.aborted();

@@ -1,4 +1,7 @@
-/** The portable front end, on `node:http` and `ws`. */
+/**
+ * The portable front end: an `HttpServer` on `node:http` and `ws`, for systems on which
+ * uWebSockets.js does not load. It matches the native one's timeouts and its order of responses.
+ */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
@@ -13,7 +16,7 @@ import { PortableRequest } from './request.js';
 import { OfferingMessage } from './upgrade-offer.js';
 import { PortableWebSockets } from './web-sockets.js';
 
-/** Like the native library's, for which the bundled proxy configurations are tuned. */
+/** The timeouts are like the native library's, for which the bundled proxies are tuned. */
 const TIMEOUTS: ConnectionTimeouts = {
   receivingMs: 11_000,
   bodyBytesMin: 160 * 1024,
@@ -25,14 +28,14 @@ type AnyWebSockets = Pick<PortableWebSockets<unknown>, 'serve' | 'close'>;
 export class PortableServer implements HttpServer {
   private readonly server: Server;
   private readonly watch: ConnectionWatch;
-  /** Without those that were upgraded. */
+  /** The open connections, without those that were upgraded. */
   private readonly connections = new Map<Duplex, Connection>();
   private readonly paths = new Map<string, RequestHandler>();
-  /** Longest first. */
+  /** The handlers of path prefixes, longest prefix first. */
   private readonly prefixes: (readonly [prefix: string, RequestHandler])[] = [];
   private readonly webSockets = new Map<string, AnyWebSockets>();
 
-  /** `sharesPort`: whether other threads listen on the same port. */
+  /** `sharesPort` is true if other threads listen on the same port. */
   constructor(
     private readonly host: HttpServerHost,
     private readonly sharesPort: boolean,

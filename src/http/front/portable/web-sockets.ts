@@ -1,4 +1,7 @@
-/** One WebSocket route on `ws`. */
+/**
+ * Implements a `WebSocketRoute` on `ws`, and adds the pings and the idle timeout that
+ * uWebSockets.js has built in.
+ */
 
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -47,7 +50,7 @@ export class PortableWebSockets<Data> {
     );
   }
 
-  /** False if the handshake failed, which `ws` answers itself. */
+  /** Upgrades a connection. Returns false if the handshake failed, which `ws` answers itself. */
   upgrade(socket: Socket, response: ServerResponse, data: Data): boolean {
     let isOpen = false;
     response.detachSocket(socket);
