@@ -49,7 +49,7 @@ import { Statements } from './writing/statements.js';
 const TICK_MS = 2_000;
 /** How often to check for events that this process enqueued. Under load, `DrainPace` skips some. */
 const WAKE_MS = 50;
-/** Bounds the final drain at shutdown. Another replica or the next start chains the rest. */
+/** The limit on the final drain at shutdown. Another replica or the next start chains the rest. */
 const LAST_DRAIN_MAX_MS = 2_000;
 /** Write batches are small, because statements are rare. */
 const BOUNDS = {
@@ -121,7 +121,7 @@ class AuditChainer implements PlainParts<typeof auditChainer, SameRequests> {
     this.verified.start();
   }
 
-  /** No state is cached: this only ends the sharing of results between identical reads. */
+  /** Starts a read batch. No state is cached, so this only ends the sharing of identical reads. */
   refresh(): void {
     this.sameReads = new SameRequests();
   }
@@ -151,7 +151,7 @@ class AuditChainer implements PlainParts<typeof auditChainer, SameRequests> {
     noteTokens: (change) => this.auditor.tokensChanged(change).then(() => null),
   };
 
-  /** Unlike in `oneByOne`, an unexpected error restarts the actor. */
+  /** Runs the writes in order. Unlike in `oneByOne`, an unexpected error restarts the actor. */
   async runBatch(
     batch: readonly WriteOf<typeof auditChainer>[],
     run: RunWrite<typeof auditChainer, SameRequests>,
@@ -225,7 +225,10 @@ class AuditChainer implements PlainParts<typeof auditChainer, SameRequests> {
     this.known.stopped = '';
   }
 
-  /** Runs even after a failed tick, because a growing backlog reveals that chaining has stopped. */
+  /**
+   * Counts the pending events. This runs even after a failed tick, because a growing backlog
+   * reveals that chaining has stopped.
+   */
   private async refreshBacklog(): Promise<void> {
     try {
       this.known.lagRecords = await this.chain.pending();

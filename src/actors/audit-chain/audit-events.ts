@@ -1,3 +1,7 @@
+/**
+ * The audit events that replicas record about themselves and about storage, and what `halo audit
+ * redo` does if a restore loses one.
+ */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { CHANGES_NOTHING } from '#storage/writes/redo.js';
 

@@ -1,3 +1,8 @@
+/**
+ * The calls of the audit chainer, which extends the signed audit log and serves reads of it. A
+ * checkpoint, a key rotation and an accepted restore are called statements: the chainer appends
+ * them itself, while other records begin as events of other actors.
+ */
 import type { Party } from '#audit/format/event.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { Info } from '#http/schema/info.js';
@@ -28,7 +33,7 @@ export interface AuditPage {
   readonly failedSeqs: readonly number[];
 }
 
-/** `failedCheck` is set if the record fails verification. */
+/** A record or a pending event. `failedCheck` is set if the record fails verification. */
 export type CheckedEvidence = FoundEvidence & { readonly failedCheck?: string };
 
 /** Matching records, oldest first. */
@@ -51,7 +56,7 @@ export interface AuditStatement {
   readonly by: Party;
 }
 
-/** Without `nextKeyId`, rotates to the only other key in the key file. */
+/** A rotation of the signing key: to `nextKeyId`, or else to the only other key in the key file. */
 export interface RotateKey extends AuditStatement {
   readonly nextKeyId?: string;
 }
@@ -63,7 +68,7 @@ export interface TokensChange {
   readonly removed: readonly string[];
 }
 
-/** The period as it was requested. */
+/** Notes that an export began, with the period as it was requested. */
 export interface NoteExport extends AuditStatement {
   readonly since: string | null;
   readonly until: string | null;

@@ -12,7 +12,7 @@ export interface SignBatch {
 
 export const SIGNATURE_BYTES = 64;
 
-/** Cached, because parsing a key costs as much as several signatures. */
+/** The last parsed key file, because parsing a key costs as much as several signatures. */
 let parsed: { pem: string; keyring: ReturnType<typeof parseKeyring> } | undefined;
 
 /**

@@ -1,3 +1,7 @@
+/**
+ * What the audit chainer needs from the server: the signing keys, the checkpoints that this replica
+ * has published, and the signals that it shares with the threads that record events.
+ */
 import type { Keyring } from '#audit/format/keyring.js';
 import type { Log } from '#runtime/log/log.js';
 import type { CpuPool } from '#runtime/threads/cpu-pool.js';

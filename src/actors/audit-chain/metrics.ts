@@ -1,3 +1,7 @@
+/**
+ * Turns the audit chainer's figures into Prometheus metrics, a field of `/v1/status`, and a reason
+ * for `/readyz`.
+ */
 import type { MetricFamily, Sample } from '#http/metrics/families.js';
 import { bodyOf } from '#http/schema/info.js';
 import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
@@ -6,7 +10,7 @@ import { auditProblems } from './problems.js';
 import { verification } from './schemas.js';
 import { brokenLogNextStep } from './verification/broken-log.js';
 
-/** Undefined while the chainer's thread does not respond. */
+/** Returns the chainer's figures, or undefined while its thread does not respond. */
 export function auditFacts(
   actors: readonly { readonly name: string; readonly facts: unknown }[],
 ): AuditFacts | undefined {
@@ -27,7 +31,10 @@ export function verificationStatus(actors: readonly ActorSnapshot[]): {
   return { auditVerification: { ...body, nextStep: brokenLogNextStep(failure.check) } };
 }
 
-/** With lost records, the file backend cannot record events and so rejects every write. */
+/**
+ * Returns why the replica is not ready, if the file backend has lost published records. It then
+ * cannot record events, and so rejects every write.
+ */
 export function evidenceProblems(actors: readonly ActorSnapshot[]): string[] {
   const facts = auditFacts(actors);
   const isRewound =
@@ -35,7 +42,7 @@ export function evidenceProblems(actors: readonly ActorSnapshot[]): string[] {
   return isRewound ? [facts.stopped] : [];
 }
 
-/** Empty while the chainer's thread does not respond. */
+/** Returns the metrics, or none while the chainer's thread does not respond. */
 export function evidenceFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const facts = auditFacts(actors);
   if (facts === undefined) return [];

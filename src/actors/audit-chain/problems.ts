@@ -1,3 +1,4 @@
+/** The API errors of the audit log's routes. */
 import { problems } from '#runtime/problem.js';
 
 export const auditProblems = problems({

@@ -1,3 +1,4 @@
+/** The response bodies of the audit log's routes, which `halo` also reads. */
 import { array, optional, record, string, unknown } from 'superstruct';
 import { count, fields, integerBetween, name, share, time, word } from '#http/schema/schema.js';
 import { callSummary } from '#summaries/schemas.js';

@@ -69,7 +69,7 @@ import {
 export interface DevicesEnvironment extends StorageEnvironment {
   readonly clock: Clock;
   readonly random: Random;
-  /** Without settings, self-enrollment is off. */
+  /** The policy settings. If there are none, self-enrollment is off. */
   readonly settings?: AcceptedSettings;
 }
 
@@ -81,7 +81,7 @@ export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
 }
 
 class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesDraft> {
-  /** Applied in the same catch-up read as the shared views. */
+  /** The kill list is applied in the same catch-up read as the shared views. */
   readonly follows = [KILL_LIST_STREAM];
   readonly shares = [devicesView, directoryView, groupsView, bindingsView];
   readonly appendsTo = [DEVICES_STREAM];
@@ -167,7 +167,9 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     return { devices: state.byId.size, revoked: state.revocations.size };
   }
 
-  /** A cached authentication can outlast the age by up to a minute. */
+  /**
+   * Whether a user's last sign-in is too old. A cached authentication can outlast it by a minute.
+   */
   private isSignInDue(user: string, nowMs: number): boolean {
     const teams = this.environment.settings?.of(teamsFile);
     return !!teams && !!this.teamViews && nowMs >= signInDueAtMs(teams, this.teamViews, user);

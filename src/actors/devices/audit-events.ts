@@ -1,3 +1,7 @@
+/**
+ * The audit events of devices and enrollment tokens, and what `halo audit redo` does if a restore
+ * loses one.
+ */
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { type AuditEventTable, SERVER } from '#storage/writes/audit-event-kinds.js';
 import {
@@ -16,7 +20,7 @@ const MINTED_IN = 'ref of the `enrollment-token.minted` event that identifies th
 const OLD_UNTIL = 'end of the overlap; null if there was none';
 
 const ENROLL_AGAIN = 'must enroll again';
-/** One day: enough to hand a token over, but a forgotten one soon expires. */
+/** A token lasts at most a day: enough to hand it over, while a forgotten one soon expires. */
 export const TOKEN_TTL_SECONDS_MAX = DAY_SECONDS;
 
 function voidTokens(user: string): Repeat {
@@ -31,7 +35,7 @@ function deviceOf({ text }: LostEvent): Pick<Redo, 'target' | 'what'> {
   return { target: text('device'), what: `${text('device')} of ${text('user')}` };
 }
 
-/** A token that the restored data has is unused there. */
+/** Reports a lost enrollment, and voids its token, which is unused again in the restored data. */
 const undoEnrollment: RedoEvent = (event) => {
   const { text, by, ageMs, isLost } = event;
   const report = { ...deviceOf(event), advice: ENROLL_AGAIN, grants: true, needsAcceptance: false };
@@ -40,8 +44,9 @@ const undoEnrollment: RedoEvent = (event) => {
 };
 
 /**
- * The server records a deprovisioned user's revocations in the background. Repeating one changes
- * nothing once the deprovisioning is repeated, so its outcome is a state rather than "done".
+ * Repeats a lost revocation. The server records a deprovisioned user's revocations in the
+ * background. Repeating one of those changes nothing once the deprovisioning is repeated, so its
+ * outcome is a state rather than "done".
  */
 const revokeAgain: RedoEvent = (event) => {
   const { text, by } = event;
@@ -50,7 +55,9 @@ const revokeAgain: RedoEvent = (event) => {
   return [{ ...revocation, ...deviceOf(event), advice: 'stays revoked' }];
 };
 
-/** The new credential is lost, but the replaced one must not work again. */
+/**
+ * Repeats a lost rotation. The new credential is lost, but the replaced one must not work again.
+ */
 const rotateAgain: RedoEvent = (event) => {
   const rotation = apiCall('post', ['devices', event.text('device'), 'rotate'], {
     overlapSeconds: 0,

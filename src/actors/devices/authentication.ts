@@ -15,7 +15,7 @@ import { deviceProblems } from './problems.js';
 const PREFIX = 'Bearer halo_device_';
 /** Where the credential begins after `Bearer `. */
 const CREDENTIAL_START = 7;
-/** `halo_device_`, 43 random characters and 6 of the checksum. */
+/** The length of `halo_device_`, 43 random characters and 6 of the checksum. */
 const CREDENTIAL_LENGTH = 61;
 /** Matches an ID and user that need no escaping in a header or in JSON. */
 const PLAIN = /^[!#$&-[\]-~]+$/;
@@ -45,7 +45,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
 
   missingCredentialError(): ProblemResponse {
     if (currentHeaders.authorizations > 1) {
-      // Not 400, which nginx's `auth_request` treats as a server error.
+      // The status is 401, because nginx's `auth_request` treats 400 as a server error.
       const extras = { detail: 'The Authorization header must appear exactly once.' };
       return { problem: httpProblems.credential_missing, extras };
     }
@@ -56,7 +56,7 @@ export class DeviceCredentials implements Credentials<Allowed, string> {
     return { problem: deviceProblems.device_unknown, extras };
   }
 
-  /** Throws for an ID that is not valid in a header. */
+  /** Builds the response for a device. Throws if its ID is not valid in a header. */
   allowed(packed: string): Allowed {
     const id = allowedId(packed);
     const user = allowedUser(packed);

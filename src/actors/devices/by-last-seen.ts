@@ -9,7 +9,9 @@ import type { LastSeenTracker } from './last-seen-tracker.js';
 import { deviceProblems } from './problems.js';
 import type { KnownDevice } from './views/state.js';
 
-/** Sorting runs on the thread that authenticates devices, and takes milliseconds at this size. */
+/**
+ * The most devices that are sorted. It takes milliseconds, on the thread that authenticates them.
+ */
 const SORTED_MAX = 10_000;
 
 interface Position {
@@ -17,7 +19,7 @@ interface Position {
   readonly ordinal: number;
 }
 
-/** A device that was never seen counts as the one that has been idle longest. */
+/** Returns one page. A device that was never seen counts as the one that has been idle longest. */
 export async function listByLastSeen(
   finder: DeviceFinder,
   lastSeen: Pick<LastSeenTracker, 'lastSeenMs'>,

@@ -1,3 +1,7 @@
+/**
+ * What `halo devices` and `halo enroll-token` do: each function calls the API, and formats the
+ * response.
+ */
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -27,7 +31,7 @@ const COLUMNS: ReadonlyArray<Column<Device>> = [
   { heading: 'STATE', value: stateOf },
 ];
 
-/** Revocation takes precedence, because it outlasts a kill. */
+/** Returns a device's state. Revocation takes precedence, because it outlasts a kill. */
 function stateOf({ revokedAt, killed }: Device): string {
   if (revokedAt !== undefined) return 'revoked';
   return killed ? 'killed' : 'active';
@@ -47,14 +51,13 @@ export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
   return deviceOutput(await api.get(devicePath(id)));
 }
 
-/** Permanent and idempotent. */
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
   const revoked = await api.postIdempotent(`${devicePath(id)}/revoke`, { reason });
   // This response has no time of last use, even for a device that was in use.
   return deviceOutput(revoked, 'see `halo devices show`');
 }
 
-/** The old credential stays valid for `overlapSeconds`. */
+/** Prints a new credential. The old one stays valid for `overlapSeconds`. */
 export async function rotateDevice(
   api: Api,
   id: string,

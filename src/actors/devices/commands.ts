@@ -1,3 +1,4 @@
+/** Declares `halo devices` and `halo enroll-token`. `cli-output.ts` implements them. */
 import { forDevice } from '#cli/api/device-name.js';
 import { LIMIT, limitOf } from '#cli/api/pages.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
@@ -14,7 +15,7 @@ import {
   showDevice,
 } from './cli-output.js';
 
-/** Matches the API's limit of one day. */
+/** The bounds of `--ttl`, up to the API's limit of one day. */
 const TOKEN_TTL_BOUNDS = { minMs: 1_000, maxMs: DAY_MS };
 
 export const ENROLL_TOKEN_COMMAND: CommandSpec = {

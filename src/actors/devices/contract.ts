@@ -1,3 +1,7 @@
+/**
+ * The calls of the devices actor. An administrator issues an enrollment token, a device redeems it
+ * for a credential, and gateways authenticate that credential until it is rotated or revoked.
+ */
 import type { Party } from '#audit/format/event.js';
 import type { Info } from '#http/schema/info.js';
 import {
@@ -36,7 +40,7 @@ export interface MintToken extends ByAdmin {
   readonly temporary?: TemporaryRoles;
 }
 
-/** The plaintext enrollment token is not stored. It expires by the storage clock. */
+/** A new enrollment token. Its plaintext is not stored, and it expires by the storage clock. */
 export interface MintedToken {
   readonly token: string;
   readonly expiresAtMs: number;
@@ -67,13 +71,13 @@ export interface Enroll {
   readonly idempotency?: Idempotency;
 }
 
-/** The plaintext credential is not stored, so a retry gets a new one. */
+/** A new device. Its plaintext credential is not stored, so a retry gets a new one. */
 export interface Enrolled {
   readonly device: DeviceInfo;
   readonly credential: string;
 }
 
-/** Permanent. Revoking again changes nothing, not even the reason. */
+/** Revokes a device permanently. Revoking again changes nothing, not even the reason. */
 export interface Revoke extends ByAdmin {
   /** If set, another user's device fails with `device_not_found`. */
   readonly ofUser?: string;
@@ -120,7 +124,7 @@ export interface ListDevices extends AllowsStale {
   /** The ordinal of the previous page's last device; 0 for the first page. */
   readonly after: number;
   readonly user?: string | undefined;
-  /** Compared without regard to case. */
+  /** Only devices of this platform, in any letter case. */
   readonly platform?: string | undefined;
   readonly status?: DeviceStatus | undefined;
   /** The beginning of the name, ID or user, in lowercase. */
@@ -154,7 +158,7 @@ export interface UserDeviceStatus {
 
 export type SelfEnrollment = Info<typeof selfEnrollment>;
 
-/** The cursor is valid only within `epoch`. */
+/** A page of devices. Its cursor is valid only within `epoch`. */
 export interface DevicePage {
   readonly items: readonly DeviceInfo[];
   /** The `after` of the next page. Absent on the last one. */
@@ -204,9 +208,9 @@ export const devices = actor(
     killTargets: read<string, readonly { readonly kind: string; readonly id: string }[]>(),
     /** Whether the cached authentications are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
-    /** Called before `enroll`, so that a brute-force attempt never becomes a write. */
+    /** Checks a token before `enroll`, so that a brute-force attempt never becomes a write. */
     mayEnroll: read<Enroll, true>(),
-    /** Called before a device's own `rotate`, for the same reason. */
+    /** Checks a credential before a device's own `rotate`, for the same reason. */
     mayRotate: read<MayRotate, true>(),
     list: read<ListDevices, DevicePage>(),
     get: read<string, DeviceInfo>(),
@@ -214,11 +218,11 @@ export const devices = actor(
     named: read<{ readonly name: string; readonly limit: number }, readonly DeviceInfo[]>(),
     /** Of these device IDs and user names, those that were never enrolled or provisioned. */
     unknownOf: read<DevicesAndUsers, DevicesAndUsers>(),
-    /** Matches by name come first, then matches by ID. */
+    /** Finds devices for the search box: matches by name first, then matches by ID. */
     search: read<PrefixPage, readonly FoundDevice[]>(),
     /** Names of users who have ever enrolled a device. */
     userNames: read<PrefixPage, readonly string[]>(),
-    /** In the order of the given names. */
+    /** Each user's status and number of devices, in the order of the given names. */
     standingOf: read<readonly string[], readonly UserDeviceStatus[]>(),
     counts: read<void, { readonly devices: number; readonly revokedDevices: number }>(),
     selfEnrollment: read<{ user: string; groups: readonly string[] }, SelfEnrollment>(),
@@ -235,9 +239,9 @@ export const devices = actor(
     enroll: write<Enroll, Enrolled>({ replaysItself: true }),
     revoke: write<Revoke, DeviceInfo>({ operator: true, revokes: true, usesReserve: true }),
     rotate: write<Rotate, Rotated>({ revokes: true, replaysItself: true }),
-    /** Internal: see `Device.unconfirmed`. */
+    /** Internal: records a first authentication, after which the enrollment cannot be retried. */
     confirmFirstUse: write<ConfirmFirstUse, string>(),
-    /** Internal: see `generations.ts`. Returns the number of devices revoked. */
+    /** Internal: revokes deprovisioned users' devices, and counts them. See `generations.ts`. */
     revokeEnded: write<void, number>({ usesReserve: true }),
   },
 );

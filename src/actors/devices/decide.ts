@@ -1,7 +1,7 @@
 /**
- * Pure write logic on the draft. Each function first checks its preconditions, throwing a
- * `CodedError` if one fails; then records any audit event, which may also throw; and only then
- * changes the draft.
+ * Decides the writes of the devices actor, on a draft and without I/O. Each function first checks
+ * its preconditions, throwing a `CodedError` if one fails; then records any audit event, which may
+ * also throw; and only then changes the draft.
  */
 
 import { overlapOf } from '#identity/rotation.js';
@@ -70,7 +70,7 @@ interface CredentialBefore {
   readonly digest: string;
 }
 
-/** Keyed by digest, because the token itself is never stored. */
+/** Returns the key of a token's row. It holds the digest, because the token is never stored. */
 export function enrollmentTokenKvKey(tokenDigest: string): string {
   return `enrollment-token/${tokenDigest}`;
 }
@@ -310,7 +310,10 @@ function nextCredential(draft: DevicesDraft, digest?: string): Rotated & { diges
   return { digest };
 }
 
-/** A device that rotates itself keeps its creator, who may be the one holding the credential. */
+/**
+ * Returns a device's creator after a rotation. A device that rotates itself keeps its creator, who
+ * may be the one holding the credential.
+ */
 function creatorAfter(caller: Caller, device: Device): string | undefined {
   if (caller.kind === 'device') return device.createdBy;
   return caller.by.type === 'user' ? caller.by.id : undefined;

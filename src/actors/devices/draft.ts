@@ -1,3 +1,7 @@
+/**
+ * The devices' state as one write batch sees it: the committed state, plus the batch's own changes.
+ * `decide.ts` reads and changes it, and each change appends a record to the commit.
+ */
 import { isLiveSecret } from '#identity/rotation.js';
 import type { Random } from '#runtime/random.js';
 import type { BatchEvidence } from '#storage/writes/batch-audit.js';
@@ -81,13 +85,13 @@ export class DevicesDraft {
     return this.digests.get(digest) !== undefined;
   }
 
-  /** Explicit, or implied by the user's deprovisioning. */
+  /** Returns a device's revocation, whether it is explicit or implied by a deprovisioning. */
   revocation(id: string): Revocation | undefined {
     const device = this.device(id);
     return this.revocations.get(id) ?? (device && impliedRevocation(this.generations, device));
   }
 
-  /** Includes the devices that this batch enrolled. */
+  /** Counts a user's unrevoked devices, including those that this batch enrolled. */
   countUnrevoked(user: string): number {
     const stored = this.state.ordinalsOf(user).flatMap((at) => this.state.byOrdinal[at] ?? []);
     const all = [...stored, ...this.enrolled.filter((device) => device.user === user)];
@@ -150,7 +154,7 @@ export class DevicesDraft {
     this.append({ type: 'token-void', void: ended });
   }
 
-  /** Strictly increases, even if the storage clock was set back. */
+  /** Returns the time of a user's next void, which increases even if the clock was set back. */
   nextVoidMs(user: string): number {
     return Math.max(this.nowMs, this.voidedUpToMs(user) + 1);
   }

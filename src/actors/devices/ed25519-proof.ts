@@ -1,4 +1,7 @@
-/** Proof that the enrolling client holds the device key, which makes retries safe. Pure. */
+/**
+ * The proof that an enrolling client holds its device key: a signature over the enrollment token. A
+ * retry with the same key is then known to come from the same device.
+ */
 import { createPublicKey, verify } from 'node:crypto';
 
 const PREFIX = 'halo-enroll-v1\n';

@@ -30,7 +30,7 @@ import { enrollmentProofMessage } from './ed25519-proof.js';
 import { deviceProblems } from './problems.js';
 import { enrolledDevice, enrollmentToken, TOKEN_LENGTH_MAX } from './schemas.js';
 
-/** One hour, enough to set up a device right away. */
+/** A token's default lifetime is one hour, enough to set up a device right away. */
 const TOKEN_TTL_SECONDS_DEFAULT = 3600;
 
 const mintToken = defineRoute({

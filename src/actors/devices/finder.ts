@@ -51,7 +51,7 @@ export class DeviceFinder {
     return { found };
   }
 
-  /** By a part of the name, and then by the beginning of the ID. */
+  /** Finds devices by a part of the name, and then by the beginning of the ID. */
   async search(page: PrefixPage, nowMs: number): Promise<FoundDevice[]> {
     const { state, clock } = this;
     const { part = '', after, limit } = page;
@@ -71,7 +71,10 @@ export class DeviceFinder {
     });
   }
 
-  /** Devices choose their own names, so an ID takes precedence, even that of a revoked device. */
+  /**
+   * Finds the devices that a name denotes. Devices choose their own names, so an ID takes
+   * precedence, even that of a revoked device.
+   */
   async named(name: string, limit: number): Promise<KnownDevice[]> {
     const { state } = this;
     const identified = state.byId.get(name);
@@ -188,7 +191,10 @@ export class DeviceFinder {
   }
 }
 
-/** Entries with the same text sort in enrollment order. */
+/**
+ * Builds an index entry from a text and the device's ordinal, so that equal texts sort in
+ * enrollment order.
+ */
 function entryOf(text: string, ordinal: number): string {
   return text.toLowerCase() + END + String(ordinal).padStart(ORDINAL_DIGITS, '0');
 }
@@ -202,7 +208,7 @@ function statusOf(state: DevicesState, device: KnownDevice, nowMs: number): Devi
   return isKilled(state, device, nowMs) ? 'killed' : 'active';
 }
 
-/** `nowMs` is the storage clock. */
+/** Returns a user's status and number of devices. `nowMs` is the storage clock. */
 export function standingOf(state: DevicesState, user: string, nowMs: number): UserDeviceStatus {
   const { isProvisioned } = userIn(state.directory, user);
   return {

@@ -32,7 +32,9 @@ export interface IssuedToken {
   readonly user: string;
   /** When the user's enrollment tokens were last voided before this one was issued, or 0. */
   readonly voidedBeforeMs: number;
-  /** Absent if a release that predates generations issued the token. */
+  /**
+   * The user's generation at issue. It is absent if a release before generations issued the token.
+   */
   readonly generation?: number;
   /** The signed-in user who created it, whose deprovisioning voids it too. */
   readonly creator?: { readonly user: string; readonly generation: number };
@@ -75,7 +77,10 @@ export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
   return isDeprovisioned(known.directory.get(token.user), tokenGeneration(known, token));
 }
 
-/** Includes the creator, who could otherwise come back as the device of another user. */
+/**
+ * Whether a token's user or creator is killed. The creator counts, because they could otherwise
+ * come back as the device of another user.
+ */
 export function isTokenSuspended(
   state: Followed<DevicesState>,
   token: IssuedToken,

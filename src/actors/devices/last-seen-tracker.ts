@@ -13,7 +13,7 @@ const LAST_SEEN_FLUSH_MS = 5_000;
  * minute.
  */
 const LAST_SEEN_EVERY_SECONDS = 30;
-/** Devices per statement. Keeps a statement in the tens of milliseconds. */
+/** The most devices per statement, which keeps one in the tens of milliseconds. */
 const LAST_SEEN_BATCH_MAX = 5_000;
 
 /** This replica's unwritten last-seen times. A crash loses those since the last flush. */
@@ -28,7 +28,7 @@ export class LastSeenTracker {
     this.flushedAtMs = clock.monotonicMs();
   }
 
-  /** On the hot path: no I/O, and most calls only compare two numbers. */
+  /** Notes that a device was seen. It does no I/O, and most calls only compare two numbers. */
   note(device: KnownDevice, storeTimeMs: number): void {
     const nowSeconds = Math.floor(storeTimeMs / 1000);
     if (nowSeconds - device.notedAtSeconds < LAST_SEEN_EVERY_SECONDS) return;

@@ -1,3 +1,7 @@
+/**
+ * Registers the devices actor with the server: its settings files, what it stores, and the audit
+ * events that each write records.
+ */
 import { defineModule } from '#storage/writes/module.js';
 import { deviceAuditEvents } from './audit-events.js';
 import { devices } from './contract.js';

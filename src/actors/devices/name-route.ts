@@ -1,9 +1,13 @@
+/**
+ * The route that resolves a device's name to its ID, so that commands such as `halo kill device
+ * NAME` can take either.
+ */
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { devices } from './contract.js';
 import { namedDevices } from './schemas.js';
 
-/** Enough to choose from. A name that more devices share does not identify any. */
+/** The most devices to return. A name that more devices share does not identify any. */
 const NAMED_MAX = 20;
 
 export const deviceNameRoute: Route = defineRoute({

@@ -1,3 +1,4 @@
+/** The API errors of devices and enrollment. */
 import { problems } from '#runtime/problem.js';
 
 export const deviceProblems = problems({

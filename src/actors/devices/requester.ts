@@ -1,3 +1,7 @@
+/**
+ * Turns a route's caller into the plain value with which actors record who made a request, and
+ * verifies a device's credential for the request pipeline.
+ */
 import type { DeviceCaller, RouteCaller } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { allowedId, allowedUser, devices } from './contract.js';
@@ -23,7 +27,7 @@ export function requesterOf(caller: RouteCaller): Requester {
   }
 }
 
-/** Takes one call to the devices actor, and rejects with one of `DEVICE_REJECTIONS`. */
+/** Returns the device of a credential, or rejects with one of `DEVICE_REJECTIONS`. */
 export async function verifyDevice(credentialDigest: string, ask: Ask): Promise<DeviceCaller> {
   const packed = await ask(devices).authenticate(credentialDigest);
   return { kind: 'device', id: allowedId(packed), user: allowedUser(packed), credentialDigest };

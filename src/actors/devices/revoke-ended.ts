@@ -1,11 +1,17 @@
-/** Writes a deprovisioning's explicit records for older versions; see `generations.ts`. */
+/**
+ * Writes a revocation for each device of a deprovisioned user, and voids their enrollment tokens.
+ * They are already blocked; the records are for lists and older versions: see `generations.ts`.
+ */
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { DevicesDraft } from './draft.js';
 
 /** Users and devices per commit. The rest follow in the next background round. */
 const WRITE_BATCH_MAX = 500;
 
-/** Decided under the stream's lock, so that only one replica writes each record. */
+/**
+ * Writes one batch, and returns how many devices it revoked. It runs under the lock of the stream,
+ * so only one replica writes each record.
+ */
 export function revokeEnded(draft: DevicesDraft): number {
   let revoked = 0;
   let written = 0;

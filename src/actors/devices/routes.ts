@@ -1,3 +1,6 @@
+/**
+ * The routes that list, show, revoke and rotate devices. Enrollment is in `enrollment-routes.ts`.
+ */
 import { optional } from 'superstruct';
 import type { PageQuery } from '#http/routes/paging.js';
 import { cursorInvalid } from '#http/routes/paging.js';
@@ -38,7 +41,9 @@ import {
   SEEN_SORTS,
 } from './schemas.js';
 
-/** One hour. A device that is off for longer needs an operator to install its new credential. */
+/**
+ * The longest overlap. A device that is off for longer needs an operator to install its credential.
+ */
 const OVERLAP_SECONDS_MAX = 3600;
 const OVERLAP_SECONDS_DEFAULT = 300;
 const SHA_256_BYTES = 32;
@@ -203,7 +208,10 @@ const rotateDevice = defineRoute({
   },
 });
 
-/** The path's ID can scope a device's idempotency key: the actor checks that it is its own ID. */
+/**
+ * Returns who rotates, and the owner of their idempotency key. For a device that is the path's ID,
+ * because the actor checks that it is the device's own.
+ */
 function rotationCaller(caller: RouteCaller, id: string): { caller: Caller; principal: string } {
   if (caller.kind === 'unverified-device') {
     const { credentialDigest } = caller;
@@ -213,16 +221,16 @@ function rotationCaller(caller: RouteCaller, id: string): { caller: Caller; prin
   return { caller: { kind: 'admin', by }, principal: principalOf(by) };
 }
 
-/** For the receipt of a deprovisioning. */
+/** Counts the devices that a deprovisioning ended, for its receipt. */
 export const countEndedDevices: CountEnded = (ask, user) => ask(devices).endedOf(user);
 
-/** For the `known` field of a user. */
+/** Whether a user has ever had a device, for the `known` field of a user. */
 export const knownByDevices: KnowsUser = (ask, user) => ask(devices).knows(user);
 
-/** For the receipt of a deprovisioning. */
+/** Lists the devices that a user created, for the receipt of their deprovisioning. */
 export const devicesCreatedBy: ListCreated = (ask, user) => ask(devices).createdBy(user);
 
-/** For listing the users that SCIM has not provisioned. */
+/** Lists the users who have devices, and whom SCIM has not provisioned. */
 export const unprovisionedWithDevices: ListUsers = (ask) => ask(devices).unprovisioned();
 
 export const deviceRoutes: readonly Route[] = [listDevices, getDevice, revokeDevice, rotateDevice];

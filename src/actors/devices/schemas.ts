@@ -1,3 +1,7 @@
+/**
+ * The response bodies and query fields of the devices' routes, which `halo` and the console also
+ * use.
+ */
 import { array, boolean, optional } from 'superstruct';
 import { BY_EPOCH_POSITION, paging } from '#http/routes/paging.js';
 import {
@@ -45,7 +49,7 @@ const SECRET_LENGTH_MAX = 256;
 
 export const rotatedDevice = fields({ credential: opaque(SECRET_LENGTH_MAX, 'The credential.') });
 
-/** Longer than any real token, so that a wrong one is reported as invalid, not malformed. */
+/** The limit exceeds any real token, so that a wrong one is reported as invalid, not malformed. */
 export const TOKEN_LENGTH_MAX = 256;
 
 export const enrollmentToken = fields({

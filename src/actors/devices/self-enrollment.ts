@@ -3,7 +3,10 @@ import { countUnrevoked } from './generations.js';
 import type { PortalSettings } from './settings.js';
 import type { DevicesState } from './views/state.js';
 
-/** The device limit is checked again when a token is redeemed. */
+/**
+ * Decides whether a user may enroll a device without an administrator, by the groups and the limit
+ * in `portal.yaml`. The limit is checked again when a token is redeemed.
+ */
 export function selfEnrollmentOf(
   state: DevicesState,
   { enrollment }: PortalSettings,

@@ -16,7 +16,7 @@ const file = object({
   ),
 });
 
-/** Without `enrollment`, self-enrollment is off. */
+/** The file's content. Self-enrollment is off unless it has `enrollment`. */
 export type PortalSettings = Infer<typeof file>;
 
 export const portalFile: SettingsFile<PortalSettings> = {

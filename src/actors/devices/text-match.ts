@@ -4,7 +4,10 @@ import type { Device } from './views/state.js';
 
 export const ID_PREFIX = 'dev_';
 
-/** The text filters of the lists of devices. An ID matches only from its beginning. */
+/**
+ * Whether a device passes a list's text filters: `prefix` must begin its user, ID or name, and
+ * `part` can be anywhere in its user or name. An ID matches only from its beginning.
+ */
 export function matchesText(
   { id, name, user }: Device,
   { prefix, part }: Pick<ListDevices, 'prefix' | 'part'>,

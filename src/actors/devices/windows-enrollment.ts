@@ -10,7 +10,9 @@ export interface WindowsEnrollment {
 
 const HALOD = '"$HOME/halod.js"';
 
-/** Each step runs only if the previous one succeeded. PowerShell 5.1 has no `&&`. */
+/**
+ * Builds the command. Each step runs only if the last succeeded, and PowerShell 5.1 has no `&&`.
+ */
 export function windowsEnrollment({ url, token, name, clients }: WindowsEnrollment): string {
   // Without `-UseBasicParsing`, 5.1 can require Internet Explorer or a confirmation.
   const options = `-OutFile ${HALOD} -UseBasicParsing -ErrorAction Stop`;

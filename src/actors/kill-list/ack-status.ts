@@ -21,7 +21,7 @@ interface ListedGateway {
   readonly id: string;
   readonly name: string;
   readonly connections: number;
-  /** Absent if the gateway has no connection. */
+  /** The version that the gateway has acknowledged. It is absent if there is no connection. */
   readonly ackVersion?: number | undefined;
   readonly processes?: readonly ListedProcess[] | undefined;
   readonly sharedWithoutIdentityAt?: string | undefined;
@@ -33,7 +33,7 @@ interface NamedGateway {
   readonly name: string;
 }
 
-/** `halo kill --wait --json` prints these fields. */
+/** Who has confirmed a kill. `halo kill --wait --json` prints these fields. */
 export interface AckStatus {
   readonly connected: number;
   /** Connected gateways that have not acknowledged the kill. */
@@ -58,7 +58,7 @@ export function sharedTokenWarning(names: string): string[] {
   ];
 }
 
-/** Compares with the kill's own `version`, because later changes of the list do not matter. */
+/** Finds who lacks a kill. `version` is the kill's own, because later changes do not matter. */
 export function ackStatusOf(gateways: readonly ListedGateway[], version: number): AckStatus {
   const laggards = gateways.flatMap(({ id, name, ackVersion }) =>
     ackVersion !== undefined && ackVersion < version ? [{ gateway: id, name, ackVersion }] : [],
@@ -95,7 +95,10 @@ function isSharedWithoutIdentity(gateway: ListedGateway, version: number): boole
   return connections > 1 && connections > identified;
 }
 
-/** Unless `connectedOnly` is set, having no connected gateway does not count as success. */
+/**
+ * Whether a kill is confirmed. Unless `connectedOnly` is set, that takes every known gateway and
+ * process, and at least one.
+ */
 export function isFullyAcknowledged(
   { connected, laggards, notConnected, awaitedProcesses = [] }: AckStatus,
   connectedOnly: boolean,

@@ -30,7 +30,7 @@ import {
   LinkedKillList,
 } from './views/state.js';
 
-/** Bounds how late another replica's change is seen if no NOTIFY arrives. */
+/** The polling interval, which bounds how late another replica's change is seen without NOTIFY. */
 const POLL_MS = 200;
 const FOLLOW_RENAMES: WriteOf<typeof killList> = { kind: 'followRenames', payload: undefined };
 const FOLLOW_TEAMS: WriteOf<typeof killList> = { kind: 'followTeams', payload: undefined };

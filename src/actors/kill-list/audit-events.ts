@@ -1,3 +1,7 @@
+/**
+ * The audit events of kills and lifts, and how `halo audit redo` repeats one that a restore has
+ * lost.
+ */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
 

@@ -1,3 +1,7 @@
+/**
+ * `halo kill`, `halo kill list` and `halo lift`. With `--wait`, a kill also waits until the
+ * gateways have acknowledged it.
+ */
 import type { Api } from '#cli/api/api.js';
 import { resolveDevice } from '#cli/api/device-name.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -29,7 +33,7 @@ import { ackStatusFacts } from './wait-output.js';
 
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
-/** Up to an hour, far longer than gateways need to reconnect. */
+/** A wait lasts up to an hour, far longer than gateways need to reconnect. */
 const WAIT_BOUNDS = { minMs: 100, maxMs: HOUR_MS };
 const WAIT_DEFAULT = '30s';
 
@@ -215,7 +219,7 @@ export function killListCommands(waitForGateways: WaitForGateways): readonly Com
   return [killCommand(waitForGateways), LIFT];
 }
 
-/** Trims whitespace, which often comes with a pasted name. */
+/** Reads the kind and the ID, without the whitespace that often comes with a pasted name. */
 function targetOf(words: readonly string[]): Target {
   const [kind = '', id = ''] = words.map((word) => word.trim());
   if (kind === '' || id === '') throw new UsageError('specify a kind and an ID');

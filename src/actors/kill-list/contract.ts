@@ -1,3 +1,8 @@
+/**
+ * The calls of the kill-list actor. A kill blocks a target, such as a user or a model, on every
+ * replica and gateway until it is lifted or expires. Each change increases the list's version,
+ * which gateways acknowledge.
+ */
 import type { Info } from '#http/schema/info.js';
 import type { Members } from '#policy/files/teams-file.js';
 import { actor, broadcast, type Client, read, write } from '#runtime/actors/contract.js';
@@ -10,7 +15,7 @@ export interface KillTarget {
   readonly id: string;
 }
 
-/** `by` identifies the administrator who created the kill. */
+/** An active kill. `by` identifies the administrator who created it. */
 export type KillEntry = Info<typeof killEntry>;
 
 /** Creates a kill or changes its expiration. Changing only the reason has no effect. */
@@ -19,14 +24,14 @@ export interface Kill extends KillTarget, ByAdmin {
   readonly expiresAtMs?: number;
 }
 
-/** `entry` is the active kill, which may predate this call. */
+/** A kill's result. `entry` is the active kill, which may predate this call. */
 export interface Killed {
   readonly epoch: string;
   readonly version: number;
   readonly entry: KillEntry;
 }
 
-/** Does nothing if the target is not killed. */
+/** Ends a kill. It does nothing if the target is not killed. */
 export interface Lift extends KillTarget, ByAdmin {}
 
 /** The list's version after a lift. */
@@ -85,9 +90,9 @@ export const killList = actor(
   'kill-list',
   { threadIndex: 2, hints: 'kill-list', broadcast: broadcast<KillListBroadcast>() },
   {
-    /** Reflects every change committed before the call. */
+    /** The list's version, after every change that was committed before the call. */
     version: read<void, KillListVersion>(),
-    /** The whole list. Also reflects every change committed before the call. */
+    /** The whole list, with every change that was committed before the call. */
     list: read<void, KillListInfo>(),
     /** The kill of the first of these targets that has one. */
     firstOf: read<readonly KillTarget[], KillEntry | null>(),

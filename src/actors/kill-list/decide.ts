@@ -1,3 +1,7 @@
+/**
+ * Decides the writes of the kill-list actor: an administrator's kills and lifts, and those that the
+ * server makes when a user is renamed, a team changes, a kill expires or a failover loses one.
+ */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Members, Team } from '#policy/files/teams-file.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
@@ -31,7 +35,7 @@ import {
   toKillAppend,
 } from './views/state.js';
 
-/** Keeps a snapshot within a few megabytes. */
+/** The most active kills, which keeps a snapshot of the list within a few megabytes. */
 export const KILL_LIST_ENTRIES_MAX = 10_000;
 
 /** Expirations per commit. The rest follow on the next poll; no caller waits for them. */
@@ -76,7 +80,7 @@ export class KillListDraft {
     this.append({ type: 'kill', version, entry, slot, ...(members && { members }) });
   }
 
-  /** `by` is '' for an expiry. */
+  /** Lifts a kill. `by` is '' for an expiry. */
   lift({ kind, id }: KillTarget, by: string): void {
     const target = { kind, id };
     const name = targetKey(target);
@@ -89,6 +93,7 @@ export class KillListDraft {
     this.append({ type: 'lift', version, target, by, atMs, slot, killedAtMs });
   }
 
+  /** Returns the list's position after the changes so far. */
   at(): Lifted {
     return { epoch: this.unit.epoch, version: this.version };
   }
@@ -151,7 +156,10 @@ function followTeams(draft: KillListDraft): Lifted {
   return draft.at();
 }
 
-/** It ignores the list's limit: these kills were within it, and none may be dropped. */
+/**
+ * Repeats the kills that a failover or restore has lost, unless they may have been lifted since. It
+ * ignores the list's limit: these kills were within it, and none may be dropped.
+ */
 function repeatLost(draft: KillListDraft, kills: readonly KnownKill[]): Lifted {
   const { state, entries, unit } = draft;
   const liftTimes = state.liftTimes();
@@ -234,7 +242,7 @@ function inOtherSpelling(
   return [...entries.values()].find((one) => one.kind === kind && ids.includes(one.id.trim()));
 }
 
-/** Decided under the stream's lock, so that only one replica lifts each entry. */
+/** Lifts expired kills. It runs under the stream's lock, so only one replica lifts each. */
 function liftExpired(draft: KillListDraft): Lifted {
   const { unit, version } = draft;
   const expired = [...draft.entries.values()]

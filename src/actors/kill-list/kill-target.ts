@@ -10,7 +10,10 @@ import { printable } from '#cli/program/console.js';
 import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
 import { wouldStopOwnToken } from './own-kill.js';
 
-/** On a terminal, the kill waits for the checks, so a frozen replica must not hold them up. */
+/**
+ * The time limit of the checks. On a terminal the kill waits for them, so a frozen replica must not
+ * hold them up.
+ */
 const CHECK_MAX_MS = 4_000;
 
 export interface Target {
@@ -64,7 +67,7 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
   return warnings === undefined && kind === 'team' ? teamWarning(api, id) : warnings?.[0];
 }
 
-/** True only for a 404. Other errors must not prevent a kill. */
+/** Whether a path returns 404. Other errors must not prevent a kill. */
 async function isMissing(api: Api, path: string): Promise<boolean> {
   try {
     await api.get(path);
@@ -74,7 +77,7 @@ async function isMissing(api: Api, path: string): Promise<boolean> {
   }
 }
 
-/** For a server without the name check. An error must not prevent the kill. */
+/** Checks a team on a server that lacks the name check. An error must not prevent the kill. */
 async function teamWarning(api: Api, id: string): Promise<string | undefined> {
   const listed = await api.get('/api/v1/teams').catch(() => undefined);
   const { items } = (listed ?? {}) as { items?: { name: string; unknownGroups: string[] }[] };

@@ -19,7 +19,10 @@ export class KilledMembers {
     return this.teams.find(({ name }) => name === id) ?? storedTeam(state, id);
   }
 
-  /** Call after a commit: by the next poll, another replica may have replaced its records. */
+  /**
+   * Notes the teams that a commit has stored. By the next poll, another replica may have replaced
+   * those records.
+   */
   markStored(teams: readonly Team[]): void {
     for (const team of teams) this.stored.add(team);
   }
@@ -43,7 +46,7 @@ export class KilledMembers {
   }
 }
 
-/** Undefined unless the target is a killed team. */
+/** Returns the members that are stored with a kill, if its target is a team. */
 export function storedMembers(state: KillListState, { kind, id }: KillTarget): Members | undefined {
   const team = kind === 'team' ? storedTeam(state, id) : undefined;
   return team && membersOf(team);

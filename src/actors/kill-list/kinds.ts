@@ -3,7 +3,7 @@ import { editDistance, folded } from '#policy/names/similar-names.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
 import type { KillTarget } from './contract.js';
 
-/** Users may define others. */
+/** The kinds that Halos knows. Users may define others. */
 export const KILL_KINDS: readonly string[] = [
   'device',
   'user',

@@ -15,12 +15,17 @@ const LIFT_NOTE_KIND = 'kill-lift';
 /** Kills per commit. The rest follow on the next poll. */
 const REPEAT_BATCH_MAX = 500;
 
-/** One per actor. It outlives the replay that follows a change of history. */
+/**
+ * The kills that this replica has seen. It outlives the replay that follows a change of history.
+ */
 export class KnownKills {
   private last: { state: KillListState; epoch: string; confirmedAtMs: number } | undefined;
   private readonly missing = new Map<string, KnownKill>();
 
-  /** Call with every complete view. `storeTimeMs` is 0 directly after a replay. */
+  /**
+   * Compares each complete state with the last, and notes the kills that a new epoch lacks.
+   * `storeTimeMs` is 0 directly after a replay.
+   */
   observe(state: KillListState, epoch: string, storeTimeMs: number): void {
     const { last } = this;
     this.last = { state, epoch, confirmedAtMs: storeTimeMs || (last?.confirmedAtMs ?? 0) };
@@ -36,7 +41,7 @@ export class KnownKills {
     return [...this.missing.values()].slice(0, REPEAT_BATCH_MAX);
   }
 
-  /** Call once a commit has repeated these kills, or found that unnecessary. */
+  /** Forgets the kills that a commit has repeated, or has found unnecessary to repeat. */
   settle(kills: readonly KnownKill[]): void {
     for (const { entry } of kills) this.missing.delete(targetKey(entry));
   }
@@ -56,13 +61,19 @@ export function liftNoteKey(target: KillTarget): DocumentKey {
   return { kind: LIFT_NOTE_KIND, id: hash('sha256', targetKey(target)) };
 }
 
-/** The lift of a lost kill finds nothing to lift, so the stream alone would have no trace of it. */
+/**
+ * Stores a note of a lift, so that the kill is not repeated. The lift of a lost kill finds nothing
+ * to lift, so the stream alone would have no trace of it.
+ */
 export function noteLift(unit: OpenUnitOfWork, target: KillTarget): void {
   const note: LiftNote = { epoch: unit.epoch, atMs: unit.nowMs };
   unit.putDocument(liftNoteKey(target), JSON.stringify(note), unit.nowMs + LIFTED_KEPT_MS);
 }
 
-/** A lift in the new epoch is later than the kill, whatever the two servers' clocks show. */
+/**
+ * Whether a kill was lifted after it was made. A lift in the new epoch always is, whatever the two
+ * servers' clocks show.
+ */
 export function hasLaterLiftNote(unit: OpenUnitOfWork, entry: KillEntry): boolean {
   const body = unit.document(liftNoteKey(entry));
   if (body === undefined) return false;

@@ -1,3 +1,7 @@
+/**
+ * Registers the kill-list actor with the server: its settings files, what it stores, and the audit
+ * events that each write records.
+ */
 import { defineModule } from '#storage/writes/module.js';
 import { killListAuditEvents } from './audit-events.js';
 import { killList } from './contract.js';

@@ -7,7 +7,10 @@ interface Receipt {
   readonly adminTokens?: { readonly held: readonly { readonly name: string }[] };
 }
 
-/** Before the kill. False after an API error, which must not prevent the kill. */
+/**
+ * Whether a kill would stop the caller's token. An API error must not prevent the kill, so it
+ * counts as no.
+ */
 export async function wouldStopOwnToken(api: Api, { kind, id }: KillTarget): Promise<boolean> {
   if (kind !== 'user') return false;
   try {
@@ -21,7 +24,7 @@ export async function wouldStopOwnToken(api: Api, { kind, id }: KillTarget): Pro
   }
 }
 
-/** After the kill: if the server now rejects the token, a warning with its advice. */
+/** Returns a warning if, after the kill, the server rejects the token. */
 export async function ownKillWarning(api: Api, { kind }: KillTarget): Promise<string | undefined> {
   if (kind !== 'user') return undefined;
   try {

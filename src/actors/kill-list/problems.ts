@@ -1,3 +1,4 @@
+/** The API errors of the kill list. */
 import { problems } from '#runtime/problem.js';
 
 export const killListProblems = problems({

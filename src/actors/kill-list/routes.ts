@@ -1,3 +1,7 @@
+/**
+ * The routes that kill, lift and return the whole kill list. Connected gateways get changes by push
+ * instead.
+ */
 import { optional } from 'superstruct';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { infoOf } from '#http/schema/info.js';

@@ -1,3 +1,4 @@
+/** The response bodies of the kill list's routes, which `halo` also reads. */
 import { array, boolean, optional, string } from 'superstruct';
 import { count, fields, name, textLike, time } from '#http/schema/schema.js';
 

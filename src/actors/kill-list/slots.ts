@@ -1,5 +1,6 @@
 /**
- * Assigns each kill a slot: a record key in the stream that is later reused. See `views/state.ts`.
+ * Assigns each kill a slot: the key of its record in the stream. A lift replaces the kill's record,
+ * and a later kill reuses the slot, so the stream does not grow with the history of kills.
  */
 
 /**

@@ -36,7 +36,10 @@ export class SupersededKills implements SupersededRecords {
     else this.needed.set(name, [...(this.needed.get(name) ?? []), id]);
   }
 
-  /** Always keeps the newest record, because it carries the list's version. */
+  /**
+   * Returns the IDs to delete, in two steps, so that no lift is deleted before its kill. The newest
+   * record always stays, because it carries the list's version.
+   */
   ids(): { readonly first: readonly number[]; readonly second: readonly number[] } {
     const isPast = (id: number): boolean => id !== this.newest;
     return { first: this.first.filter(isPast), second: this.second.filter(isPast) };

@@ -1,4 +1,7 @@
-/** Marks the kills that match nothing in the output of `halo kill`. */
+/**
+ * Asks the server which kills match nothing that it knows, such as a mistyped model, so that `halo
+ * kill` can mark them in its output.
+ */
 import { type Api, ApiError } from '#cli/api/api.js';
 import { readAs } from '#cli/api/read-response.js';
 import type { KillTarget } from './contract.js';
@@ -11,7 +14,10 @@ export interface Marks {
   readonly gap?: string;
 }
 
-/** Never rejects with `ApiError`: the kill has succeeded, and an older server has no marks. */
+/**
+ * Fetches the marks. It never rejects with `ApiError`: the kill has succeeded, and an older server
+ * has no marks.
+ */
 export async function fetchMarks(api: Api, only?: KillTarget): Promise<Marks> {
   const query = only ? `?${new URLSearchParams({ kind: only.kind, id: only.id })}` : '';
   try {

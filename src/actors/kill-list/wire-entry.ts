@@ -1,6 +1,6 @@
 import type { KillEntry } from './contract.js';
 
-/** Used for both push and polling. */
+/** Converts a kill to the JSON that gateways receive, whether by push or by polling. */
 export function entryOnTheWire({ kind, id, reason, by, atMs, expiresAtMs }: KillEntry): object {
   return {
     kind,

@@ -79,7 +79,7 @@ export function sessionsActor(environment: SessionsEnvironment): ActorDefinition
 }
 
 class SessionsParts implements StreamParts<typeof sessions, SessionsState, SessionsDraft> {
-  /** Applied in the same catch-up read as the shared views. */
+  /** These streams are applied in the same catch-up read as the shared views. */
   readonly follows = [KILL_LIST_STREAM, REQUESTS_STREAM];
   readonly shares = [sessionsView, groupsView, directoryView, bindingsView];
   readonly appendsTo = [SESSIONS_STREAM, BINDINGS_STREAM, SIGN_INS_STREAM];
@@ -182,7 +182,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
     return this.allow(state, session, digest, nowMs, isUse);
   }
 
-  /** Reads the stored last-use time first, because another replica may have written a later one. */
+  /** Allows a session that seems idle, if another replica has stored a later use of it. */
   private async allowUnlessIdle(
     state: SessionsState,
     session: KnownSession,

@@ -1,9 +1,13 @@
+/**
+ * The audit events of sign-ins and sessions, and what `halo audit redo` does if a restore loses
+ * one.
+ */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, ONLY_GRANTS, type RedoEvent, type Report } from '#storage/writes/redo.js';
 
 const SESSION = 'session ID';
 
-/** Long enough to copy a sign-in link to a browser. */
+/** A sign-in link lasts long enough to copy it to a browser. */
 export const LINK_MS = 10 * 60_000;
 
 const endAgain: RedoEvent = ({ text }) => {
@@ -12,7 +16,7 @@ const endAgain: RedoEvent = ({ text }) => {
   return [{ target: sessionId, what: `end ${sessionId} of ${text('user')}`, calls }];
 };
 
-/** An extension replaces the one before it, which can have been longer. */
+/** Repeats a lost extension, because it replaced an earlier one that can have been longer. */
 const extendAgain: RedoEvent = ({ text }) => {
   const body = (nowMs: number) => ({
     seconds: Math.max(0, Math.floor((Date.parse(text('until')) - nowMs) / 1_000)),

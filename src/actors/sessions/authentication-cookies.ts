@@ -1,21 +1,25 @@
+/**
+ * Finds session secrets in a `Cookie` header for forward authentication. A browser can hold a
+ * cookie for this host and one that sibling hosts share, and the more trusted one is tried first.
+ */
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '#http/callers/user-callers.js';
 import { isWellFormedSecret, type SecretKind } from '#identity/secrets.js';
 
 /** A cookie, and the kind of secret that it must contain. */
 export interface SessionCookie {
   readonly kind: SecretKind;
-  /** `<name>=` */
+  /** The text before its value: `<name>=`. */
   readonly begin: string;
-  /** `<name>=halo_<kind>_` */
+  /** The text before the random part of its secret: `<name>=halo_<kind>_`. */
   readonly secretBegin: string;
 }
 
 export const COOKIE_NAMES = {
   /** Browsers accept it only from this exact host, so it takes precedence. */
   ofHost: SESSION_COOKIE,
-  /** For loopback without TLS, where browsers would reject the `__Host-` cookie. */
+  /** This cookie is for loopback without TLS, where browsers would reject `__Host-`. */
   plain: SESSION_COOKIE_ON_LOOPBACK,
-  /** Shared with sibling hosts, which could also have set it. */
+  /** This cookie is shared with sibling hosts, which could also have set it. */
   ofDomain: '__Secure-halo_access',
 } as const;
 
@@ -34,7 +38,10 @@ function cookieNamed(name: string, kind: SecretKind): SessionCookie {
   return { kind, begin: `${name}=`, secretBegin: `${name}=halo_${kind}_` };
 }
 
-/** Most trusted first. With TLS, omits the plain cookie, which a sibling host could set. */
+/**
+ * Returns the accepted cookies, most trusted first. With TLS, it omits the plain cookie, which a
+ * sibling host could set.
+ */
 export function sessionCookies(publicUrl: string | undefined): readonly SessionCookie[] {
   const isSecure = publicUrl?.startsWith('https:') === true;
   return isSecure ? [HOST_COOKIE, DOMAIN_COOKIE] : [HOST_COOKIE, PLAIN, DOMAIN_COOKIE];

@@ -30,7 +30,7 @@ export function parseAuthQuery(query: string): AuthQuery {
   return { groups, redirects, hasUnknown };
 }
 
-/** Uses the encoding of `x-halo-groups`. A name that cannot be decoded matches no user. */
+/** Decodes a group as `x-halo-groups` encodes it. A name that cannot be decoded matches no user. */
 function decoded(group: string): string[] {
   try {
     return [decodeURIComponent(group)];

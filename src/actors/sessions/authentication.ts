@@ -52,7 +52,10 @@ const KILLED = problemResponse(sessionProblems.user_killed);
 const QUERY_INVALID = problemResponse(sessionProblems.auth_query_invalid);
 const NOT_IN_GROUP = problemResponse(sessionProblems.group_missing);
 
-/** An invalid cookie does not count as a failed attempt, because an office shares one address. */
+/**
+ * Reads session cookies. An invalid one does not count as a failed attempt, because an office
+ * shares one address.
+ */
 export class SessionCredentials implements Credentials<AllowedPerson, SessionCheck> {
   readonly paths = SESSION_AUTHENTICATION_PATHS;
   private readonly cookies: readonly SessionCookie[];
@@ -102,7 +105,7 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     return { ...allowedResponse(named, body), groups };
   }
 
-  /** Any valid cookie is enough, so returns the next digest to try. Other errors are final. */
+  /** Returns the next digest to try, because any valid cookie is enough. Other errors are final. */
   afterDenial(check: SessionCheck, denial: ProblemResponse): ProblemResponse | string {
     const { problem } = denial;
     if (problem === sessionProblems.user_killed) check.isKilled = true;
@@ -136,8 +139,9 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
   }
 
   /**
-   * Prefers a host-only cookie over one that a sibling host could have set, even if that costs an
-   * actor call. Among cookies with the same name, prefers a cached one.
+   * Chooses the cookie to try first. It prefers a host-only cookie over one that a sibling host
+   * could have set, even if that costs an actor call. Among cookies with the same name, it prefers
+   * a cached one.
    */
   private firstDigest(header: string, known: KnownCredentials): string {
     for (const cookie of this.cookies) {

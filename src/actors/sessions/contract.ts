@@ -1,3 +1,7 @@
+/**
+ * The calls of the sessions actor. A verified sign-in creates a session, whose cookie authenticates
+ * a user until it idles, expires, or is ended here or at the identity provider.
+ */
 import type { Info } from '#http/schema/info.js';
 import {
   type ForgetCredentials,
@@ -61,7 +65,7 @@ export interface RecordLink extends Pick<ByAdmin, 'by'> {
   readonly expiresAtMs: number;
 }
 
-/** The only time that the plaintext secrets are returned. */
+/** A new session. This is the only time that its plaintext secrets are returned. */
 export interface SignedIn {
   readonly session: SessionInfo;
   /** Valid for every route on this host. */
@@ -113,7 +117,7 @@ export interface ListSessions {
   readonly user?: string;
 }
 
-/** The cursor is valid only within `epoch`. */
+/** A page of sessions. Its cursor is valid only within `epoch`. */
 export interface SessionPage {
   readonly items: readonly SessionInfo[];
   /** Absent on the last page. */
@@ -167,11 +171,11 @@ export const sessions = actor(
      * timeout.
      */
     authenticatePoll: read<string, string>(),
-    /** By ID; null unless it is active. */
+    /** The session with this ID, or null unless it is active. */
     get: read<string, SessionInfo | null>(),
     /** Names of users with a stored session. */
     userNames: read<PrefixPage, readonly string[]>(),
-    /** In the order of the given names. */
+    /** Each user's groups, roles and sessions, in the order of the given names. */
     accessOf: read<readonly string[], readonly UserAccess[]>(),
     /** Confirms that cached authentications which were not invalidated are still valid. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
@@ -185,11 +189,11 @@ export const sessions = actor(
     /** How many of the user's sessions their last sign-out everywhere ended. */
     signedOutOf: read<string, number>(),
     signIn: write<SignIn, SignedIn>(),
-    /** Returns the audit ref. */
     /** Returns the end of the extension. */
     extendSignIns: write<ExtendSignIns, number>({ operator: true }),
     /** Internal: extends by that many ms, unless there has been an extension before. */
     beginGrace: write<number, void>({ usesReserve: true }),
+    /** Audits the creation of a sign-in link, and returns the audit ref. */
     recordLink: write<RecordLink, string>(),
     signOut: write<SignOut, SignedOut>({ operator: true, revokes: true, usesReserve: true }),
     signOutByProvider: write<SignOutByProvider, Revoked>({

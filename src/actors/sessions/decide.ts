@@ -1,3 +1,7 @@
+/**
+ * Decides the writes of the sessions actor: sign-ins, sign-outs, logouts at the identity provider
+ * and revocations.
+ */
 import { hash } from 'node:crypto';
 import type { Party } from '#audit/format/event.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';

@@ -1,3 +1,7 @@
+/**
+ * The sessions as one write batch sees them: the committed state, plus the batch's own changes.
+ * `decide.ts` reads and changes the draft.
+ */
 import { BindingsDraft } from '#identity/bindings/draft.js';
 import type { Random } from '#runtime/random.js';
 import { Slots } from '#storage/writes/slots.js';

@@ -1,4 +1,8 @@
-/** Binds user names to OIDC identities: at sign-in, and from sessions of earlier releases. */
+/**
+ * Binds each user name to the identity (issuer and subject) that first signed in with it, so that
+ * another account cannot take the name over and a renamed user stays the same user. Names from the
+ * sessions of earlier releases are bound in the background, which is called seeding.
+ */
 
 import type { Party } from '#audit/format/event.js';
 import { distinct, mergedNames } from '#identity/bindings/draft.js';
@@ -53,7 +57,7 @@ export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcI
   bindings.merge(parts, user, { issuer, subject, isOpen: false, barred: '' });
 }
 
-/** Bindings of two SCIM users are never merged, whatever a sign-in claims. */
+/** Whether bindings may be merged. Those of two SCIM users never are, whatever a sign-in claims. */
 function canMerge(parts: readonly Binding[], user: string): boolean {
   const provisioned = parts.filter(({ scimId }) => scimId !== '');
   return provisioned.length < 2 && mergedNames(parts, user).length <= NAMES_MAX;

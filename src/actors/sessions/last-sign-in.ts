@@ -1,4 +1,7 @@
-/** The writes to the `sign-ins` stream: a user's groups, and extensions of their maximum age. */
+/**
+ * Records each user's last sign-in and its groups, in the `sign-ins` stream. With `signInMaxAge`, a
+ * user's devices stop working when that sign-in is too old, unless an extension covers it.
+ */
 import { teamsFile } from '#policy/files/teams-file.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
@@ -13,7 +16,10 @@ const GRACE_MS = 7 * DAY_MS;
 /** How long a sign-in can have been overdue, and still be extended. */
 const OVERDUE_MS_MAX = 7 * DAY_MS;
 
-/** A link without groups says nothing about its user's groups, so it renews and ends nothing. */
+/**
+ * Records a sign-in. A link without groups says nothing about its user's groups, so it renews and
+ * ends nothing.
+ */
 export function recordSignIn(draft: SessionsDraft, input: SignIn): void {
   const { user, groups, provider, lacksGroups = false } = input;
   if (provider === undefined && groups.length === 0) return;
@@ -25,7 +31,10 @@ export function recordSignIn(draft: SessionsDraft, input: SignIn): void {
   unit.append(signInRecord(last, unit.format));
 }
 
-/** Replaces any earlier extension, so it can also shorten one. Returns its end. */
+/**
+ * Extends all sign-ins, and returns the end. It replaces any earlier extension, so it can also
+ * shorten one.
+ */
 export function extendSignIns(draft: SessionsDraft, { ms, reason, by }: ExtendSignIns): number {
   const { unit } = draft;
   const untilMs = unit.nowMs + ms;
@@ -35,7 +44,10 @@ export function extendSignIns(draft: SessionsDraft, { ms, reason, by }: ExtendSi
   return untilMs;
 }
 
-/** An outage must not revive the laptops of users who left long before it. */
+/**
+ * Returns the oldest sign-in time that an extension covers. An outage must not revive the laptops
+ * of users who left long before it.
+ */
 function coveredSinceMs({ state, nowMs, signInMaxAgeMs }: SessionsDraft): number {
   const earlier = state.peopleGroups.signIns.extension;
   if (earlier === undefined || signInMaxAgeMs === undefined) return 0;
@@ -44,14 +56,14 @@ function coveredSinceMs({ state, nowMs, signInMaxAgeMs }: SessionsDraft): number
   return earlier.untilMs >= dueSinceMs ? Math.min(sinceMs, earlier.coversSinceMs) : sinceMs;
 }
 
-/** Undefined unless a maximum age is set for the first time. */
+/** Returns the grace period that is due when a maximum age is set for the first time. */
 export function dueGraceMs(state: SessionsState, settings: AcceptedSettings): number | undefined {
   const maxAgeMs = settings.of(teamsFile).signInGroups?.maxAgeMs;
   const isFirst = maxAgeMs !== undefined && state.peopleGroups.signIns.extension === undefined;
   return isFirst ? Math.min(maxAgeMs, GRACE_MS) : undefined;
 }
 
-/** Checks again under the lock, because every replica tries this. */
+/** Begins the grace period. Every replica tries this, so it checks again under the lock. */
 export function beginGrace(draft: SessionsDraft, ms: number): void {
   if (draft.state.peopleGroups.signIns.extension !== undefined) return;
   extendSignIns(draft, { ms, reason: 'signInMaxAge was set for the first time.', by: SERVER });

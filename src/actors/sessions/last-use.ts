@@ -31,7 +31,7 @@ export class LastUse {
     this.rows = new RowReader(kv);
   }
 
-  /** On the hot path: no I/O, and most calls only compare two numbers. */
+  /** Notes that a session was used. It does no I/O, and most calls only compare two numbers. */
   note(session: KnownSession, storeTimeMs: number): void {
     session.usedAtMs = Math.max(session.usedAtMs, storeTimeMs);
     if (storeTimeMs - session.notedAtMs < RECORD_INTERVAL_MS) return;

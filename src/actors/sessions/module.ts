@@ -1,3 +1,7 @@
+/**
+ * Registers the sessions actor with the server: its settings files, what it stores, and the audit
+ * events that each write records.
+ */
 import { defineModule } from '#storage/writes/module.js';
 import { sessionAuditEvents } from './audit-events.js';
 import { sessions } from './contract.js';

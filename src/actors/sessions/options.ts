@@ -33,16 +33,18 @@ export interface SignInOptions {
   readonly idleMs: number;
   /** The maximum lifetime, regardless of activity. */
   readonly maxMs: number;
-  /** Null: no SSO, so only dev-mode login links work. */
+  /** The identity provider. If it is null, only the sign-in links of dev mode work. */
   readonly provider: ProviderOptions | null;
   readonly allowsLinks: boolean;
 }
 
-/** Plain data, passed to every HTTP thread. */
+/** The options and the derived keys, as plain data that is passed to every HTTP thread. */
 export interface SignInSettings extends SignInOptions {
   /** The browser-facing origin, such as `https://halo.example.com`. */
   readonly origin: string;
-  /** Derived with `SIGN_IN_KEY_LABEL`. The first one encrypts. */
+  /**
+   * The keys that encrypt sign-in state, derived with `SIGN_IN_KEY_LABEL`. The first one encrypts.
+   */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -149,8 +151,8 @@ function readSignInOptions(given: Given, server: ServerBasics): SignInOptions {
 }
 
 /**
- * Throws `CodedError` `client_secret_unreadable`, so that a bad secret file fails at startup
- * instead of at the first sign-in.
+ * Builds the settings. It reads the client secret once, so that a bad file fails at startup instead
+ * of at the first sign-in.
  */
 async function loadSignInSettings(
   options: SignInOptions,

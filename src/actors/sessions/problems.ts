@@ -1,3 +1,4 @@
+/** The API errors of sessions. */
 import { problems } from '#runtime/problem.js';
 
 export const sessionProblems = problems({

@@ -118,7 +118,9 @@ const extendSignIns = defineRoute({
   },
 });
 
-/** Non-administrators may address only themselves, which is also their default. */
+/**
+ * Returns the user whom a request addresses. Only administrators may name another than themselves.
+ */
 function targetUser(caller: RouteCaller, user: string | undefined): string | undefined {
   const only = onlyUser(caller);
   if (only === undefined) return user;
@@ -126,10 +128,10 @@ function targetUser(caller: RouteCaller, user: string | undefined): string | und
   return only;
 }
 
-/** For the receipt of a deprovisioning. */
+/** Counts the sessions that a deprovisioning ended, for its receipt. */
 export const countEndedSessions: CountEnded = (ask, user) => ask(sessions).endedOf(user);
 
-/** For the `known` field of a user. */
+/** Whether a user has a stored session, for the `known` field of a user. */
 export const knownBySessions: KnowsUser = (ask, user) => ask(sessions).knows(user);
 
 /** Binds every name that has a stored session, so that a relink misses none. */
@@ -138,7 +140,7 @@ export async function seedSessionBindings(ask: Ask): Promise<void> {
   while (hasMore) hasMore = await ask(sessions).seedBindings();
 }
 
-/** For listing the users that SCIM has not provisioned. */
+/** Lists the users who have sessions, and whom SCIM has not provisioned. */
 export const unprovisionedWithSessions: ListUsers = (ask) => ask(sessions).unprovisioned();
 
 export const sessionRoutes: readonly Route[] = [listSessions, revokeSessions, extendSignIns];

@@ -1,3 +1,4 @@
+/** The response bodies of the sessions' routes, which `halo` also reads. */
 import { array, boolean, enums, optional } from 'superstruct';
 import { count, fields, name, time, userName } from '#http/schema/schema.js';
 import { ROLES } from '#identity/roles.js';
@@ -29,7 +30,7 @@ export const revokedSessions = fields({
   ref: optional(name('The ref of the audit record.')),
 });
 
-/** 30 days. A longer extension would defeat the maximum age. */
+/** The longest extension. A longer one would defeat the maximum age. */
 export const EXTENSION_SECONDS_MAX = 30 * DAY_SECONDS;
 
 export const extendedSignIns = fields({ until: time('The end of the extension.') });

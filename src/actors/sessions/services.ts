@@ -1,4 +1,4 @@
-/** The sign-in service of an HTTP thread's routes. */
+/** Gives each HTTP thread's route handlers a `SignIn`, which talks to the identity provider. */
 import type { RouteContext } from '#http/routes/route.js';
 import type { SignInSettings } from './options.js';
 import { SignIn, type SignInParts } from './sign-in/sign-in.js';

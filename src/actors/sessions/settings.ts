@@ -15,7 +15,7 @@ export interface RoleSettings {
   readonly ofUsers: ReadonlyMap<string, readonly Role[]>;
 }
 
-/** Group names are compared exactly as the provider sends them. */
+/** Reads the file. Group names are compared exactly as the provider sends them. */
 export const rolesFile: SettingsFile<RoleSettings> = {
   name: 'roles.yaml',
   onlyGrants: true,

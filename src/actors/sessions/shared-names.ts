@@ -4,7 +4,7 @@
  */
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 
-/** Far more than a company has groups. Eviction only costs some sharing. */
+/** The limit is far more than a company has groups. Eviction only costs some sharing. */
 const NAMES_MAX = 100_000;
 
 export class SharedNames {

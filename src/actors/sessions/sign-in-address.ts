@@ -3,10 +3,14 @@
  */
 import type { HttpRequest } from '#http/front/http-server.js';
 
-/** Encoding can triple the length, and proxies accept only a few KB of upstream headers. */
+/**
+ * The longest return address. Encoding can triple it, and proxies accept only a few KB of headers.
+ */
 const RETURN_LENGTH_MAX = 2_000;
 
-/** Only page navigations are redirected. Scripts need the 401. */
+/**
+ * Whether a request is a page navigation. Only those are redirected, because scripts need the 401.
+ */
 export function isPageNavigation(request: HttpRequest): boolean {
   // Traefik and Caddy always send GET, and pass the original method in this header.
   const method = request.header('x-forwarded-method') ?? '';
@@ -32,7 +36,7 @@ export function signInAddress(publicUrl: string | undefined, request: HttpReques
 }
 
 interface Address {
-  /** '' if the proxy does not send it; the same holds for `path`. */
+  /** The page's origin and path. Each is '' if the proxy does not send it. */
   readonly origin: string;
   readonly path: string;
 }

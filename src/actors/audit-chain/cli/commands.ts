@@ -1,3 +1,7 @@
+/**
+ * Declares the `halo audit` commands. Most call a server; `tail`, `export` and `rotate-key` can
+ * also open storage directly, for when no server runs.
+ */
 import { type Api, ApiError, textOf } from '#cli/api/api.js';
 import { resolveEntity } from '#cli/api/device-name.js';
 import { readAs } from '#cli/api/read-response.js';
@@ -55,10 +59,10 @@ export interface AuditTools {
   readonly loadSentences: LoadSentences;
 }
 
-/** Up to the server's maximum page size. */
+/** The bounds of `--lines`, up to the server's maximum page size. */
 const TAIL_BOUNDS = { min: 1, max: 500 };
 const TAIL_DEFAULT = '10';
-/** Up to a day. To follow for longer, omit `--for`. */
+/** The bounds of `--for`. To follow for longer than a day, users omit it. */
 const FOLLOW_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 
 const tailCommand = (withChain: WithChain, loadSentences: LoadSentences): CommandSpec => ({
@@ -245,7 +249,7 @@ const ROTATE: CommandSpec = {
   },
 };
 
-/** `others` are the commands that other modules add to the group. */
+/** Builds the `audit` group. `others` are the commands that other modules add to it. */
 export function auditCommands(
   { withChain, handOver, runRedo, loadSentences }: AuditTools,
   others: readonly CommandSpec[],

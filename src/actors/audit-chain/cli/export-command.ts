@@ -14,7 +14,7 @@ import { type AuditSource, type ExportedChain, parseFields } from './source.js';
 /** Paths that mean standard output. */
 const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
 const LINE_END = 0x0a;
-/** An export without the signing key cannot attest to its own end. */
+/** The warning for an export without the signing key, which cannot attest to its own end. */
 const NO_CHECKPOINT =
   'halo: without a signing key the export has no final checkpoint, so truncation cannot be ' +
   'detected and halo-verify reports it as incomplete\n';
@@ -87,7 +87,7 @@ function exportOutput(
 /** Counts lines and keeps only the first and the last, so memory stays bounded. */
 class ExportedLines {
   count = 0;
-  /** NaN until the first line has arrived. */
+  /** The first record's sequence number, or NaN until its line has arrived. */
   firstSeq = Number.NaN;
   firstAt = '';
   head = { seq: -1, hash: '' };
@@ -145,7 +145,7 @@ const WHY_UNWRITABLE: Readonly<Record<string, string>> = {
   EROFS: 'the disk is read-only',
 };
 
-/** Only the owner can read the file. Opening and writing throw `ApiError`. */
+/** Opens a file that only its owner can read. Opening and writing throw `ApiError`. */
 export async function fileSink(path: string): Promise<AtomicFile> {
   const failed = ({ code = 'unknown' }: NodeJS.ErrnoException): never => {
     throw new ApiError(

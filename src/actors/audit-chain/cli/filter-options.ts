@@ -1,4 +1,4 @@
-/** The options that select audit records. */
+/** The options with which `halo audit tail` and `export` select records, and their parsing. */
 
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
@@ -12,7 +12,9 @@ import type { Period } from '../reading/period-export.js';
 
 export type RecordFilter = EvidenceFilter & Pick<PartyFilter, (typeof CALL_FILTERS)[number]>;
 
-/** With one of these, `halo audit tail` prints each call's summary instead of its data. */
+/**
+ * The filters about calls. With one of them, `tail` prints each call's summary instead of its data.
+ */
 export const CALL_FILTERS = ['user', 'program', 'target', 'rule', 'exception'] as const;
 const DECISIONS = ['allow', 'deny', 'needs_approval'];
 

@@ -46,7 +46,7 @@ function sentenceLines(
   ]);
 }
 
-/** A decision's data fills a dozen lines of a terminal, and hides who made the call. */
+/** Prints a decision as who made which call. Its data would fill a dozen lines, and hide that. */
 function callLines({ seq, at, data }: Fields, summary: string): string {
   const { decision, principal, caller } = isRecord(data) ? data : ({} as Fields);
   const name = isRecord(principal) ? textOf(principal['id']) : undefined;

@@ -10,7 +10,7 @@ export interface RedoRequest {
   readonly acceptsLoss: boolean;
 }
 
-/** Injected, because it loads the kinds of event of all modules. */
+/** Runs the command. It is injected, because it loads the kinds of event of all modules. */
 export type RunRedo = (request: RedoRequest, api: Api, output: Output) => Promise<CommandOutput>;
 
 export function redoCommand(run: RunRedo): CommandSpec {

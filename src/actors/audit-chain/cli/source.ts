@@ -1,5 +1,6 @@
 /**
- * Audit log sources for `halo audit tail` and `export`: the interface, and the server-backed one.
+ * Where `halo audit tail` and `export` get their records. `AuditSource` is the interface, and
+ * `serverSource` implements it with the API. Another implementation opens storage directly.
  */
 
 import type { Api } from '#cli/api/api.js';
@@ -13,7 +14,7 @@ import type { RecordFilter } from './filter-options.js';
 /** A parsed record. Not validated, because it may be damaged. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns no fields unless the line is a JSON object. */
+/** Parses a record's line. Anything but a JSON object has no fields. */
 export function parseFields(line: string): Fields {
   return parseObject(line) ?? {};
 }
@@ -32,13 +33,13 @@ export interface Page {
   /** The next page's `after`, or its `before` for a tail. Absent on the last page. */
   readonly next?: number;
   readonly headSeq: number;
-  /** Only from a server. */
+  /** Summaries of the decisions among the items, which only a server provides. */
   readonly summaries?: Received<typeof auditPage>['summaries'];
   /** Records that could match, and were not searched. */
   readonly omitted?: readonly OmissionBody[] | undefined;
   /** The searched fraction of the archives. */
   readonly searched?: number | undefined;
-  /** Set if the server has found a changed or missing record. */
+  /** A warning, if the server has found a changed or missing record. */
   readonly warning?: string;
 }
 
@@ -54,14 +55,14 @@ export interface ExportedChain {
 
 export interface AuditSource {
   page(query: PageQuery): Promise<Page>;
-  /** Only a server exports a period. */
+  /** Starts an export. Only a server can export a period. */
   exported(period?: Period): Promise<ExportedChain>;
 }
 
 /** The server's maximum page size. */
 export const PAGE_LIMIT = 500;
 
-/** Its methods reject with `ApiError`. */
+/** Reads the log through the API. The methods reject with `ApiError`. */
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
     const value = await api.get(`/api/v1/audit?${queryText(query)}`);

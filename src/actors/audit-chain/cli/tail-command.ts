@@ -1,3 +1,7 @@
+/**
+ * `halo audit tail`: prints the newest matching records, searching the archives if the live log has
+ * too few, and then optionally polls for new ones.
+ */
 import { ApiError } from '#cli/api/api.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
@@ -18,10 +22,12 @@ export interface TailRequest {
   readonly followMs?: number;
 }
 
-/** Fast enough to read along. Chaining itself takes up to two seconds. */
+/** The polling interval. Chaining itself takes up to two seconds. */
 const FOLLOW_PERIOD_MS = 1_000;
 
-/** Rejects if the source does. While following, transient errors are retried instead. */
+/**
+ * Runs the command. It rejects if the source does, but retries transient errors while following.
+ */
 export async function tailAudit(
   source: AuditSource,
   { lines, filter, followMs }: TailRequest,
@@ -117,7 +123,10 @@ function isTransient(error: Error): boolean {
   return error.problem.retryable === true || error.problem.status === undefined;
 }
 
-/** The items may include records chained after the head was read. */
+/**
+ * Returns the sequence number after which to continue. A page's items may include records that were
+ * chained after its head was read.
+ */
 function nextAfter({ items, headSeq }: Page, before: number): number {
   const seqs = items.map(({ seq }) => (typeof seq === 'number' ? seq : -1));
   return Math.max(before, headSeq, ...seqs);

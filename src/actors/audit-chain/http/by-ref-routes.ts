@@ -1,4 +1,7 @@
-/** Resolves a ref: to its record for an auditor, or to its position for a decision's caller. */
+/**
+ * The routes that look up one audit record by its ref, the ID that a write's response returns. An
+ * auditor gets the record. A gateway or a device gets only the position of its own decisions.
+ */
 import { boolean, optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
@@ -13,7 +16,7 @@ import { unavailable } from '../reading/period-export.js';
 import type { AuditArchives } from '../reading/whole-log.js';
 import { recordShape } from '../schemas.js';
 import { brokenLogNextStep } from '../verification/broken-log.js';
-import { archivesParameter } from './route-parts.js';
+import { archivesParameter, jsonMembers } from './route-parts.js';
 
 const ALL_DIGITS = /^\d{1,16}$/;
 
@@ -31,7 +34,7 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
       ref: name('A ref, or a sequence number if it consists only of digits.'),
     }),
     query: fields({ archives: archivesParameter }),
-    // As in the releases in which it had no parameters.
+    // Unknown parameters are ignored, as in the releases in which this route had none.
     ignoresUnknown: true,
     answers: [
       {
@@ -87,7 +90,10 @@ async function findArchived(archives: AuditArchives, name: EvidenceName): Promis
   }
 }
 
-/** A read at the record's position makes the replica report a record that was deleted. */
+/**
+ * Builds the error for a record that was not found. It reads at the record's position, which makes
+ * the replica notice and report a record that was deleted.
+ */
 async function notFound(ask: Ask, name: EvidenceName): Promise<HttpProblem> {
   if ('ref' in name) return new HttpProblem(auditProblems.evidence_unknown);
   const { seq } = name;
@@ -100,7 +106,10 @@ async function notFound(ask: Ask, name: EvidenceName): Promise<HttpProblem> {
   return new HttpProblem(auditProblems.evidence_unknown, { detail });
 }
 
-/** Any other record is unknown, including an archived one, whose caller cannot be checked. */
+/**
+ * Returns the position of the caller's own decision. Any other record is unknown, including an
+ * archived one, whose caller cannot be checked.
+ */
 async function ownDecision(ask: Ask, { type, id }: Requester, ref: string): Promise<object> {
   const found = await ask(auditChainer).find(nameOf(ref));
   const text = found === null ? '' : (found.pending ? found.event : found.record).text;
@@ -124,8 +133,8 @@ function positionOf(found: FoundEvidence): object {
 
 function foundBody(found: CheckedEvidence): object {
   if (found.pending) return positionOf(found);
-  const facts = JSON.stringify({ ...positionOf(found), failedCheck: found.failedCheck });
-  return Buffer.from(`${facts.slice(0, -1)},"record":${recordText(found.record)}}`);
+  const facts = jsonMembers({ ...positionOf(found), failedCheck: found.failedCheck });
+  return Buffer.from(`{${facts},"record":${recordText(found.record)}}`);
 }
 
 /** The record's exact stored text, or a `damaged` placeholder if it is not valid JSON. */

@@ -1,4 +1,4 @@
-/** Exports the live audit log, or a period with its archived records. */
+/** The routes that export the live audit log, or a period with its archived records. */
 import { optional, string } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -74,7 +74,7 @@ const exportAudit = defineRoute({
   callers: ['auditor'],
   writes: true,
   query: periodQuery,
-  // As in the releases in which it had no parameters.
+  // Unknown parameters are ignored, as in the releases in which this route had none.
   ignoresUnknown: true,
   answers: [
     {

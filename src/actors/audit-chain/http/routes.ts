@@ -1,3 +1,7 @@
+/**
+ * The audit log's API: listing and searching records, and the administrators' checkpoints, key
+ * rotations and acknowledgments of lost data.
+ */
 import { optional } from 'superstruct';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
@@ -35,14 +39,14 @@ import { acceptedLosses, auditPage, statementRecord, verification } from '../sch
 import { brokenLogNextStep } from '../verification/broken-log.js';
 import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
 import { exportRoutes } from './export-routes.js';
-import { archivesParameter, statementProblems, wrongQuery } from './route-parts.js';
+import { archivesParameter, jsonMembers, statementProblems, wrongQuery } from './route-parts.js';
 
 const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;
-/** Caps a response: a record can have 256 KiB, so 500 of them could reach 128 MiB. */
+/** The size limit of a page. A record can have 256 KiB, so 500 of them could reach 128 MiB. */
 const PAGE_BYTES_MAX = 1024 * 1024;
 
-/** Far more than one user enrolls. */
+/** The most devices that a search by user covers, far more than one user enrolls. */
 const USER_DEVICES_MAX = 500;
 
 type AuditQuery = {
@@ -177,7 +181,10 @@ async function summariesOf(
   }));
 }
 
-/** Omits absent fields, because an empty filter selects the unfiltered read path. */
+/**
+ * Converts the query to a filter. Absent fields are omitted, because an empty filter selects the
+ * faster, unfiltered read.
+ */
 function filterOf({ kind, principal, decision, since, until }: AuditQuery): EvidenceFilter {
   if ((kind?.length ?? 0) > KIND_CHARACTERS_MAX) throw wrongQuery('kind', 'a shorter kind');
   const entity = principal === undefined ? undefined : entityNamed(principal);
@@ -196,7 +203,7 @@ function pageBody(page: AuditPage, nextSeq: number | undefined, summaries: objec
   const next = cutAfter ?? nextSeq;
   const { head, searched } = page;
   const omitted = page.omitted?.length ? joinOmissions(page.omitted.map(omissionBody)) : undefined;
-  const facts = JSON.stringify({
+  const facts = jsonMembers({
     summaries: summaries.length > 0 ? summaries : undefined,
     next,
     omitted,
@@ -204,7 +211,7 @@ function pageBody(page: AuditPage, nextSeq: number | undefined, summaries: objec
     head,
     verified: verifiedBody(page, records),
   });
-  return Buffer.from(`{"items":[${records.map(recordText).join(',')}],${facts.slice(1)}`);
+  return Buffer.from(`{"items":[${records.map(recordText).join(',')}],${facts}}`);
 }
 
 function verifiedBody(page: AuditPage, returned: readonly ChainedRecord[]): object {

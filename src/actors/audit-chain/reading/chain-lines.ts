@@ -2,7 +2,7 @@
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import type { ReadRecords } from '../contract.js';
 
-/** Keeps round trips few, and a page of maximum-size records within 17 MB. */
+/** The page size keeps round trips few, and a page of maximum-size records within 17 MB. */
 export const PAGE_RECORDS = 64;
 
 /** Yields from the oldest available record through `lastSeq`. */
@@ -10,7 +10,7 @@ export async function* chainLines(
   read: (page: ReadRecords) => Promise<readonly ChainedRecord[]>,
   lastSeq: number,
 ): AsyncGenerator<Buffer> {
-  // Prefetches while the previous page is sent. A consumer that stops early never awaits it.
+  // The next page is read while one is sent. A consumer that stops early never awaits it.
   const prefetch = (afterSeq: number): Promise<readonly ChainedRecord[]> => {
     const records = read({ afterSeq, limit: PAGE_RECORDS });
     records.catch(() => undefined);

@@ -7,7 +7,7 @@ import type { Log } from '#runtime/log/log.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 
-/** At most a quarter of a tick. */
+/** Indexing takes at most a quarter of a tick. */
 const INDEXING_MAX_MS = 500;
 
 export class Indexing {
@@ -23,7 +23,7 @@ export class Indexing {
     return this.failure !== '';
   }
 
-  /** Never rejects: without an index, searches are slower but still correct. */
+  /** Indexes for one tick. It never rejects: without an index, searches are slower but correct. */
   async indexForTick(isClosed: () => boolean): Promise<void> {
     const untilMs = this.clock.monotonicMs() + INDEXING_MAX_MS;
     try {

@@ -1,4 +1,7 @@
-/** Describes the records that a search or an export lacks. */
+/**
+ * Describes the runs of records that a search or an export lacks, such as archived ones, so that a
+ * partial result does not look complete.
+ */
 
 import { bodyOf } from '#http/schema/info.js';
 import { parseObject } from '#runtime/json.js';
@@ -25,7 +28,7 @@ export function archivedBefore(
   return { from: 0, to: oldest.seq - 1, lastAtMs, cause: 'archived' };
 }
 
-/** Oldest first, with neighbors of one cause joined. */
+/** Sorts omissions, oldest first, and joins neighbors that have the same cause. */
 export function joinOmissions(all: readonly OmissionBody[]): OmissionBody[] {
   const joined: OmissionBody[] = [];
   for (const one of [...all].sort((left, right) => left.from - right.from)) {

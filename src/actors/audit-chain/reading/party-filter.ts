@@ -1,4 +1,7 @@
-/** The filters that no index of the live log covers, so that records are scanned. */
+/**
+ * Matches audit records by who acted and what was acted on. No index of the live log covers these
+ * filters, so records are scanned, and most are ruled out by their text before parsing.
+ */
 
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
@@ -86,12 +89,15 @@ export function partyMatcher(filter: PartyFilter): (text: string) => boolean {
   };
 }
 
-/** A record that matches `user` has one of these names. */
+/** Returns the names of which a record must contain one to match `user`. */
 export function usersOf({ user, devices = [] }: PartyFilter): readonly unknown[] | undefined {
   return spellingsOf(user)?.concat(devices);
 }
 
-/** An admin token or an agent can have the name of a user, so the type counts too. */
+/**
+ * Whether a record is a user's. An admin token or an agent can have the name of a user, so the type
+ * counts too.
+ */
 function isOfUser({ kind, by, data = {} }: Parties, { user, devices = [] }: PartyFilter): boolean {
   const names = spellingsOf(user) ?? [];
   if (by?.type === 'user' && names.includes(by.id)) return true;
@@ -116,7 +122,10 @@ export function spellingsOf(name: string | undefined): readonly unknown[] | unde
   return name === undefined ? undefined : [name.trim(), canonicalUser(name)];
 }
 
-/** A command's target can be copied with its kind, as in `kubeContext=prod`. */
+/**
+ * Returns the forms of a target. A command's target can be given with its kind, as in
+ * `kubeContext=prod`.
+ */
 export function targetSpellingsOf(name: string | undefined): readonly unknown[] | undefined {
   return spellingsOf(name)?.concat(name?.trim().replace(DESTINATION_KIND, ''));
 }
@@ -126,6 +135,6 @@ export function targetsOf({ kind, data = {} }: Parties): unknown[] {
   const fields = kind === 'decision.made' ? TARGET_FIELDS : [...TARGET_FIELDS, 'decision'];
   const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
   const reached = commandTargetsOf(data).map((one) => one.replace(DESTINATION_KIND, ''));
-  // The user, teams, device and agents behind a decision.
+  // `caller` holds the user, teams, device and agents behind a decision.
   return [...ids, ...reached, ...Object.values(data['caller'] ?? {}).flat()];
 }

@@ -16,18 +16,21 @@ export type Period = Pick<EvidenceFilter, 'fromMs' | 'untilMs'>;
 
 export interface PeriodPlan {
   readonly from: number;
-  /** Undefined if the export needs a new checkpoint. */
+  /** The closing checkpoint, or undefined if the export needs a new one. */
   readonly to: number | undefined;
   /** The beginning of the period, if it was deleted or moved. */
   readonly omitted: readonly Omission[];
 }
 
-/** At most 16 MB/s, which leaves the thread and the CPU to decisions. */
+/** Archives are sent at 16 MB/s at most, which leaves the thread and the CPU to decisions. */
 const PIECE_BYTES = 64 * 1024;
 const PIECE_PAUSE_MS = 4;
 const NAMED_GAPS_MAX = 3;
 
-/** Throws `archive_unavailable` if the records of the period are not an unbroken run. */
+/**
+ * Finds the range of a period's export. Throws `archive_unavailable` if its records are not an
+ * unbroken run.
+ */
 export async function planPeriod(context: LogContext, period: Period): Promise<PeriodPlan> {
   const { fromMs, untilMs } = period;
   const before = { kind: KIND_CHECKPOINT, untilMs: fromMs ?? 0 };
@@ -59,7 +62,10 @@ async function newestSeq(context: LogContext, filter: EvidenceFilter): Promise<n
   return -1;
 }
 
-/** It follows the period's last event, which may have been chained late. */
+/**
+ * Finds the checkpoint that closes a period. It must follow the period's last event, which may have
+ * been chained late.
+ */
 async function closingSeq(
   context: LogContext,
   untilMs: number,
@@ -84,7 +90,10 @@ function gapsText(gaps: readonly Omission[]): string {
   return `Audit ${named.join(', and ')}. Put those archives back, or choose another period.`;
 }
 
-/** The status has been sent by then, so an unreadable archive ends the lines with an `error`. */
+/**
+ * Yields a range as JSON Lines, from the live log and the archives. The response's status has been
+ * sent by then, so an unreadable archive ends the lines with an `error`.
+ */
 export async function* rangeLines(
   { ask, auditArchives, clock }: LogContext,
   { from, to }: SeqRange,

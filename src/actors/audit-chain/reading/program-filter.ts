@@ -4,14 +4,14 @@ import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { shellCall } from '#coding-agents/shell/shell.js';
 import { commandOf, type DecisionData } from '#summaries/summary.js';
 
-/** The command is only parsed. No file is read. */
+/** A stand-in for the device's file system, because the command is only parsed. */
 const WORKSPACE = {
   home: '/Users/user',
   directory: '/Users/user/project',
   realPath: (path: string) => path,
   exists: () => false,
 };
-/** A shell removes these from a word, and JSON adds backslashes. */
+/** Matches the quotes that a shell removes from a word, and the backslashes that JSON adds. */
 const QUOTES = '["\'\\\\`^]*';
 
 export class ProgramFilter {
@@ -30,7 +30,10 @@ export class ProgramFilter {
     return this.word.test(text) || text.includes('"omitted":true');
   }
 
-  /** Also true for a command that was too large to record, because nothing rules it out. */
+  /**
+   * Whether a decision ran the program. A command that was too large to record counts, because
+   * nothing rules it out.
+   */
   isIn(data: DecisionData): boolean {
     const { action, resource, hook } = data;
     const isShell = action === 'shell:run' || (!!hook && action !== 'tool:call');
@@ -43,7 +46,9 @@ export class ProgramFilter {
     return command !== undefined && this.word.test(command) && this.runs(command, hook?.tool);
   }
 
-  /** In a command that cannot be analyzed, the word itself counts. */
+  /**
+   * Whether a command runs the program. If it cannot be analyzed, containing the word is enough.
+   */
   private runs(command: string, tool = ''): boolean {
     try {
       const language = tool.toLowerCase() === 'powershell' ? 'powershell' : 'posix';

@@ -1,3 +1,7 @@
+/**
+ * Reads pages of the live audit log, forward or backward. A filter that storage has an index for is
+ * passed on; any other is applied by a bounded scan, which the next page continues.
+ */
 import type {
   ChainedRecord,
   EvidencePage,
@@ -65,7 +69,10 @@ export async function readTail(
   return { records, head, ...omitted, ...(next === undefined ? {} : { nextBeforeSeq: next }) };
 }
 
-/** Call it after the read, so that it includes the records that were archived meanwhile. */
+/**
+ * Returns the archived records that could match. Call it after the read, so that it includes those
+ * that were archived meanwhile.
+ */
 async function omittedFrom(
   store: EvidenceStore,
   fromMs = 0,
@@ -76,6 +83,7 @@ async function omittedFrom(
   return mayMatch ? { omitted: [archived] } : {};
 }
 
+/** Finds one page of matches, scanning if the filter has parts that no index covers. */
 async function read(
   store: EvidenceStore,
   search: EvidenceSearch & { readonly filter: PartyFilter },

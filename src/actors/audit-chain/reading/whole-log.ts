@@ -33,15 +33,15 @@ export interface ArchivePage {
   readonly searched: number;
 }
 
-/** The retention module implements it. */
+/** Access to the archived part of the log, which the retention module implements. */
 export interface AuditArchives {
-  /** Returns after about a second, even if it has found nothing yet. */
+  /** Searches the archives. It returns after about a second, even if it has found nothing yet. */
   search(search: ArchiveSearch): Promise<ArchivePage>;
   /** The archives of the range that are absent or have the wrong size, oldest first. */
   gaps(range: SeqRange): Promise<Omission[]>;
   /** The archived part of the range as JSON Lines, one archive at a time. */
   lines(range: SeqRange): AsyncIterable<{ readonly to: number; readonly bytes: Buffer } | Omission>;
-  /** Hexadecimal. Undefined if this replica does not have the key. */
+  /** Returns a public key in hexadecimal, or undefined if this replica does not have it. */
   publicKey(keyId: string): string | undefined;
 }
 

@@ -1,3 +1,5 @@
+/** The advice that the API, the CLI and the console give when the audit log fails verification. */
+
 const CHANGED =
   'Treat this as a security incident: copy the storage as it is, run `halo-verify` on the copy ' +
   'with `--data-dir` or `--database-url-file`, and put the record back from a backup or a sink.';

@@ -1,4 +1,7 @@
-/** Checks that the audit log still contains every published checkpoint. */
+/**
+ * Checks that the audit log still contains every checkpoint that this replica has published. Those
+ * are listed in a file of their own, so a restore that loses some of them is noticed.
+ */
 import type { LostRange } from '#audit/format/statements.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -16,6 +19,7 @@ export interface Rewound {
   readonly checkpoints: readonly PublishedCheckpoint[];
 }
 
+/** Returns the published records that the log has lost, or undefined if it has lost none. */
 export async function rewound(
   store: ReadableChain,
   published: PublishedCheckpoints,
@@ -38,7 +42,7 @@ export async function rewound(
   };
 }
 
-/** Throws `chain_rewound` until an operator restores the records or accepts their loss. */
+/** Throws `chain_rewound` if records are lost, until an operator restores them or accepts that. */
 export async function requirePublished(
   store: ReadableChain,
   published: PublishedCheckpoints,
@@ -91,7 +95,7 @@ async function has(
   return oldest !== undefined && oldest.seq > checkpoint.seq;
 }
 
-/** A missing record does not count as replaced, because it may have been archived. */
+/** Whether a checkpoint has been replaced. A missing record may merely have been archived. */
 async function isReplaced(
   store: ReadableChain,
   { seq, hash }: PublishedCheckpoint,

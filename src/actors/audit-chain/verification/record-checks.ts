@@ -12,7 +12,7 @@ export interface FailedRecord {
   readonly check: Check;
 }
 
-/** About 2 ms of CPU time. A few signatures are not worth starting a worker. */
+/** This many signatures take about 2 ms, which is not worth starting a worker. */
 const INLINE_SIGNATURES_MAX = 16;
 
 /** The parsed record, or the check that it fails. Its signature is not checked. */

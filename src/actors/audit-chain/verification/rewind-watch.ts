@@ -14,7 +14,7 @@ export interface Rewind {
 }
 
 export class RewindWatch {
-  /** Ends if the records are put back. */
+  /** The loss that was noticed. It ends if the records are put back. */
   rewind: Rewind | undefined;
   /** The newest head that was read, and a newer record that a pass has verified since. */
   private head: StoredHead | undefined;
@@ -30,7 +30,7 @@ export class RewindWatch {
     if (last.seq > newestSeq) this.verified = last;
   }
 
-  /** Costs one read while the log is idle, and up to three while it grows. */
+  /** Looks for a loss. It costs one read while the log is idle, and up to three while it grows. */
   async check(): Promise<void> {
     // The file backend keeps its head in memory, and a pass compares the segments with it.
     if (this.store.mode === 'direct') return;
@@ -43,13 +43,13 @@ export class RewindWatch {
       this.rewind ??= { lost, seq, sinceMs: this.clock.monotonicMs() };
       return;
     }
-    // An overlapping check may have found one.
+    // An overlapping check may have found a rewind, which must stay.
     if (this.rewind === rewind) this.rewind = undefined;
     if (this.verified === verified) this.verified = undefined;
     if (head.seq >= 0) this.head = head;
   }
 
-  /** An archived record counts. */
+  /** Whether a record is still in the log, or has been archived. */
   private async isInLog({ seq, hash }: StoredHead): Promise<boolean> {
     const [record] = await this.store.page(seq - 1, 1);
     if (record?.seq === seq) return record.hash === hash;

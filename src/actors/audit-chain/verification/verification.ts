@@ -16,16 +16,23 @@ import { badSignatures, type FailedRecord, readIntact } from './record-checks.js
 import { RewindWatch } from './rewind-watch.js';
 import { LogHistory, STEP_RECORDS, type StepResult, VerifiedPrefix } from './verified-prefix.js';
 
-/** The first pass does not compete with startup. */
+/** The first pass waits this long, so that it does not compete with startup. */
 export const FIRST_PASS_MS = 2_000;
 export const PASS_PERIOD_MS = DAY_MS;
-/** After a failed record or a storage error. A repair clears the alarm about this soon. */
+/**
+ * The delay after a failed record or a storage error. A repair clears the alarm about this soon.
+ */
 export const RETRY_MS = 10_000;
-/** Replicas recognize a restore with a write, and learn of it on a tick, two seconds apart. */
+/**
+ * How long a rewind waits for a restore to explain it. Replicas recognize a restore with a write,
+ * and learn of it on a tick, two seconds apart.
+ */
 export const RESTORE_GRACE_MS = 5_000;
 /** A pass pauses nine times as long as each step took, so it uses at most a tenth of a core. */
 const PAUSE_FACTOR = 9;
-/** The largest page takes under 100 ms of CPU time. A longer step was waiting for storage. */
+/**
+ * The longest pause. The largest page takes under 100 ms, so a longer step was waiting for storage.
+ */
 const PAUSE_MAX_MS = 1_000;
 
 export interface VerificationEnvironment {
@@ -38,7 +45,7 @@ export interface VerificationEnvironment {
 
 export class LogVerification {
   private history = new LogHistory();
-  /** Undefined until a pass begins, and after one has failed. */
+  /** The running pass. There is none before the first, and after one has failed. */
   private pass: VerifiedPrefix | undefined;
   private passBeganMs = 0;
   /** The pass whose result is reported. It stays while the next day's pass catches up. */
@@ -96,7 +103,7 @@ export class LogVerification {
     this.timer?.cancel();
   }
 
-  /** Call after a restore, which replaces the log that was verified. */
+  /** Forgets all results, because a restore has replaced the log that was verified. */
   startOver(): void {
     this.history = new LogHistory();
     this.watch = new RewindWatch(this.environment.store, this.environment.clock);
@@ -122,7 +129,7 @@ export class LogVerification {
     );
   }
 
-  /** Call when a read without a filter skipped this record, which is not beyond the head. */
+  /** Checks why a read without a filter skipped a record that is not beyond the head. */
   async checkSkipped(seq: number): Promise<void> {
     const { store } = this.environment;
     // On a full disk, the file backend's newest records are only in its commit log.
@@ -157,8 +164,8 @@ export class LogVerification {
   }
 
   /**
-   * Checks records that a read is about to return, and returns those that fail. `isRun`: they were
-   * read without a filter, so they must be consecutive.
+   * Checks records that a read is about to return, and returns those that fail. `isRun` is true if
+   * they were read without a filter, and so must be consecutive.
    */
   async recheck(records: readonly ChainedRecord[], isRun: boolean): Promise<FailedRecord[]> {
     const ascending = records.toSorted((one, other) => one.seq - other.seq);
@@ -180,7 +187,9 @@ export class LogVerification {
     return failed;
   }
 
-  /** Segments that retention removes during a read can look like a gap. */
+  /**
+   * Returns the first real gap. Segments that retention removes during a read can look like one.
+   */
   private async firstLive(gaps: readonly FailedRecord[]): Promise<FailedRecord | undefined> {
     if (gaps.length === 0) return undefined;
     const [oldest] = await this.environment.store.page(-1, 1);
@@ -242,7 +251,7 @@ export class LogVerification {
     const { clock, log } = this.environment;
     const beganMs = clock.monotonicMs();
     let delayMs = RETRY_MS;
-    // Makes `runWithin` do nothing meanwhile, so that runs never overlap.
+    // This makes `runWithin` do nothing meanwhile, so that runs never overlap.
     this.timerDueMs = -Infinity;
     try {
       await this.stepping;

@@ -8,10 +8,13 @@ import type { CpuPool } from '#runtime/threads/cpu-pool.js';
 import type { ChainedRecord, EvidenceStore, StoredHead } from '#storage/evidence-store.js';
 import { badSignatures, type FailedRecord } from './record-checks.js';
 
-/** About 2 ms on this thread and 8 ms in the pool, which bounds how long other work waits. */
+/**
+ * A step takes about 2 ms on this thread and 8 ms in the pool, which bounds how long others wait.
+ */
 export const STEP_RECORDS = 64;
 
 /**
+ * The outcome of one step:
  * - `more`: there are further records, or they cannot be read yet.
  * - `end`: the head was reached.
  * - `moved`: retention or a restore removed the last verified record. This ends the pass, as does a
@@ -34,7 +37,10 @@ interface Taken {
   readonly failed: FailedRecord | undefined;
 }
 
-/** Steps must not overlap. One that rejects can be repeated. */
+/**
+ * The part of the log that one pass has verified. Steps must not overlap, and one that rejects can
+ * be repeated.
+ */
 export class VerifiedPrefix {
   /** The first record; undefined before the first step. */
   from: number | undefined;
@@ -82,7 +88,9 @@ export class VerifiedPrefix {
     return this.last.seq < head.seq ? 'more' : this.atEnd(head);
   }
 
-  /** Rereads the last verified record with them. Undefined if it is no longer the same. */
+  /**
+   * Reads the next records, or returns undefined if the last verified one is no longer the same.
+   */
   private async nextRecords(): Promise<readonly ChainedRecord[] | undefined> {
     const { seq, hash } = this.last;
     if (seq < 0) return this.store.page(-1, STEP_RECORDS);
@@ -121,8 +129,8 @@ export class VerifiedPrefix {
   }
 
   /**
-   * Only retention removes rows from a database, and it records that first. With the file backend,
-   * an operator may move segments.
+   * Reports a log whose beginning is missing without explanation. Only retention removes rows from
+   * a database, and it records that first. With the file backend, an operator may move segments.
    */
   private beginningFailure(): FailedRecord | undefined {
     const { from = 0, isComplete, verifier, store } = this;

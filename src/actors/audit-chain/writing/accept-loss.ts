@@ -1,4 +1,7 @@
-/** An operator's acknowledgment of lost writes, which ends the overview's `writes_lost`. */
+/**
+ * Records that an operator has acknowledged the writes that a failover or restore lost. The
+ * overview then stops reporting `writes_lost`.
+ */
 import type { Party } from '#audit/format/event.js';
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -9,7 +12,10 @@ import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { BatchEvidence } from '#storage/writes/batch-audit.js';
 import type { AcceptedLosses } from '../contract.js';
 
-/** Longer than a replica stays cut off from the database without being restarted. */
+/**
+ * An accepted loss is kept for longer than a replica stays cut off without being restarted, so that
+ * such a replica does not report it again.
+ */
 const ACCEPTED_KEPT_MS = 30 * DAY_MS;
 
 export async function acceptLosses(

@@ -13,8 +13,8 @@ interface Position {
 }
 
 /**
- * Reads storage, since another replica may have added a checkpoint. Without one, returns the oldest
- * record.
+ * Finds the newest checkpoint, to decide whether another is due. It reads storage, since another
+ * replica may have added one. If the log has none, it returns the oldest record.
  */
 export async function newestCheckpoint(chain: EvidenceStore, head: StoredHead): Promise<Position> {
   const search = { filter: { kind: KIND_CHECKPOINT }, isBack: true, limit: 1 };
@@ -28,7 +28,7 @@ export async function newestCheckpoint(chain: EvidenceStore, head: StoredHead): 
   return oldest === undefined ? { seq: 0, atMs: 0 } : positionOf(oldest);
 }
 
-/** A damaged record counts as old, so that a new checkpoint is due. */
+/** Returns a record's position. A damaged one counts as old, so that a new checkpoint is due. */
 function positionOf({ seq, text }: ChainedRecord): Position {
   return { seq, atMs: Date.parse(String(parseObject(text)?.['at'])) || 0 };
 }

@@ -2,7 +2,10 @@ import { keyAfter } from '#storage/chain-linker.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type { AuditChainerEnvironment } from '../environment.js';
 
-/** Before a rotation. A read-only key file must not prevent replacing a key that has leaked. */
+/**
+ * Stores the current signing key before a rotation replaces it, because earlier backups need it. A
+ * failure is only logged: a read-only key file must not prevent replacing a key that has leaked.
+ */
 export async function keepOldKey(
   chain: EvidenceStore,
   { chaining, log }: Pick<AuditChainerEnvironment, 'chaining' | 'log'>,

@@ -28,7 +28,7 @@ export class ReplicaAuditor {
     this.hasStarted = true;
   }
 
-  /** Returns the audit record's ref. */
+  /** Records that the replica stopped, and returns the audit record's ref. */
   stopped(): Promise<string> {
     return this.record({ kind: 'server.stopped', by: this.by, data: this.facts });
   }

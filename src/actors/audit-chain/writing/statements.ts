@@ -78,7 +78,10 @@ export class Statements {
     return record;
   }
 
-  /** The file of published checkpoints is usually on the disk of the data. */
+  /**
+   * Writes the file of published checkpoints. It is usually on the data's disk, so it may use the
+   * disk reserve.
+   */
   private async writePublished(write: () => Promise<void>): Promise<void> {
     const { store, chaining } = this.environment;
     const path = chaining.published.path ?? '';

@@ -84,7 +84,7 @@ export type DevicesRecord =
 /** The stream's content, indexed for each query. Only `applyDevicesRecord` changes it. */
 export class DeviceRecords {
   readonly byId = new Map<string, KnownDevice>();
-  /** By the digests of current and previous credentials. */
+  /** The devices by the digests of their current and previous credentials. */
   readonly byDigest = new Map<string, KnownDevice>();
   /** Ordinals per user: a single number in the usual case of one device. */
   readonly byUser = new Map<string, number | number[]>();
@@ -110,7 +110,17 @@ export const devicesView: SharedStreams<DeviceRecords, DeviceChange, StoredRecor
 };
 
 /** The devices actor's state: the shared records, and what only this actor tracks. */
-export class DevicesState extends DeviceRecords {
+export class DevicesState implements DeviceRecords {
+  // These are the indexes of the shared view itself, and not copies.
+  readonly byId;
+  readonly byDigest;
+  readonly byUser;
+  readonly byOrdinal;
+  readonly byCreator;
+  readonly revocations;
+  readonly voids;
+  readonly endedTokens;
+
   /** This actor enforces only kills of devices and users. */
   readonly kills: Followed<KillListState> = new KillListState();
   readonly directory: Followed<DirectoryState>;
@@ -120,12 +130,17 @@ export class DevicesState extends DeviceRecords {
   readonly outdated = new OutdatedCredentials();
 
   constructor(views: Views = EMPTY_VIEWS) {
-    super();
-    // Replace the inherited, empty indexes with those of the shared view.
-    Object.assign(
-      this,
-      views.use(devicesView, (change) => noteChange(this, change)),
-    );
+    // The records stay writable for `applyRecord`, which fills a state that has no shared view.
+    const records = views.use(devicesView, (change) => noteChange(this, change)) as DeviceRecords;
+    this.byId = records.byId;
+    this.byDigest = records.byDigest;
+    this.byUser = records.byUser;
+    this.byOrdinal = records.byOrdinal;
+    this.byCreator = records.byCreator;
+    this.revocations = records.revocations;
+    this.voids = records.voids;
+    this.endedTokens = records.endedTokens;
+
     this.bindings = views.use(bindingsView);
     this.directory = views.use(directoryView, (changed) => {
       if (changed === undefined) return this.outdated.addAll();
@@ -302,7 +317,7 @@ function layout(record: DevicesRecord): { key: string; fields: unknown[]; names:
       if (!('generation' in record.void))
         return { key: `void/${user}`, names, fields: [user, upToMs] };
       const { generation, fromOrdinal } = record.void;
-      // A separate key, so that a later manual void does not replace the generation data.
+      // The key is separate, so that a later manual void does not replace the generation data.
       return { key: `ended/${user}`, names, fields: [user, upToMs, generation, fromOrdinal] };
     }
   }
@@ -371,7 +386,7 @@ function deviceOf(fields: readonly unknown[]): KnownDevice {
   };
 }
 
-/** Devices share a few platform strings. The bound protects against arbitrary ones. */
+/** Platform names are interned, because devices share a few. The bound guards against many. */
 const INTERNED_MAX = 256;
 const internedPlatforms = new Map<string, string>();
 function interned(platform: string): string {

@@ -104,7 +104,7 @@ export function endOf({ expiresAtMs }: KillEntry): number {
   return expiresAtMs ?? Number.POSITIVE_INFINITY;
 }
 
-/** A map key. Unambiguous, because a kind contains no slash. */
+/** Returns a target's key in maps. It is unambiguous, because a kind contains no slash. */
 export function targetKey({ kind, id }: KillTarget): string {
   return `${kind}/${id}`;
 }

@@ -18,7 +18,7 @@ export interface Person {
   readonly lacksGroups: boolean;
 }
 
-/** Far more than Entra sends; sessions are kept in memory. */
+/** The most groups that a session keeps in memory, far more than Entra sends. */
 const GROUPS_MAX = 1_000;
 const NAME = name('A name.');
 
@@ -55,7 +55,10 @@ export function withUserInfo(token: Claims, info: Claims, names: ClaimNames): Cl
   };
 }
 
-/** Throws `identity_incomplete`, whose detail names the claim and never its value. */
+/**
+ * Returns the user and their groups, or throws `identity_incomplete`, whose detail names the claim
+ * and never its value.
+ */
 export function personIn(claims: Claims, names: ClaimNames): Person {
   const { userClaim, groupsClaim } = names;
   const claimed = claims[userClaim];
@@ -82,7 +85,7 @@ function needsVerified({ userClaim, trustsEmail }: ClaimNames): boolean {
   return userClaim === 'email' && !trustsEmail;
 }
 
-/** Some providers send the flag as a string. */
+/** Whether the email address is verified. Some providers send the flag as a string. */
 function isVerified(claims: Claims): boolean {
   return String(claims['email_verified']) === 'true';
 }
@@ -104,7 +107,10 @@ function claimAt(claims: unknown, path: string): unknown {
   return undefined;
 }
 
-/** The claim is one name, a list, or an object keyed by name, as ZITADEL sends roles. */
+/**
+ * Returns a groups claim's entries. It is one name, a list, or an object keyed by name, as ZITADEL
+ * sends roles.
+ */
 function groupEntries(claim: unknown): unknown[] {
   if (isRecord(claim)) return Object.keys(claim).filter((key) => isGranted(claim[key]));
   const entries: unknown[] = Array.isArray(claim) ? claim : [claim];
@@ -119,7 +125,7 @@ function isGranted(value: unknown): boolean {
   return Boolean(value) && value !== 'false';
 }
 
-/** For a user with over 200 groups, Entra sends a reference instead of the list. */
+/** Whether the token refers elsewhere for the groups, as Entra does for a user with over 200. */
 function hasGroupsElsewhere(claims: Claims, { groupsClaim }: ClaimNames): boolean {
   const names = claims['_claim_names'];
   return typeof names === 'object' && names !== null && groupsClaim in names;

@@ -1,3 +1,4 @@
+/** Reads the secret with which Halos authenticates to the identity provider. */
 import { readText, whyUnreadable } from '#cli/files/private-file.js';
 import { CodedError } from '#runtime/failure.js';
 

@@ -1,3 +1,4 @@
+/** `halo login-link`, which signs a user in without an identity provider. */
 import type { Api } from '#cli/api/api.js';
 import { readAs } from '#cli/api/read-response.js';
 import type { CommandSpec } from '#cli/program/command.js';

@@ -1,10 +1,14 @@
+/**
+ * Builds the `Set-Cookie` values of a sign-in and a sign-out: the session cookie, the cookie for
+ * sibling hosts, and the one that ties a sign-in to its browser.
+ */
 import { COOKIE_NAMES } from '../authentication-cookies.js';
 
 /** Identifies a browser during a sign-in. */
 const BROWSER = 'halo_browser';
 
 export interface CookieScope {
-  /** False for plain http on loopback. */
+  /** Whether cookies require https. They do, except with plain http on loopback. */
   readonly isSecure: boolean;
   readonly domain: string | null;
 }

@@ -27,7 +27,7 @@ export interface DiscoveredProvider {
 
 /** The delay after the first failure. It doubles with each further one. */
 const RETRY_MIN_MS = 500;
-/** Bounds how long a recovered provider stays unused. */
+/** The longest delay, which bounds how long a recovered provider stays unused. */
 const RETRY_MAX_MS = 15_000;
 /** When to refresh the metadata. The cached copy is served until the refresh succeeds. */
 const METADATA_TTL_MS = HOUR_MS;
@@ -35,7 +35,7 @@ const METADATA_TTL_MS = HOUR_MS;
 const KEYS_COOLDOWN_MS = 5_000;
 export const CLOCK_SKEW_SECONDS = 60;
 
-/** One per provider and HTTP thread. */
+/** Fetches and caches the provider's metadata for one HTTP thread. */
 export class Discovery {
   private found: DiscoveredProvider | undefined;
   private refreshing: Promise<DiscoveredProvider> | undefined;
@@ -52,7 +52,10 @@ export class Discovery {
     private readonly log: Log,
   ) {}
 
-  /** Concurrent callers share one request. Rejects with an `identity_provider_*` problem. */
+  /**
+   * Returns the provider, or rejects with an `identity_provider_*` problem. Concurrent callers
+   * share one request.
+   */
   async provider(): Promise<DiscoveredProvider> {
     const { found } = this;
     const nowMs = this.clock.monotonicMs();
@@ -127,7 +130,7 @@ export class Discovery {
   }
 }
 
-/** jose's own error for a failed response omits the status. */
+/** Fetches the signing keys. jose's own error for a failed response would omit the status. */
 async function fetchKeys(send: Fetch, url: string, options: FetchOptions): Promise<Response> {
   const response = await send(url, options);
   if (response.status < 400) return response;

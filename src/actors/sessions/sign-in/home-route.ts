@@ -4,7 +4,9 @@ import { escaped, htmlPage, PAGE_HEADERS } from '#http/response/html-page.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import type { SignedInPerson } from '../contract.js';
 
-/** With `no-referrer`, the browser would not send the form's `Origin`. */
+/**
+ * The headers of a page with a form. With `no-referrer`, the browser would not send its `Origin`.
+ */
 export const FORM_PAGE_HEADERS = { ...PAGE_HEADERS, 'referrer-policy': 'same-origin' } as const;
 const CONSOLE = '<a href="/console">Open the console</a>';
 const SIGN_OUT = '<form method="post" action="/auth/logout"><button>Sign out</button></form>';

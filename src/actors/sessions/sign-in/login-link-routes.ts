@@ -107,7 +107,10 @@ function readLink(
   return { ...linked, ref: linked.ref };
 }
 
-/** Chat and mail programs fetch a link for its preview, so a GET must not use it up. */
+/**
+ * Shows a link's page. Chat and mail programs fetch a link for a preview, so a GET must not use it
+ * up.
+ */
 const openLink = defineRoute({
   operationId: 'openLoginLink',
   summary: 'Show the page of a login link, with a sign-in button',

@@ -9,7 +9,7 @@ import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { browserCookie, type CookieScope, hostCookie } from './cookies.js';
 
-/** Long enough to complete multi-factor authentication. */
+/** A state lasts long enough to complete multi-factor authentication. */
 const STATE_MS = 10 * 60_000;
 /** The tolerated clock skew between replicas. */
 const CLOCK_SKEW_MS = 60_000;
@@ -19,7 +19,7 @@ const VERIFIER_BYTES = 32;
 const NONCE_BYTES = 16;
 /** The browser cookie's lifetime, which exceeds that of any state. */
 const BROWSER_SECONDS = 900;
-/** Enough to distinguish tabs that are opened concurrently. */
+/** The random part of a cookie's name, which distinguishes tabs that are opened concurrently. */
 const TAB_BYTES = 3;
 
 export interface LoginState {
@@ -66,7 +66,7 @@ export class LoginStates {
     return (this.seal.open(PURPOSE, sealed) as LoginState | undefined)?.returnTo;
   }
 
-  /** Undefined if the state cannot be decrypted or was created for another browser. */
+  /** Opens a state, unless it cannot be decrypted or was created for another browser. */
   finish(sealed: string, cookies: Cookies): OpenedState | undefined {
     const state = this.seal.open(PURPOSE, sealed) as LoginState | undefined;
     if (state === undefined) return undefined;
@@ -90,9 +90,10 @@ export class LoginStates {
   }
 
   /**
-   * Tabs share an existing cookie. If several open concurrently before there is one, the last
-   * response would overwrite the others' cookies, so each gets its own name. Script requests, of
-   * which a page may send a hundred, cannot complete a sign-in and share one name.
+   * Creates a browser cookie. Tabs share an existing one, but if several open concurrently before
+   * there is one, the last response would overwrite the others' cookies, so each gets its own name.
+   * Script requests, of which a page may send a hundred, cannot complete a sign-in and share one
+   * name.
    */
   private newBrowserCookie(isNavigation: boolean): { name: string; value: string } {
     const tab = isNavigation ? `_${this.text(TAB_BYTES)}` : '';

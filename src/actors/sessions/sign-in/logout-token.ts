@@ -15,8 +15,9 @@ const EVENT = 'http://schemas.openid.net/event/backchannel-logout';
 const AGE_SECONDS_MAX = 600;
 
 /**
- * Throws `logout_token_invalid`, or the error from fetching the keys. The signature must match one
- * of the provider's public keys, so `none` and shared-secret algorithms never verify.
+ * Returns the logout that a token announces. Throws `logout_token_invalid`, or the error from
+ * fetching the keys. The signature must match one of the provider's public keys, so `none` and
+ * shared-secret algorithms never verify.
  */
 export async function verifyLogoutToken(
   token: string,

@@ -1,3 +1,4 @@
+/** The API errors of signing in and out. */
 import { problems } from '#runtime/problem.js';
 
 export const signInProblems = problems({

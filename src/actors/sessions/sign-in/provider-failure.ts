@@ -50,7 +50,10 @@ export function rejectionBy(error: unknown, log: Log): Error | undefined {
   return problemError(signInProblems.identity_provider_rejected);
 }
 
-/** The libraries put the status on the error itself, or attach the response as a cause. */
+/**
+ * Finds an error's HTTP status. The libraries put it on the error, or attach the response as a
+ * cause.
+ */
 export function httpStatusOf(error: unknown): number | undefined {
   let at = error;
   for (let depth = 0; depth < 4 && typeof at === 'object' && at !== null; depth += 1) {

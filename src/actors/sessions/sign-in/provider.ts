@@ -35,12 +35,15 @@ const SIGN_OUT_TIMEOUT_MS = 2_000;
 /** The longest ID token to send as `id_token_hint`. Many servers limit URLs to 8 KB. */
 const HINT_LENGTH_MAX = 6_000;
 
-/** One per HTTP thread. Failed requests become declared problems. */
+/** One HTTP thread's client. Its failed requests become declared problems. */
 export class Provider {
   private readonly discovery: Discovery;
   private readonly calls: ProviderCalls;
   private secret = '';
-  /** Starts with HTTP Basic, which most providers expect, and switches if that is rejected. */
+  /**
+   * Whether the secret goes in the form. The client starts with HTTP Basic, which most providers
+   * expect, and switches if that is rejected.
+   */
   private postsSecret = false;
 
   constructor(
@@ -122,7 +125,7 @@ export class Provider {
     );
   }
 
-  /** Keeps the previous secret if the read fails, because the file may be mid-rotation. */
+  /** Rereads the secret. If that fails it keeps the last, because the file may be mid-rotation. */
   private async readSecret(): Promise<void> {
     try {
       this.secret = await readClientSecret(this.options.clientSecretFile);

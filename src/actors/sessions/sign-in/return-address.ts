@@ -5,7 +5,10 @@
  */
 import { isWithinDomain } from '../options.js';
 
-/** The address travels encrypted in the provider's URL, which many servers limit to 8 KB. */
+/**
+ * The longest address. It travels encrypted in the provider's URL, which many servers limit to 8
+ * KB.
+ */
 const LENGTH_MAX = 2_000;
 const HOME = '/';
 /** A placeholder base, used to detect whether a path escapes its origin. */

@@ -1,3 +1,7 @@
+/**
+ * The routes of single sign-on: the redirect to the identity provider, its callback, the sign-out,
+ * and the provider's own logout notification.
+ */
 import { optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';

@@ -1,3 +1,4 @@
+/** The response of `POST /api/v1/login-links`, which `halo login-link` also reads. */
 import { fields, opaque, time } from '#http/schema/schema.js';
 
 export const loginLink = fields({

@@ -77,7 +77,10 @@ export class SignIn {
       provider === null ? undefined : new Provider(provider, origin, outbound, clock, log);
   }
 
-  /** Rejects with an `identity_provider_*` problem. */
+  /**
+   * Starts a sign-in, and returns the provider's URL. Rejects with an `identity_provider_*`
+   * problem.
+   */
   async begin(
     requestedReturn: string | undefined,
     cookies: Cookies,
@@ -103,9 +106,9 @@ export class SignIn {
   }
 
   /**
-   * Rejects an unusable state with `login_state_invalid`, unless it can be decrypted and the
-   * browser has an active session. In that case the callback is a repeat, or the user signed in
-   * from another tab while this one expired, so it just redirects.
+   * Completes a sign-in. An unusable state is rejected with `login_state_invalid`, unless it can be
+   * decrypted and the browser has an active session. In that case the callback is a repeat, or the
+   * user signed in from another tab while this one expired, so it just redirects.
    */
   async finish(callback: Callback, cookies: Cookies, ask: Ask): Promise<Finished> {
     const provider = this.requireProvider();
@@ -133,7 +136,7 @@ export class SignIn {
     return this.userOfSession(digestOf(secret), ask);
   }
 
-  /** Undefined if the session has ended or its user is killed. */
+  /** Returns a session's user, or undefined if the session has ended or the user is killed. */
   async userOfSession(digest: string, ask: Ask): Promise<SignedInPerson | undefined> {
     try {
       return unpackPerson(await ask(sessions).authenticate(digest));

@@ -29,12 +29,13 @@ export const SESSIONS_STREAM = 'sessions';
 
 /** A stored session. Its last-use time is stored separately; see `last-use.ts`. */
 export interface Session {
-  /** Starts at 1. */
+  /** The session's slot, counted from 1. */
   readonly slot: number;
   readonly id: string;
   readonly user: string;
   /** The user's generation at sign-in; see `directory/views/state.ts`. */
   readonly generation: number;
+  /** How often the user had signed out everywhere. A later such sign-out ends the session. */
   readonly signedOut: number;
   readonly groups: readonly string[];
   /** Digest of the secret for this host. */
@@ -46,7 +47,7 @@ export interface Session {
   readonly expiresAtMs: number;
   /** Set if the session was ended before it expired. */
   readonly endedAtMs: number | undefined;
-  /** '' for a sign-in without an identity provider. */
+  /** The provider's issuer and its ID of the user, or '' for a sign-in without a provider. */
   readonly issuer: string;
   readonly subject: string;
   /** The provider's session ID, or ''. */
@@ -93,7 +94,18 @@ export const sessionsView: SharedStreams<SessionRecords, SessionChange, StoredRe
 };
 
 /** The sessions actor's state: the shared records, and what only this actor tracks. */
-export class SessionsState extends SessionRecords {
+export class SessionsState implements SessionRecords {
+  // These are the indexes of the shared view itself, and not copies.
+  readonly bySlot;
+  readonly byId;
+  readonly byDigest;
+  readonly byUser;
+  readonly seenUsers;
+  readonly userIndex;
+  readonly byProvider;
+  readonly byAge;
+  readonly groupNames;
+
   readonly kills: Followed<KillListState> = new KillListState();
   readonly grants = new Grants();
   readonly directory: Followed<DirectoryState>;
@@ -104,12 +116,18 @@ export class SessionsState extends SessionRecords {
   readonly unseeded = new Set<string>();
 
   constructor(views: Views = EMPTY_VIEWS) {
-    super();
-    // Replace the inherited, empty indexes with those of the shared view.
-    Object.assign(
-      this,
-      views.use(sessionsView, (change) => noteChange(this, change)),
-    );
+    // The records stay writable for `applyRecord`, which fills a state that has no shared view.
+    const records = views.use(sessionsView, (change) => noteChange(this, change)) as SessionRecords;
+    this.bySlot = records.bySlot;
+    this.byId = records.byId;
+    this.byDigest = records.byDigest;
+    this.byUser = records.byUser;
+    this.seenUsers = records.seenUsers;
+    this.userIndex = records.userIndex;
+    this.byProvider = records.byProvider;
+    this.byAge = records.byAge;
+    this.groupNames = records.groupNames;
+
     for (const session of this.byId.values()) noteChange(this, { session, before: undefined });
     this.peopleGroups = views.use(groupsView, (changed) => {
       if (changed === 'everybody') this.outdated.addAll();
@@ -204,7 +222,7 @@ export function providerNames({
   return providerSession === '' ? names : [...names, providerSessionKey(issuer, providerSession)];
 }
 
-/** Unambiguous, because an issuer is a URL and contains no space. */
+/** Returns a user's key at a provider. It is unambiguous, because an issuer contains no space. */
 export function providerUserKey(issuer: string, subject: string): string {
   return `person ${issuer} ${subject}`;
 }
@@ -236,7 +254,7 @@ export function unprovisionedUsers(state: SessionsState, atMs: number): readonly
   return [...found];
 }
 
-/** In record order. */
+/** The stored fields, in the order of a record. */
 const FIELDS = [
   'slot',
   'id',
