@@ -6,6 +6,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
@@ -51,12 +52,16 @@ testWithRelease(
       }
     }
 
-    for (const [file, key] of [
-      ['gateway.yaml', 'scanUserText'],
-      ['policy/audit-log.yaml', 'keepTargets'],
-    ]) {
-      matches(t, notes, containing(`\`${key}: true\``));
-      setup.edit(`halos/${file}`, (text) => text.replace(new RegExp(`^${key}:.*\n`, 'm'), ''));
+    matches(t, notes, containing('`HALO_EXPECT_BACKUPS=true`'));
+    setup.edit('halos/server.env', (text) => text.replace(/^HALO_EXPECT_BACKUPS=.*\n/m, ''));
+    if (release !== RELEASE_1_5) {
+      for (const [file, key] of [
+        ['gateway.yaml', 'scanUserText'],
+        ['policy/audit-log.yaml', 'keepTargets'],
+      ]) {
+        matches(t, notes, containing(`\`${key}: true\``));
+        setup.edit(`halos/${file}`, (text) => text.replace(new RegExp(`^${key}:.*\n`, 'm'), ''));
+      }
     }
     matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
     if (release === RELEASE_1_3 || release === RELEASE_1_2) {

@@ -22,7 +22,7 @@ testWithRelease(
   async (t, program) => {
     const { directory } = newInstallation();
     const options = writeServerFiles(directory);
-    // Earlier releases reject a new setup's `keepTargets`.
+    // Releases before 1.5 reject a new setup's `keepTargets`.
     rmSync(join(directory, 'policy/audit-log.yaml'));
     const cluster = await startReplicas(2, options);
     t.teardown(() => cluster.stop());

@@ -4,6 +4,7 @@ import {
   RELEASE_0_1,
   RELEASE_1_0,
   RELEASE_1_3,
+  RELEASE_1_5,
 } from '#test/apps/server/fixtures/released-build.js';
 import { matches } from '#test/fixtures/match.js';
 import { ADMIN_TOKEN } from '#test/fixtures/programs/halo-server.js';
@@ -149,6 +150,39 @@ export const gatewaySettings: Sample = {
           JSON.stringify(record),
         );
       await site.until('/audit?kind=config.changed', ({ items }) => items.some(isChange));
+    };
+  },
+};
+
+export const gatewayProcesses: Sample = {
+  name: 'a gateway’s process, with its prices and rejected features',
+  since: RELEASE_1_5,
+  async store(site) {
+    const { id, token } = await site.must('POST', '/gateways', { name: 'processes' });
+    const process = '7f3a9c01d2e4b856';
+    const headers = { 'halo-process': `id=${process}&outageSeconds=0&callSeconds=3600&host=pod-1` };
+    const at = new Date().toISOString();
+    const status = {
+      prices: {
+        source: 'bundled',
+        datedAt: at,
+        automatic: false,
+        failures: 0,
+        skipped: [],
+        estimated: [],
+      },
+      rejected: [{ kind: 'tier', name: 'ultrafast', lastAt: at, model: 'mini', caller: 'ann' }],
+    };
+    const report = (method: string, path: string, body: object) =>
+      site.server.call(method, `/api/v1${path}`, { token, headers, body });
+    await report('POST', '/process-reports', { ended: [] });
+    await report('PUT', '/catalog/status', status);
+    return async (t) => {
+      matches(t, (await site.must('GET', '/catalog/prices')).items, [{ process, datedAt: at }]);
+      const { items } = await site.must('GET', '/catalog/rejected-features');
+      matches(t, items, [{ name: 'ultrafast' }]);
+      const forgotten = await site.must('DELETE', `/gateways/${id}/processes/${process}`);
+      matches(t, forgotten, { host: 'pod-1' });
     };
   },
 };

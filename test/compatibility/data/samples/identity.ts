@@ -3,6 +3,7 @@ import {
   RELEASE_0_1,
   RELEASE_1_0,
   RELEASE_1_1,
+  RELEASE_1_5,
 } from '#test/apps/server/fixtures/released-build.js';
 import { claimsOf, exchangeForm } from '#test/fixtures/agents/issuer.js';
 import { authenticated, exchanged, PUBLIC_URL } from '#test/fixtures/agents/site.js';
@@ -127,6 +128,34 @@ export const apiKeys: Sample = {
       }));
       const response = await site.must('POST', '/admissions', { admissions }, token);
       matches(t, response.admissions, [{ admitted: true }, { admitted: false }]);
+    };
+  },
+};
+
+export const rotatedKeys: Sample = {
+  name: 'rotated API keys',
+  since: RELEASE_1_5,
+  async store(site) {
+    const secretsOf = async (name: string, overlapSeconds: number): Promise<string[]> => {
+      const wanted = { user: 'ann', name, audiences: ['halo:gateway'], postureExempt: true };
+      const { id, key } = await site.must('POST', '/api-keys', wanted);
+      return [key, (await site.must('POST', `/api-keys/${id}/rotate`, { overlapSeconds })).key];
+    };
+    const secrets = [...(await secretsOf('renewed', 3600)), ...(await secretsOf('leaked', 0))];
+    const token = await site.gateway('rotated-keys');
+    return async (t) => {
+      const admissions = secrets.map((credential, index) => ({
+        id: `rotated-${index}`,
+        credential,
+        audience: 'halo:gateway',
+        clientAddress: '::1',
+      }));
+      const response = await site.must('POST', '/admissions', { admissions }, token);
+      t.strictSame(
+        response.admissions.map(({ admitted }: { admitted: boolean }) => admitted),
+        [true, true, false, true],
+        'only the secret without an overlap has ended',
+      );
     };
   },
 };

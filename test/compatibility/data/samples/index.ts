@@ -15,18 +15,21 @@ import {
   catalog,
   devices,
   enrollmentTokens,
+  gatewayProcesses,
   gatewaySettings,
   gateways,
   idempotencyKeys,
   kills,
   posture,
 } from './devices.js';
+import { appliedEdits, pendingEdits } from './edits.js';
 import { findings } from './findings.js';
-import { agentTokens, apiKeys, connections, directory, sessions } from './identity.js';
+import { agentTokens, apiKeys, connections, directory, rotatedKeys, sessions } from './identity.js';
 import { shadowTraffic } from './shadow.js';
 import { budgets, calls, keyUse, repositories, seats } from './spend.js';
 
 export const SAMPLES: readonly Sample[] = [
+  appliedEdits,
   directory,
   sessions,
   calls,
@@ -37,8 +40,10 @@ export const SAMPLES: readonly Sample[] = [
   gateways,
   catalog,
   gatewaySettings,
+  gatewayProcesses,
   agentTokens,
   apiKeys,
+  rotatedKeys,
   keyUse,
   findings,
   connections,
@@ -58,5 +63,6 @@ export const SAMPLES: readonly Sample[] = [
   kills,
   auditLog,
   pendingDeliveries,
+  pendingEdits,
   leases,
 ];
