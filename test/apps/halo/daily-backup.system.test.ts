@@ -124,6 +124,7 @@ t.test('an overdue backup is a problem, also after a restart, until turned off',
 });
 
 t.test('with the key, a setup that ran two days ago needs a daily backup', async (t) => {
+  rmSync(at(STATUS), { force: true });
   const firstRun = new Date(Date.now() - 49 * 3_600_000);
   utimesSync(at('halos/secrets/gateway-token'), firstRun, firstRun);
   await setup.stop();
