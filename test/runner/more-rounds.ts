@@ -12,6 +12,7 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'runtime/elector': { ROUNDS: '100' },
   'apps/halod/life/from-1-0.long': { ROUNDS: '24' },
   'apps/halod/life/from-1-3.long': { ROUNDS: '24' },
+  'apps/halod/life/from-1-4.long': { ROUNDS: '24' },
   'apps/halod/life/from-1-2.long': { ROUNDS: '24' },
   'apps/halod/life/from-last-release.long': { ROUNDS: '24' },
   'apps/server/evidence-rounds.system': { ROUNDS: '10' },
