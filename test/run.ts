@@ -14,9 +14,10 @@ import { SHARED_PORT, startCluster } from './fixtures/postgres/database.js';
 import { killLeftoverProcesses, markProcesses, removeTestDirectories } from './runner/cleanup.js';
 import { checkFront } from './runner/expected-front.js';
 import { type Job, planJobs, processesOf } from './runner/jobs.js';
+import { type RunJob, readConditions, resuming } from './runner/passed-jobs.js';
 import { plainReport, tapReport } from './runner/report.js';
-import { hasPassed, type JobResult, runJob } from './runner/run-job.js';
-import { readSelection, suiteOf } from './runner/selection.js';
+import { countFinishedFiles, hasPassed, type JobResult, runJob } from './runner/run-job.js';
+import { isBasic, readSelection, suiteOf } from './runner/selection.js';
 
 const folder = fileURLToPath(new URL('./', import.meta.url));
 const selection = readSelection(process.argv.slice(2));
@@ -30,15 +31,19 @@ if (names.length === 0) {
 // `npm test` does not build the other suites' files unless it has linked their packages.
 const isBuilt = (name: string): boolean =>
   existsSync(`${folder}node_modules`) && existsSync(folder + name);
-if (names.some((name) => suiteOf(name) !== 'basic' && !isBuilt(name))) {
-  execFileSync('npm', ['run', '--silent', 'build:all'], { stdio: ['ignore', 2, 2] });
+if (names.some((name) => !isBasic(name) && !isBuilt(name))) runScript('build:all');
+// A pass is recorded for the sources, so the compiled files must not be older.
+else if (selection.resumeFolder !== undefined) runScript('build');
+
+function runScript(name: string): void {
+  execFileSync('npm', ['run', '--silent', name], { stdio: ['ignore', 2, 2] });
 }
 
 /**
  * The only limit on a whole process. It detects a hang (a leaked handle, a lost response), so it is
  * far above what the slowest file takes while it shares the machine.
  */
-const TIMEOUT_SECONDS = { basic: 1_200, system: 1_200, long: 2_700, machine: 7_200 };
+const TIMEOUT_SECONDS = { quick: 1_200, slow: 1_200, system: 1_200, long: 2_700, machine: 7_200 };
 const FILE_TIMEOUT_SECONDS = Number(
   process.env['TAP_TIMEOUT'] ?? Math.max(...names.map((name) => TIMEOUT_SECONDS[suiteOf(name)])),
 );
@@ -67,9 +72,25 @@ const options = {
 const report = selection.isTap ? tapReport : plainReport;
 const results: JobResult[] = [];
 
+const runAfresh: RunJob = (job) => runJob(job, options);
+const run =
+  selection.resumeFolder === undefined
+    ? runAfresh
+    : resuming(selection.resumeFolder, () => readConditions('.'), runAfresh);
+
+/** A process reports its files when it ends, so a run could otherwise be silent for minutes. */
+const SILENCE_MAX_MS = 20_000;
+let reportedFiles = 0;
+const progressTimer = setInterval(() => {
+  const finishedFiles = countFinishedFiles(options);
+  if (finishedFiles > reportedFiles) process.stdout.write(report.progress(finishedFiles));
+  reportedFiles = finishedFiles;
+}, SILENCE_MAX_MS);
+
 /** Also runs on an interruption. Otherwise it precedes the exit, which could cut a pipe short. */
 function finish(): void {
   process.off('exit', finish);
+  clearInterval(progressTimer);
   const leftovers = killLeftoverProcesses();
   process.stdout.write(report.end({ jobs, results, leftovers }));
   rmSync(options.scratch, { recursive: true, force: true });
@@ -86,9 +107,11 @@ async function runAll(selected: readonly Job[], concurrency: number): Promise<vo
   const queue = selected.values();
   const work = async (): Promise<void> => {
     for (const job of queue) {
-      const result = await runJob(job, options);
+      const result = await run(job);
       results.push(result);
       process.stdout.write(report.job(result, results.length));
+      reportedFiles = countFinishedFiles(options);
+      progressTimer.refresh();
     }
   };
   await Promise.all(Array.from({ length: concurrency }, work));

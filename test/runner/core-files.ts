@@ -1,9 +1,10 @@
 /** The core files: the tests that `.ci/run` runs on the Node of the container image. */
 import { readFileSync } from 'node:fs';
+import { isBasic } from './selection.js';
 
 const RUNTIME_PAGE = new URL('../../../docs/internals/runtime.md', import.meta.url);
 
-/** The files of `npm test` that depend most on Node's version and on the front end. */
+/** The basic files that depend most on Node's version and on the front end. */
 const HTTP_AND_GATEWAY = /http\/|gateway/;
 const TUTORIAL = 'docs/tutorial.system.test.js';
 
@@ -17,8 +18,10 @@ export function guaranteeFiles(page: string): string[] {
 
 const NAMED = new Set([TUTORIAL, ...guaranteeFiles(readFileSync(RUNTIME_PAGE, 'utf8'))]);
 
-export function isCore(name: string, isBasic: boolean): boolean {
+export function isCore(name: string): boolean {
   return (
-    NAMED.has(name) || name.includes('compatibility') || (isBasic && HTTP_AND_GATEWAY.test(name))
+    NAMED.has(name) ||
+    name.includes('compatibility') ||
+    (isBasic(name) && HTTP_AND_GATEWAY.test(name))
   );
 }

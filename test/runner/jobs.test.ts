@@ -4,10 +4,39 @@ import t from 'tap';
 import { guaranteeFiles } from './core-files.js';
 import { planJobs } from './jobs.js';
 import { listTestFiles, readSelection } from './selection.js';
+import { ALWAYS_QUICK, SLOW } from './slow-files.js';
 
 function selected(...args: string[]): string[] {
   return [...new Set(planJobs(readSelection(args)).flatMap((job) => job.files))].sort();
 }
+
+t.test('npm test runs every basic file that is not listed as slow', async (t) => {
+  const quick = selected();
+  t.strictSame(selected('--slow'), SLOW.toSorted());
+  t.strictSame([...quick, ...SLOW].sort(), selected('--basic'));
+  t.strictSame(
+    selected('--basic'),
+    listTestFiles().filter((name) => !/\.(system|long|machine)\.test\.js$/.test(name)),
+  );
+  t.strictSame(
+    ALWAYS_QUICK.filter((name) => !quick.includes(name)),
+    [],
+  );
+});
+
+t.test('CI runs each slow file on its first Node, or else on both Node 24 and 26', async (t) => {
+  const script = readFileSync('.ci/run', 'utf8');
+  const [inSlowStep = [], onNode26 = []] = [/run\.js (--slow.*)/, /run\.js (--basic.*)/].map(
+    (command) => selected(...(command.exec(script)?.[1] ?? 'no-such-step').split(' ')),
+  );
+  const onNode24 = selected('--core');
+  const others = SLOW.filter((name) => !inSlowStep.includes(name));
+  t.ok(others.length > 0, 'the slow step does not repeat the HTTP and gateway files');
+  t.strictSame(
+    others.filter((name) => !onNode24.includes(name) || !onNode26.includes(name)),
+    [],
+  );
+});
 
 t.test('every basic and system file is either core or extended', async (t) => {
   const both = [...selected('--core'), ...selected('--extended')];

@@ -4,11 +4,14 @@ import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { OLDER_RELEASES } from '../fixtures/older-releases.js';
 import { isCore } from './core-files.js';
 import { MORE_ROUNDS } from './more-rounds.js';
-import { listTestFiles, type Selection, SOURCES, suiteOf } from './selection.js';
+import { isBasic, listTestFiles, type Selection, SOURCES, suiteOf } from './selection.js';
+import { ALWAYS_QUICK, SLOW } from './slow-files.js';
 import { ALONE, ON_BOTH_FRONTS, OWN_PROCESS, SLOWEST } from './special-files.js';
 
-/** Enough files to pay for loading the modules once, and few enough to balance the jobs. */
-const FILES_PER_PROCESS_MAX = 12;
+/** About a minute of CPU time, which pays for loading and compiling the modules once. */
+const FILES_PER_PROCESS_MAX = { slow: 10, quick: 60 };
+/** The last groups of a run shrink to a fifth of that, so that all processes end together. */
+const SMALLEST_GROUP_SHARE = 0.2;
 /** The constants of the releases before the last one, in `released-build.ts`. */
 const NAMES_OLDER_RELEASE = /\bRELEASE_(\d|BEFORE_)/;
 
@@ -31,9 +34,16 @@ export function processesOf({ suites }: Selection): number {
 export function planJobs(selection: Selection): Job[] {
   const all = listTestFiles();
   // A renamed file must not silently drop out of these lists.
-  const listed = [...SLOWEST, ...OWN_PROCESS, ...ALONE, ...ON_BOTH_FRONTS];
+  const listed = [
+    ...SLOWEST,
+    ...OWN_PROCESS,
+    ...ALONE,
+    ...ON_BOTH_FRONTS,
+    ...SLOW,
+    ...ALWAYS_QUICK,
+  ];
   const missing = listed.filter((name) => !all.includes(name));
-  if (missing.length > 0) throw new Error(`special-files.ts lists missing files: ${missing}`);
+  if (missing.length > 0) throw new Error(`A list in test/runner names missing files: ${missing}`);
   const names = all.filter((name) => isSelected(name, selection));
   const onBothFronts = IS_PORTABLE ? [] : names.filter((name) => ON_BOTH_FRONTS.includes(name));
   const { part, parts } = selection.shard;
@@ -42,10 +52,10 @@ export function planJobs(selection: Selection): Job[] {
     .filter((_, at) => at % parts === part - 1);
 }
 
-function isSelected(name: string, { suites, tier, words }: Selection): boolean {
+function isSelected(name: string, { suites, tier, words, excludedWords }: Selection): boolean {
+  if (excludedWords.some((word) => name.includes(word))) return false;
   if (words.length > 0 && !words.some((word) => name.includes(word))) return false;
-  if (tier !== undefined && isCore(name, suiteOf(name) === 'basic') !== (tier === 'core'))
-    return false;
+  if (tier !== undefined && isCore(name) !== (tier === 'core')) return false;
   if (suites.length === 0 || suites.includes(suiteOf(name))) return true;
   return suites.includes('long') && Object.keys(longVariablesOf(name)).length > 0;
 }
@@ -59,19 +69,29 @@ function longVariablesOf(name: string): Job['variables'] {
   };
 }
 
-/** Neighbors in path order share a process, so the same selection always forms the same groups. */
 function jobsOf(names: readonly string[], selection: Selection): Job[] {
   const separate = [...SLOWEST, ...OWN_PROCESS, ...ALONE];
   const isLong = (name: string) => selection.suites.includes('long') || suiteOf(name) === 'long';
-  const isSeparate = (name: string) =>
-    isLong(name) || suiteOf(name) !== 'basic' || separate.includes(name);
+  const isSeparate = (name: string) => isLong(name) || !isBasic(name) || separate.includes(name);
   const jobs = names
     .filter(isSeparate)
     .map((name) => jobOf([name], isLong(name) ? longVariablesOf(name) : {}));
-  const sharing = names.filter((name) => !isSeparate(name));
-  const size = Math.min(FILES_PER_PROCESS_MAX, Math.ceil(sharing.length / processesOf(selection)));
-  for (let at = 0; at < sharing.length; at += size) jobs.push(jobOf(sharing.slice(at, at + size)));
+  for (const [suite, sizeMax] of Object.entries(FILES_PER_PROCESS_MAX)) {
+    const sharing = names.filter((name) => !isSeparate(name) && suiteOf(name) === suite);
+    jobs.push(...groupsOf(sharing, sizeMax, processesOf(selection)).map((files) => jobOf(files)));
+  }
   return jobs;
+}
+
+/** Neighbors in path order share a process, so the same selection always forms the same groups. */
+function groupsOf(names: readonly string[], sizeMax: number, processes: number): string[][] {
+  const remaining = [...names];
+  const groups: string[][] = [];
+  while (remaining.length > 0) {
+    const size = Math.max(remaining.length / processes, sizeMax * SMALLEST_GROUP_SHARE);
+    groups.push(remaining.splice(0, Math.ceil(Math.min(size, sizeMax))));
+  }
+  return groups;
 }
 
 function jobOf(files: readonly string[], variables: Job['variables'] = {}): Job {

@@ -1,14 +1,9 @@
 /** The runner's output for real processes that pass, fail and exit early. */
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { containing, matches } from '../fixtures/match.js';
+import { runFixtures } from './fixtures/run-fixtures.js';
 import { plainReport, type Report, tapReport } from './report.js';
-import { hasPassed, type JobResult, runJob } from './run-job.js';
-
-function run(t: Test, fixtures: readonly string[], variables = {}): Promise<JobResult> {
-  const files = fixtures.map((name) => `runner/fixtures/${name}.js`);
-  const options = { scratch: t.testdir(), timeoutSeconds: 600, hasSourceMaps: false };
-  return runJob({ title: 'a job', files, variables, isAlone: false }, options);
-}
+import { hasPassed, type JobResult } from './run-job.js';
 
 function print(report: Report, result: JobResult): string {
   const jobs = [result.job];
@@ -17,7 +12,7 @@ function print(report: Report, result: JobResult): string {
 }
 
 t.test('the runner prints a line per file, failures in full, and the totals', async (t) => {
-  const result = await run(t, ['passing', 'failing'], { ROUNDS: '3' });
+  const result = await runFixtures(t, ['passing', 'failing'], { ROUNDS: '3' });
   t.notOk(hasPassed(result));
   const output = print(plainReport, result);
   matches(t, output, /^ok +1 .* runner\/fixtures\/passing\.js\n +skipped: needs a program\n/m);
@@ -36,7 +31,7 @@ t.test('the runner prints a line per file, failures in full, and the totals', as
 });
 
 t.test('a file that exits its process fails, and the later ones are reported', async (t) => {
-  const result = await run(t, ['exiting', 'passing']);
+  const result = await runFixtures(t, ['exiting', 'passing']);
   t.notOk(hasPassed(result));
   const output = print(plainReport, result);
   matches(t, output, /^FAILED +runner\/fixtures\/exiting\.js\nnot run +runner\/fixtures\/passing/m);
@@ -45,7 +40,7 @@ t.test('a file that exits its process fails, and the later ones are reported', a
 });
 
 t.test('a process that fails after its tests have passed fails all of its files', async (t) => {
-  const result = await run(t, ['passing', 'late-error']);
+  const result = await runFixtures(t, ['passing', 'late-error']);
   t.notOk(hasPassed(result));
   const output = print(plainReport, result);
   matches(t, output, containing('an error after the last test'));

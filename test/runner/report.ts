@@ -2,6 +2,7 @@
 import { TESTED_FRONT } from '../fixtures/http/tested-front.js';
 import { cpuSeconds } from './cpu-time.js';
 import type { Job } from './jobs.js';
+import { filesAboveLimit, REFERENCE_MULTIPLE_MAX } from './quick-limit.js';
 import type { FileResult, TestCounts } from './run-files.js';
 import { hasPassed, type JobResult } from './run-job.js';
 import { seedOf, skipReasonsOf, withoutPassed } from './tap-text.js';
@@ -17,6 +18,8 @@ export interface Run {
 /** Each method returns the text to print. */
 export interface Report {
   start(jobs: readonly Job[]): string;
+  /** Shows that the run advances while no job ends. */
+  progress(finishedFiles: number): string;
   /** `position` counts the finished jobs, from 1. */
   job(result: JobResult, position: number): string;
   end(run: Run): string;
@@ -24,6 +27,7 @@ export interface Report {
 
 export const plainReport: Report = {
   start: () => textOf([HEADING]),
+  progress: (finishedFiles) => textOf([progressLine(finishedFiles)]),
   job: (result) => {
     // Libraries repeat their warnings. The stderr of a failed job is printed with its failure.
     const warnings = hasPassed(result) ? new Set(linesOf(result.stderr)) : [];
@@ -31,12 +35,13 @@ export const plainReport: Report = {
   },
   end: (run) => {
     const failed = run.results.filter((result) => !hasPassed(result));
-    return textOf([...failed.flatMap(failureLines), '', ...totals(run)]);
+    return textOf([...failed.flatMap(failureLines), ...limitLines(run), '', ...totals(run)]);
   },
 };
 
 export const tapReport: Report = {
   start: (jobs) => textOf(['TAP version 14', `1..${jobs.length}`]),
+  progress: (finishedFiles) => textOf([asComment(progressLine(finishedFiles))]),
   job: (result, position) => {
     const { title } = result.job;
     const output = linesOf(result.tap).filter((line) => !line.startsWith('TAP version'));
@@ -47,13 +52,17 @@ export const tapReport: Report = {
       ...[...linesOf(result.stderr), HEADING, ...fileLines(result)].map(asComment),
     ]);
   },
-  end: (run) => textOf(totals(run).map(asComment)),
+  end: (run) => textOf([...limitLines(run), ...totals(run)].map(asComment)),
 };
 
 const HEADING = row('result', 'tests', 'CPU s', 'wall s', 'file');
 
 function row(result: string, tests: string, cpu: string, wall: string, file: string): string {
   return `${result.padEnd(7)}${tests.padStart(6)}${cpu.padStart(8)}${wall.padStart(8)}  ${file}`;
+}
+
+function progressLine(finishedFiles: number): string {
+  return row('', '', '', '', `(${finishedFiles} files have run so far)`);
 }
 
 function textOf(lines: readonly string[]): string {
@@ -123,6 +132,20 @@ function repeatCommand(names: readonly string[], { job, tap }: JobResult): strin
   return [...assignments, 'npm test --', ...names].join(' ');
 }
 
+function limitLines({ results }: Run): string[] {
+  const expensive = filesAboveLimit(
+    results.flatMap((result) => result.files),
+    results.map((result) => result.referenceSeconds),
+  );
+  if (expensive.length === 0) return [];
+  return [
+    '',
+    `These quick files took over ${REFERENCE_MULTIPLE_MAX} times the reference workload's CPU time.`,
+    'Make them cheaper, or list them in test/runner/slow-files.ts:',
+    ...expensive.map(({ name, multiple }) => `${String(multiple).padStart(7)}  ${name}`),
+  ];
+}
+
 function totals({ jobs, results, leftovers }: Run): string[] {
   const outcomes = results.flatMap((result) =>
     result.job.files.map((name) => outcomeOf(name, result)),
@@ -131,10 +154,12 @@ function totals({ jobs, results, leftovers }: Run): string[] {
   const failed = outcomes.filter((outcome) => outcome === 'FAILED').length;
   const notRun = jobs.flatMap((job) => job.files).length - passed - failed;
   const files: readonly FileResult[] = results.flatMap((result) => result.files);
+  const resumed = results.filter((result) => result.isResumed).flatMap((result) => result.files);
   const tests = (outcome: keyof TestCounts): string =>
     `${files.reduce((sum, file) => sum + file.tests[outcome], 0)} ${outcome}`;
   return [
     ...(leftovers > 0 ? [`${leftovers} processes were left running, and were killed`] : []),
+    ...(resumed.length > 0 ? [`resumed: ${resumed.length} of the files passed earlier`] : []),
     `Node ${process.version}, ${TESTED_FRONT.kind} front end`,
     `time: ${Math.round(process.uptime())} s, and ${Math.round(cpuSeconds())} s of CPU time`,
     `files: ${passed} passed, ${failed} failed${notRun > 0 ? `, ${notRun} not run` : ''}`,

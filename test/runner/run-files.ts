@@ -52,11 +52,10 @@ function redirectRoot(file: Test): void {
 }
 
 /**
- * tap tracks every promise, to attribute an uncaught error to its test. That takes three quarters
- * of the time in promise-heavy tests. Without it, such an error still fails the process.
+ * tap tracks every promise, to attribute an uncaught error to its test. That takes half of the time
+ * in promise-heavy tests. Without it, such an error ends the process, which fails the running file.
  */
 function stopTrackingPromises(test: Base): void {
-  test.hook.onDestroy?.();
   test.hookDomain.destroy();
   (test as Test).on('subtestAdd', stopTrackingPromises);
 }
@@ -82,6 +81,8 @@ for (const name of names) {
   const testdir = resolve('.tap', 'fixtures', `dist-test-${name.replaceAll('/', '-')}`);
   const tests = { passed: 0, failed: 0, skipped: 0 };
   const running = subtest(name, { testdir, buffered: false }, async (file) => {
+    // The root test starts to track promises again with its first output, which announces a file.
+    root.hook.onDestroy?.();
     countTests(file, tests);
     redirectRoot(file);
     await import(`../${name}`);

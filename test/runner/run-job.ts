@@ -1,11 +1,19 @@
 /** Runs one job's files in a process, and collects their results and output. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { COVERAGE_VARIABLES } from './coverage/variables.js';
 import type { Job } from './jobs.js';
+import { measureReferenceSeconds } from './quick-limit.js';
 import type { FileResult } from './run-files.js';
 
 const PROGRAM = fileURLToPath(new URL('./run-files.js', import.meta.url));
@@ -29,6 +37,10 @@ export interface JobResult {
   readonly exit: number | string;
   readonly tap: string;
   readonly stderr: string;
+  /** The CPU time of the reference workload, measured when the process had ended. */
+  readonly referenceSeconds: number;
+  /** Whether this is the record of an earlier run. */
+  readonly isResumed: boolean;
 }
 
 export function hasPassed({ job, files, exit }: JobResult): boolean {
@@ -59,9 +71,24 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
   const killTimer = timeoutMs > 0 ? setTimeout(kill, timeoutMs + KILL_AFTER_TIMEOUT_MS) : undefined;
   const [code, signal] = await once(child, 'exit');
   clearTimeout(killTimer);
-  const lines = read('results').split('\n').filter(Boolean);
-  const files = lines.map((line) => JSON.parse(line) as FileResult);
-  return { job, files, exit: code ?? signal, tap: read('tap'), stderr: read('stderr') };
+  return {
+    job,
+    files: resultLines(directory).map((line) => JSON.parse(line) as FileResult),
+    exit: code ?? signal,
+    tap: read('tap'),
+    stderr: read('stderr'),
+    referenceSeconds: measureReferenceSeconds(),
+    isResumed: false,
+  };
+}
+
+/** The number of files that have finished, including those whose process is still running. */
+export function countFinishedFiles({ scratch }: JobOptions): number {
+  return readdirSync(scratch).flatMap((name) => resultLines(join(scratch, name))).length;
+}
+
+function resultLines(directory: string): string[] {
+  return readFileSync(join(directory, 'results'), 'utf8').split('\n').filter(Boolean);
 }
 
 function environmentOf(timeoutSeconds: number): NodeJS.ProcessEnv {

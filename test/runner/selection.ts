@@ -2,23 +2,30 @@
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { SLOW } from './slow-files.js';
 
 export const SOURCES = fileURLToPath(new URL('../../../test/', import.meta.url));
-const SUITES = ['basic', 'system', 'long', 'machine'] as const;
+const SUITES = ['quick', 'slow', 'system', 'long', 'machine'] as const;
+/** The suites that need only Node. Their files are named `*.test.ts`, without a suite. */
+const BASIC_SUITES: readonly Suite[] = ['quick', 'slow'];
 const TIERS = ['core', 'extended'] as const;
 const USAGE = `Usage: npm test -- [OPTION…] [WORD…]
 
   WORD…          Only files whose paths contain a word, such as a folder of src or test
-  --basic        The files that need only Node; the default without words
+  --except=WORD  No file whose path contains this word; can be repeated
+  --basic        The files that need only Node, which are either quick or slow
+  --quick        The basic files that are not slow; the default without words
+  --slow         The basic files that test/runner/slow-files.ts lists
   --system       The files named *.system.test.ts
   --long         The files named *.long.test.ts, and the randomized tests with more rounds
   --machine      The files named *.machine.test.ts, which boot an emulated machine
   --core         Of the basic and system files, those that .ci/run runs on Node 24
   --extended     The other basic and system files
   --shard=2/3    The second of three parts
+  --resume=DIR   Record passes in DIR, and skip what has passed on this tree and Node
   --tap          Print TAP, with every assertion`;
 
-/** `npm test` runs the basic suite. */
+/** `npm test` runs the quick suite. */
 export type Suite = (typeof SUITES)[number];
 
 export interface Selection {
@@ -27,8 +34,11 @@ export interface Selection {
   /** Undefined selects both. */
   readonly tier: (typeof TIERS)[number] | undefined;
   readonly words: readonly string[];
+  readonly excludedWords: readonly string[];
   /** Parts count from 1. */
   readonly shard: { readonly part: number; readonly parts: number };
+  /** Undefined if the run neither records nor resumes. */
+  readonly resumeFolder: string | undefined;
   readonly isTap: boolean;
 }
 
@@ -38,13 +48,17 @@ export function readSelection(args: string[]): Selection {
     args,
     allowPositionals: true,
     options: {
+      except: { type: 'string', multiple: true, default: [] },
       basic: flag,
+      quick: flag,
+      slow: flag,
       system: flag,
       long: flag,
       machine: flag,
       core: flag,
       extended: flag,
       shard: { type: 'string', default: '1/1' },
+      resume: { type: 'string' },
       tap: flag,
       help: flag,
     },
@@ -56,10 +70,20 @@ export function readSelection(args: string[]): Selection {
     process.exit(values.help ? 0 : 2);
   }
   const words = positionals.map(wordOf);
-  const suites = SUITES.filter((suite) => values[suite]);
-  if (suites.length === 0 && tier !== undefined) suites.push('basic', 'system');
-  if (suites.length === 0 && words.length === 0) suites.push('basic');
-  return { suites, tier, words, shard: { part, parts }, isTap: values.tap === true };
+  const suites = SUITES.filter(
+    (suite) => values[suite] || (values.basic && BASIC_SUITES.includes(suite)),
+  );
+  if (suites.length === 0 && tier !== undefined) suites.push(...BASIC_SUITES, 'system');
+  if (suites.length === 0 && words.length === 0) suites.push('quick');
+  return {
+    suites,
+    tier,
+    words,
+    excludedWords: values.except.map(wordOf),
+    shard: { part, parts },
+    resumeFolder: values.resume,
+    isTap: values.tap === true,
+  };
 }
 
 /** Accepts a path as the shell completes it. `test` mirrors `src`. */
@@ -68,7 +92,13 @@ function wordOf(argument: string): string {
 }
 
 export function suiteOf(name: string): Suite {
-  return SUITES.find((suite) => name.endsWith(`.${suite}.test.js`)) ?? 'basic';
+  if (SLOW.includes(name)) return 'slow';
+  const named = SUITES.filter((suite) => !BASIC_SUITES.includes(suite));
+  return named.find((suite) => name.endsWith(`.${suite}.test.js`)) ?? 'quick';
+}
+
+export function isBasic(name: string): boolean {
+  return BASIC_SUITES.includes(suiteOf(name));
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Enough of the simulation for `npm test` to notice a change that breaks it. */
+/** Enough of the simulation for CI to notice a change that breaks it. */
 import t from 'tap';
 import { simulate } from './simulator.js';
 

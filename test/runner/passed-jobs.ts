@@ -1,0 +1,60 @@
+/** The record with which `--resume` continues a run: one file for each job that has passed. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { TESTED_FRONT } from '../fixtures/http/tested-front.js';
+import { listFiles } from '../fixtures/project-files.js';
+import type { Job } from './jobs.js';
+import { hasPassed, type JobResult } from './run-job.js';
+
+/** The variables that change what a test checks, or whether it may be skipped. */
+const TEST_VARIABLE = /^(CI|SEED|STEPS|MINUTES|\w*ROUNDS|\w+_PROGRAM)$/;
+
+/** Everything besides the job itself that an earlier pass must have in common with this run. */
+export interface Conditions {
+  /** A digest of the checkout's files, including those that are not committed. */
+  readonly tree: string;
+  readonly node: string;
+  readonly front: string;
+  readonly variables: readonly string[];
+}
+
+export function readConditions(root: string, environment = process.env): Conditions {
+  const tree = createHash('sha256');
+  for (const path of listFiles(root)) {
+    const content = readFileSync(join(root, path));
+    tree.update(`${path} ${content.length}\n`).update(content);
+  }
+  const names = Object.keys(environment).filter((name) => TEST_VARIABLE.test(name));
+  return {
+    tree: tree.digest('hex'),
+    node: `${process.version} ${process.platform} ${process.arch}`,
+    front: TESTED_FRONT.kind,
+    variables: names.sort().map((name) => `${name}=${environment[name]}`),
+  };
+}
+
+export type RunJob = (job: Job) => Promise<JobResult>;
+
+/**
+ * Wraps `run`, so that a job that has passed under the same conditions returns its recorded result.
+ * The record is per job rather than per file, because a leaked handle or a late error fails a file
+ * only when its process ends.
+ */
+export function resuming(folder: string, currentConditions: () => Conditions, run: RunJob): RunJob {
+  mkdirSync(folder, { recursive: true });
+  const conditions = JSON.stringify(currentConditions());
+  return async (job) => {
+    const key = createHash('sha256').update(conditions).update(JSON.stringify(job)).digest('hex');
+    const path = join(folder, `${key}.json`);
+    if (existsSync(path)) return { ...JSON.parse(readFileSync(path, 'utf8')), isResumed: true };
+    const result = await run(job);
+    // After an edit during the run, it is unknown which tree the job has tested.
+    if (hasPassed(result) && JSON.stringify(currentConditions()) === conditions) {
+      // The rename keeps an interruption from leaving half a record.
+      writeFileSync(`${path}.partial`, JSON.stringify(result));
+      renameSync(`${path}.partial`, path);
+    }
+    return result;
+  };
+}
