@@ -7,7 +7,8 @@
 #
 # In a step that calls `run_tests`, SHARD=2/3 runs a part of the files, and FOLDERS='storage/ policy/'
 # runs those whose paths contain one of these words. TOOLS_DIR keeps the installed programs for the
-# next run. The last line is "N passed, N failed", which counts tests and steps.
+# next run. RESUME_DIR records the files that pass, and the next run of the same sources skips them.
+# The last line is "N passed, N failed", which counts tests and steps.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/programs.sh
@@ -68,6 +69,8 @@ run_step() {
   printf '\n== %s\n' "$name"
   {
     echo "$BASHPID" >"$logs/pid"
+    # Each step has its own record, because steps run the same files as other users or under load.
+    [ -z "${RESUME_DIR:-}" ] || RESUME_DIR=$(realpath -m "$RESUME_DIR/$name")
     exec timeout --kill-after=10 "${limits[$name]}" \
       bash -euo pipefail -c "$(declare -f); ${commands[$name]}"
   } 2>&1 | {
@@ -123,11 +126,10 @@ has_no_install_warnings() {
   ! grep -aE 'EBADENGINE|allow-scripts|ERESOLVE' "$1"
 }
 
-# test_as_newcomer FRONT MAJOR [ARGUMENT…]: `npm ci && npm test` on a copy of the sources, as an
-# ordinary user and in a path with a space.
+# test_as_newcomer FRONT MAJOR: `npm ci`, then the quick and the slow files. They run on a copy of
+# the sources, as an ordinary user and in a path with a space.
 test_as_newcomer() (
   use_node "$1" "$2"
-  shift 2
   local home
   home=$(mktemp -d "$tools/new user.XXXXXX")
   trap 'rm -rf "$home"' EXIT
@@ -139,17 +141,18 @@ test_as_newcomer() (
   has_no_install_warnings "$logs/install"
   local as_user=()
   if [ "$(id -u)" -eq 0 ]; then
+    [ -z "${RESUME_DIR:-}" ] || install --directory --owner=nobody "$RESUME_DIR"
     chown -R nobody: "$home"
     as_user=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
   fi
-  HOME=$home "${as_user[@]}" npm test -- "$@"
+  HOME=$home "${as_user[@]}" npm test -- --basic ${RESUME_DIR:+"--resume=$RESUME_DIR"}
 )
 
-# run_tests ARGUMENT…: the test runner, limited by SHARD and FOLDERS.
+# run_tests ARGUMENT…: the test runner, with SHARD, FOLDERS and RESUME_DIR.
 run_tests() {
   local folders
   read -ra folders <<<"${FOLDERS:-}"
-  node dist/test/run.js "$@" --shard="${SHARD:-1/1}" "${folders[@]}"
+  node dist/test/run.js "$@" --shard="${SHARD:-1/1}" ${RESUME_DIR:+"--resume=$RESUME_DIR"} "${folders[@]}"
 }
 
 # system_tests FRONT MAJOR ARGUMENT…: the test runner, with the programs of the system tests.

@@ -16,6 +16,7 @@ jobs:
       matrix:
         include:
           - steps: run readme build lint
+          - steps: run slow simulation
           - steps: run core
           - steps: run portable-26 load
           - steps: long native-24
@@ -58,6 +59,7 @@ jobs:
         with:
           init-shell: none
       - run: npm ci && npm test
+      - run: npm test -- --slow
       - run: npm run load -- device-auth --duration 1 --rounds 1
 
   # The build does not run on Windows.
