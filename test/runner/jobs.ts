@@ -10,8 +10,8 @@ import { ALONE, ON_BOTH_FRONTS, OWN_PROCESS, SLOWEST } from './special-files.js'
 
 /** About a minute of CPU time, which pays for loading and compiling the modules once. */
 const FILES_PER_PROCESS_MAX = { slow: 10, quick: 60 };
-/** The last groups of a run shrink to a fifth of that, so that all processes end together. */
-const SMALLEST_GROUP_SHARE = 0.2;
+/** The last groups shrink to this share of the limit, so that the processes end together. */
+const SMALLEST_GROUP_SHARE = 0.3;
 /** The constants of the releases before the last one, in `released-build.ts`. */
 const NAMES_OLDER_RELEASE = /\bRELEASE_(\d|BEFORE_)/;
 

@@ -18,6 +18,7 @@ export const SLOWEST = [
   'apps/console/journeys.system',
   'storage/contract-file-thread.system',
   'storage/contract-file',
+  'simulation/simulator',
   'actors/leader/servers.system',
 ].map((name) => `${name}.test.js`);
 
