@@ -4,6 +4,7 @@
 export const SLOWEST = [
   'actors/releases/company-small.long',
   'actors/releases/company-large.long',
+  'compatibility/last-release.system',
   'simulation/short-run.system',
   'actors/audit-export/server.system',
   'storage/file-crash.system',
