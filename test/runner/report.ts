@@ -140,7 +140,7 @@ function limitLines({ results }: Run): string[] {
   if (expensive.length === 0) return [];
   return [
     '',
-    `These quick files took over ${REFERENCE_MULTIPLE_MAX} times the reference workload's CPU time.`,
+    `These quick files cost over ${REFERENCE_MULTIPLE_MAX} times the reference workload.`,
     'Make them cheaper, or list them in test/runner/slow-files.ts:',
     ...expensive.map(({ name, multiple }) => `${String(multiple).padStart(7)}  ${name}`),
   ];
