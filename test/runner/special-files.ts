@@ -4,6 +4,7 @@
 export const SLOWEST = [
   'actors/releases/company-small.long',
   'actors/releases/company-large.long',
+  'compatibility/last-release.system',
   'simulation/short-run.system',
   'actors/audit-export/server.system',
   'storage/file-crash.system',
@@ -18,6 +19,7 @@ export const SLOWEST = [
   'apps/console/journeys.system',
   'storage/contract-file-thread.system',
   'storage/contract-file',
+  'simulation/simulator',
   'actors/leader/servers.system',
 ].map((name) => `${name}.test.js`);
 
