@@ -107,7 +107,7 @@ for (const [name, isInstalled, start] of PROXIES) {
       const halos = await upstream(t, IDENTITY[site]);
       const application = await upstream(t);
       const proxy = await start(t, site, { halos: halos.port, application: application.port });
-      const seen = (by: MockUpstream, names: RegExp): unknown =>
+      const seen = (by: MockUpstream, names: RegExp) =>
         by.requests
           .at(-1)
           ?.headers.filter(([one]) => names.test(one))
@@ -121,9 +121,9 @@ for (const [name, isInstalled, start] of PROXIES) {
         Object.entries(IDENTITY[site]),
         'no spoofing',
       );
-      t.strictSame(seen(halos, /halo|[^a-z-]|^forwarded|-for$/), [
-        ['x-forwarded-for', '127.0.0.1'],
-      ]);
+      // Caddy sends a passed header with an empty value if the client sent none.
+      const atHalos = seen(halos, /halo|[^a-z-]|^forwarded|-for$/)?.filter(([, value]) => value);
+      t.strictSame(atHalos, [['x-forwarded-for', '127.0.0.1']]);
 
       for (const value of ['X-Halo-User', 'keep-alive, x-halo-user']) {
         const { status } = await send(proxy, 'GET /', [`Connection: ${value}`]);

@@ -89,7 +89,7 @@ export const SLOW = [
   'coding-agents/targets/destinations',
   'coding-agents/targets/targets',
   'delivery/unstored-rollback',
-  'docs/adding-a-stream',
+  'docs/adding-an-actor',
   'docs/commands',
   'http/front/contract-timeouts',
   'http/front/own-library',
