@@ -56,7 +56,7 @@ import { LastSeenTracker } from './last-seen-tracker.js';
 import { deviceProblems } from './problems.js';
 import { selfEnrollmentOf } from './self-enrollment.js';
 import { portalFile } from './settings.js';
-import { mayRotate, TokenRows } from './token-rows.js';
+import { mayRotate, TokenRows } from './prechecks.js';
 import {
   applyRecord,
   DEVICES_STREAM,
