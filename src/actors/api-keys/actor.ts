@@ -1,5 +1,6 @@
 /**
- * The API keys actor.
+ * The API keys actor manages the long-lived keys with which scripts and applications call a
+ * gateway. It creates, rotates and revokes them, and finds the key that a call presents.
  *
  * Owns the `api-keys` stream, which has only digests, and replays it after a crash. Admissions are
  * the only place that accepts a key. It also changes keys' limits in the budgets' rows. Bounds:
@@ -22,8 +23,8 @@ import { repeatRotation } from './repeat-rotation.js';
 import { ApiKeysState } from './state.js';
 
 /**
- * The most uses of secrets that one round of background work stores. Later calls bring the others
- * back.
+ * The maximum number of uses of secrets that one round of background work stores. Later calls bring
+ * the others back.
  */
 const SAVED_USES_MAX = 100;
 

@@ -1,4 +1,7 @@
-/** Identifies the caller of an admission by an API key. */
+/**
+ * Authenticates an API key when a gateway asks whether to admit a call. It finds the key's user and
+ * teams, and rejects an expired key or the wrong audience.
+ */
 import type { AdmissionRequest } from '#client/admissions/admission-types.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { keyLabel } from '#identity/api-keys.js';

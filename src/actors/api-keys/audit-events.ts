@@ -1,4 +1,10 @@
-/** Audit events for API keys. They hold key IDs, never keys. */
+/**
+ * Declares the audit events of API keys, which hold key IDs and never secrets.
+ *
+ * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
+ * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
+ * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
+ */
 
 import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, type RedoEvent } from '#storage/writes/redo.js';

@@ -157,7 +157,7 @@ const CREATE: CommandSpec = {
       audiences: given.text('audience')?.split('\n'),
     };
     return async (api, { isJson, err }) => {
-      // The key makes its user known, so a mistyped name shows only beforehand.
+      // The user is checked first, because creating the key makes even a mistyped name known.
       const isUnknown = await isUnknownUser(api, user);
       const value = readAs(createdApiKey, await api.postIdempotent(PATH, body));
       const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;

@@ -1,4 +1,7 @@
-/** Creating, rotating and revoking keys. */
+/**
+ * Validates the creation, rotation and revocation of API keys, and turns each into a stored record
+ * and an audit event. Only a digest of a secret is stored, so the secret is returned once.
+ */
 
 import { matches } from '#client/admissions/hold-plan.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -19,8 +22,8 @@ import { apiKeyProblems } from './problems.js';
 import { creatorOf, issuedAtMsOf, keyInfo, lifetimeMsOf, recipientOf } from './state.js';
 
 /**
- * The most keys of all users. Creating and listing scan them, which takes milliseconds at this
- * size.
+ * The maximum number of keys of all users. Creating and listing scan them, which takes milliseconds
+ * at this size.
  */
 const KEYS_MAX = 100_000;
 const USER_KEYS_MAX = 100;

@@ -1,6 +1,6 @@
 /**
- * The API keys as one batch of writes sees them: the stored keys, overlaid with the batch’s
- * changes.
+ * Several writes to API keys share one commit, and each must see the ones before it. This draft
+ * gives them the stored keys together with the batch's uncommitted changes.
  */
 import { keyRecord, type StoredKey } from '#identity/api-keys.js';
 import type { Random } from '#runtime/random.js';

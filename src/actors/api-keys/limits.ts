@@ -20,7 +20,7 @@ import type { KeysDraft } from './draft.js';
 import { INITIAL_LIMIT_REASON } from './schemas.js';
 import type { ApiKeysState } from './state.js';
 
-/** The most rows that one round of background work reads. */
+/** The maximum number of rows that one round of background work reads. */
 const SCANNED_MAX = 200;
 const SCAN_PAUSE_MS = MINUTE_MS;
 

@@ -1,6 +1,7 @@
 /**
- * Limits the audiences of a key that a user creates for themselves to those of their own agents, so
- * that a key gives no new access.
+ * A key's audiences are what it can call, such as models or an MCP server. This file limits a key
+ * that users create for themselves to the audiences of their own agents, so that it gives no new
+ * access.
  */
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';

@@ -14,7 +14,8 @@ import { type ApiKeysState, creatorOf, keyInfo, lifetimeMsOf, recipientOf } from
 /** How long before its expiry a key is reported, which is enough to rotate it after a vacation. */
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
 /**
- * The most keys that a report names. The usage of each is looked up, as for one page of the list.
+ * The maximum number of keys that a report names. The usage of each is looked up, as for one page
+ * of the list.
  */
 const REPORTED_MAX = 500;
 /** A secret's use is stored this often. Rejected calls can go on for weeks. */

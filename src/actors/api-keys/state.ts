@@ -1,4 +1,7 @@
-/** What the API keys actor knows of a key, in addition to its record. */
+/**
+ * Facts that are derived from an API key's stored record: whether it is still listed, who has its
+ * secret, and the description that routes return.
+ */
 import type { StoredKey } from '#identity/api-keys.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { KeyStanding } from '../budgets/key-standing.js';

@@ -1,5 +1,7 @@
 /**
- * The audit chainer actor.
+ * The audit chainer makes the audit log tamper-evident. Other actors commit their audit events to
+ * an outbox; this actor moves them into the log (it drains the outbox), where each record is signed
+ * and contains the hash of the one before it (it is chained).
  *
  * Owns this replica's writes to the end of the audit log: it chains events from the outbox, one
  * transaction per batch, and writes checkpoints, key rotations and accepted restores. There is no

@@ -1,6 +1,9 @@
 /**
- * The audit events that replicas record about themselves and about storage, and what `halo audit
- * redo` does if a restore loses one.
+ * Declares the audit events of replicas and storage.
+ *
+ * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
+ * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
+ * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
  */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { CHANGES_NOTHING } from '#storage/writes/redo.js';

@@ -1,4 +1,7 @@
-/** Work that the audit chainer offloads to a CPU pool: signing and verifying signatures. */
+/**
+ * Signs audit records and verifies their signatures. These functions run on a pool of worker
+ * threads, so that they do not block the actors.
+ */
 import { parseKeyring } from '#audit/format/keyring.js';
 
 export { firstBadSignature } from '#audit/verifier/signatures.js';

@@ -1,6 +1,7 @@
 /**
- * What the audit chainer needs from the server: the signing keys, the checkpoints that this replica
- * has published, and the signals that it shares with the threads that record events.
+ * The dependencies of the audit chainer, the actor that signs audit events and appends them to the
+ * log. `ChainingEnvironment` holds what all threads of the process share: the signing keys, the
+ * checkpoints that this replica has published, and the signals between the threads.
  */
 import type { Keyring } from '#audit/format/keyring.js';
 import type { Log } from '#runtime/log/log.js';
@@ -16,7 +17,7 @@ export interface ChainingEnvironment {
   readonly keyring: Keyring;
   /** Where `keyring` was read from, for messages. */
   readonly keyFile?: string | undefined;
-  /** Stores a key that is about to be replaced, for earlier backups. */
+  /** Saves a signing key before a rotation replaces it, because earlier backups need it. */
   readonly keepKey?: (keyId: string) => Promise<void>;
   readonly published: PublishedCheckpoints;
   /** Checks signatures (`src/audit/verifier/signatures.ts`). */

@@ -1,7 +1,11 @@
+/**
+ * The status of the actor that appends to the audit log: how far it is, how many events wait, and
+ * why it has stopped. It is kept in memory for `/v1/status` and the metrics.
+ */
 import type { StoredHead } from '#storage/evidence-store.js';
 import type { AuditFacts, Verification } from './contract.js';
 
-/** The chainer's in-memory status and counters. A crash resets them. */
+/** A crash of the actor resets these figures. */
 export class AuditState {
   /** The head as this replica last saw it. */
   head: StoredHead = { seq: -1, hash: '' };

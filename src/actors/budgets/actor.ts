@@ -1,5 +1,7 @@
 /**
- * The budgets actor.
+ * The budgets actor enforces spending limits. Before a model call, a gateway reserves its likely
+ * cost (a hold); afterward it reports the actual usage. This file connects each call of the
+ * contract to its logic, and names the database rows that the call must lock.
  *
  * Changes budget usage, which all replicas share, through `writer.ts`. It appends to no stream: a
  * write batch locks the rows it names (holds, then usage, each sorted; new IDs need no lock),
@@ -8,7 +10,7 @@
  *
  * Calls: `contract.ts`. Budget definitions: `budgets.yaml` (`settings.ts`). Rows: `state.ts`,
  * `hold-rows.ts`, `finished-ids.ts`. Logic: `holds.ts`, `usage.ts`, `admin/`. A crash loses
- * nothing, because the actor keeps no state. Bounds: `ROWS_MAX` rows per commit, and `capacity.ts`.
+ * nothing, because all usage is in storage. Bounds: `ROWS_MAX` rows per commit, and `capacity.ts`.
  */
 
 import { linksView } from '#identity/bindings/shared-views.js';
@@ -70,9 +72,9 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
   addUsage: { rows: usageRows, decide: forGateway(addUsage) },
   releaseAsAdmin: { rows: releaseRows, decide: withWriter(releaseAsAdmin) },
   purge: { rows: purgedRows, decide: withWriter(purgeCounters) },
-  setLimit: { rows: useRow, decide: withWriter(setLimit) },
-  removeLimit: { rows: useRow, decide: withWriter(removeLimit) },
-  adjust: { rows: useRow, decide: withWriter(adjustUse) },
+  setLimit: { rows: subjectRow, decide: withWriter(setLimit) },
+  removeLimit: { rows: subjectRow, decide: withWriter(removeLimit) },
+  adjust: { rows: subjectRow, decide: withWriter(adjustUse) },
 };
 
 export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
@@ -228,7 +230,7 @@ function usageRows(usage: AddUsage, known: KnownBudgets): RowKey[] {
   const rows = records.flatMap((record) => {
     if (record === null) return [];
     const { budget, hold: id } = record;
-    if (id === undefined) return useRow(record, known);
+    if (id === undefined) return subjectRow(record, known);
     const charged = chargedSubjects(known, record).map((subject) => usageKey(budget, subject));
     const key = holdKey({ gateway, id });
     return [key, ...bitmapRows(key), ...charged];
@@ -237,7 +239,7 @@ function usageRows(usage: AddUsage, known: KnownBudgets): RowKey[] {
   return [newRow(batch), ...bitmapRows(batch), ...rows];
 }
 
-function useRow(request: BudgetSubject, known: KnownBudgets): DocumentKey[] {
+function subjectRow(request: BudgetSubject, known: KnownBudgets): DocumentKey[] {
   return [canonicalUseKey(request, known)];
 }
 

@@ -1,4 +1,10 @@
-/** Audit events for budgets, and how a restore repeats the lost changes of limits and usage. */
+/**
+ * Declares the audit events of budgets.
+ *
+ * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
+ * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
+ * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
+ */
 import { isRecord } from '#runtime/json.js';
 import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';

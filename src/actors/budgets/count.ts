@@ -1,4 +1,8 @@
-/** The types of a stored count: one subject’s usage under one unit and period of a budget. */
+/**
+ * The stored form of one subject's usage in a budget, such as a user's spend this month. Usage is
+ * split into slots, which are spans of time that expire as a whole. `Count` is all of it, under one
+ * unit and period.
+ */
 import type { LimitOverride } from './contract.js';
 import type { Budget } from './settings.js';
 

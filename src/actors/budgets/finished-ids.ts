@@ -1,6 +1,7 @@
 /**
- * The numbered IDs of finished holds and acknowledged batches, as one bitmap per series. They stand
- * in for the rows, which can then expire early. See docs/internals/adr/0013-numbered-ids.md.
+ * Remembers which holds and usage batches are finished, so that a late retry is not charged again.
+ * Keeping each one's row for days would be costly, so their IDs are numbered, and one bitmap covers
+ * a series of 1,024. See docs/internals/adr/0013-numbered-ids.md.
  */
 
 import { fromJson } from '#runtime/json.js';

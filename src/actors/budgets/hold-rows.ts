@@ -1,4 +1,7 @@
-/** Stored holds. A batch reads and writes each hold once, regardless of its items. */
+/**
+ * How holds are stored. A hold is a gateway's reservation of budget for one call. It is one row,
+ * which a batch reads and writes once, however many budgets it charges.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';

@@ -1,4 +1,7 @@
 /**
+ * Creates, settles and releases holds. A hold reserves a call's likely cost before the call, so
+ * that concurrent calls cannot overspend together; reporting the actual usage settles it.
+ *
  * A hold is charged immediately, to the current time slot of the budget's period. Usage that
  * references the hold corrects that slot, except that a rolling period counts usage beyond the hold
  * from its settlement on. Expiration writes nothing: a crashed gateway's holds stay charged,

@@ -1,7 +1,7 @@
 /**
- * Lets a budget with `per: key` find the limits of its subjects, which are API keys. A key’s
- * overrides are in its usage row, where release 1.4 enforces them. The key’s own record has a copy,
- * so that they still apply after the budget is renamed.
+ * Finds an API key's own limit in a budget with `per: key`. The limit is stored twice: in the key's
+ * usage row, where release 1.4 enforces it, and in the key's own record, so that it still applies
+ * after the budget is renamed. This file decides which copy is current.
  */
 import { type KeyLimit, type KeyLimits, keyLabel, type StoredKey } from '#identity/api-keys.js';
 import type { StoredLimit } from './overrides.js';

@@ -1,6 +1,6 @@
 /**
- * A subject's limit overrides. A temporary one covers (hides) others, which apply again when it
- * expires.
+ * An override gives one subject, such as a user, a limit other than the budget's default. Overrides
+ * form a stack: a temporary one covers (hides) others, which apply again when it expires.
  */
 import type { LimitOverride } from './contract.js';
 

@@ -1,7 +1,8 @@
 /**
- * Maps usage to a slot of the budget's period and computes when it expires. A rolling period has
- * `ROLLING_SLOTS` slots; a slot counts until all of it is older than the period. A calendar period
- * is one slot, named after its first local date, so a day has 23, 24 or 25 hours.
+ * Computes when usage stops counting. Usage is kept in slots, which are spans of time. A rolling
+ * period, such as the last hour, has `ROLLING_SLOTS` slots, and each counts until all of it is
+ * older than the period. A calendar period is one slot, named after its first local date, so a day
+ * has 23, 24 or 25 hours.
  */
 import { Temporal } from 'temporal-polyfill';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';

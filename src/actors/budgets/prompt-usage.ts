@@ -1,6 +1,7 @@
 /**
- * The usage of a budget with `per: prompt`. The subject is the caller, and each of its recent
- * prompts has one slot, so that prompts need no rows of their own and share the caller's limit.
+ * Caps what one prompt to a coding agent can cost, for a budget with `per: prompt`. All of a
+ * caller's recent prompts are counted in the caller's row, each in a slot of its own, so that
+ * prompts need no rows and share the caller's limit.
  */
 import { hash } from 'node:crypto';
 import { HOUR_MS } from '#runtime/time/units.js';
@@ -13,8 +14,8 @@ import type { Budget } from './settings.js';
 /** A counter expires this long after its prompt last began a call. */
 export const PROMPT_IDLE_MS = 2 * HOUR_MS;
 /**
- * The most counters that a caller can have, which keeps a row below 16 KB. A further prompt
- * replaces the one that has been idle longest.
+ * The maximum number of counters that a caller can have, which keeps a row below 16 KB. A further
+ * prompt replaces the one that has been idle longest.
  */
 export const PROMPTS_MAX = 256;
 /**

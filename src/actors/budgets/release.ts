@@ -1,4 +1,7 @@
-/** Releases a hold. Its rows can be locked only after reading its items, which never change. */
+/**
+ * Releases a gateway's reservation of budget (a hold) in two calls. The write must name the rows to
+ * lock in advance, so the hold's items, which never change, are read first.
+ */
 import type { Ask } from '#runtime/actors/contract.js';
 import { budgets, type HoldKey } from './contract.js';
 

@@ -33,9 +33,15 @@ import {
 } from './schemas.js';
 
 const ITEMS_MAX = 32;
-/** The most holds in a request. With their items, they stay below the actor’s rows per commit. */
+/**
+ * The maximum number of holds in a request. With their items, they stay below the actor’s rows per
+ * commit.
+ */
 const HOLDS_MAX = 100;
-/** The most usage records in a request. They lock about half of the actor’s rows per commit. */
+/**
+ * The maximum number of usage records in a request. They lock about half of the actor’s rows per
+ * commit.
+ */
 const RECORDS_MAX = 1_000;
 /** The largest body of a batch, which fits all its usage records with the longest ASCII names. */
 const BATCH_BYTES_MAX = 1024 * 1024;
@@ -132,6 +138,7 @@ const makeHold = defineRoute({
     },
   ],
   problems: [
+    budgets_awaited,
     budgetProblems.budget_unknown,
     budgetProblems.hold_mismatch,
     budgetProblems.unit_mismatch,

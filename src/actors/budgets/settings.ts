@@ -1,4 +1,7 @@
-/** `budgets.yaml`: each budget's unit, limit and period. */
+/**
+ * Reads and validates `budgets.yaml`, which defines each budget's unit, limit and period, and whose
+ * calls it counts.
+ */
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import { BUDGET_SCOPES } from '#client/admissions/admission-types.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
@@ -79,7 +82,10 @@ export interface PayingTeam {
   readonly isUnconfirmed: boolean;
 }
 
-/** The most budgets with `per`. Each admission checks them all, and may lock a row for each. */
+/**
+ * The maximum number of budgets with `per`. Each admission checks them all, and may lock a row for
+ * each.
+ */
 const APPLIED_MAX = 100;
 const NO_ZONE =
   'a zone applies only to day, week and month; this is a rolling period (1m is a minute)';

@@ -28,8 +28,8 @@ const KEPT_DAYS = 95;
 /** How long a hold can be settled. */
 const HOLD_DAYS = 8;
 /**
- * The most counts in a row. While a change of period rolls out, replicas count under both the old
- * and the new definition.
+ * The maximum number of counts in a row. While a change of period rolls out, replicas count under
+ * both the old and the new definition.
  */
 const COUNTS_MAX = 2;
 

@@ -1,4 +1,7 @@
-/** Finds the budget and the canonical subject that a request names. */
+/**
+ * Finds the budget that a request names, and normalizes its subject: the user, team or key whose
+ * usage is counted. `Ann` and `ann` must not get separate budgets.
+ */
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import type { BudgetSubject } from './contract.js';

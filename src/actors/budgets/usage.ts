@@ -1,4 +1,7 @@
-/** Usage reported after the fact. It is counted exactly once, even beyond the limit. */
+/**
+ * Counts the usage that gateways report after their calls. A batch of reports counts exactly once,
+ * even if it is sent again, and even beyond the limit, because the money is already spent.
+ */
 
 import { digestOf } from '#identity/secrets.js';
 import { fromJson } from '#runtime/json.js';

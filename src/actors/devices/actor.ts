@@ -1,5 +1,6 @@
 /**
- * The devices actor.
+ * The devices actor decides whether a laptop or machine may call Halos. It enrolls devices, checks
+ * their credentials for every request, and rotates or revokes them.
  *
  * Owns the `devices` stream (devices, revocations, voids), the KV rows of enrollment tokens and of
  * its idempotent calls, and last-seen times. Follows the kill list and the user directory, which
@@ -53,10 +54,10 @@ import {
   unprovisionedUsers,
 } from './generations.js';
 import { LastSeenTracker } from './last-seen-tracker.js';
+import { mayRotate, TokenRows } from './prechecks.js';
 import { deviceProblems } from './problems.js';
 import { selfEnrollmentOf } from './self-enrollment.js';
 import { portalFile } from './settings.js';
-import { mayRotate, TokenRows } from './prechecks.js';
 import {
   applyRecord,
   DEVICES_STREAM,

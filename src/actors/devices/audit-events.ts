@@ -1,6 +1,9 @@
 /**
- * The audit events of devices and enrollment tokens, and what `halo audit redo` does if a restore
- * loses one.
+ * Declares the audit events of devices and enrollment tokens.
+ *
+ * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
+ * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
+ * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
  */
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { type AuditEventTable, SERVER } from '#storage/writes/audit-event-kinds.js';

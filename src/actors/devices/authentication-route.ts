@@ -1,6 +1,7 @@
 /**
- * The route table entry for device authentication. Forward auth (`http/forward-auth/`) serves it
- * instead of a handler, because a gateway calls it for every request.
+ * Describes the endpoint that authenticates a device, for the OpenAPI document and the list of
+ * errors. It has no handler here: a gateway calls it for every request, so `http/forward-auth/`
+ * serves it on a faster path.
  */
 
 import { SERVER_PROBLEMS } from '#http/forward-auth/server-problems.js';

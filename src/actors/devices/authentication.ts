@@ -1,4 +1,8 @@
-/** The device-specific part of forward auth (`http/forward-auth/`): credentials and responses. */
+/**
+ * Before a proxy or gateway forwards a request, it asks Halos whose device sent it (forward auth).
+ * `http/forward-auth/` serves that question; this file reads the device's credential and builds the
+ * response.
+ */
 
 import { bearerCredential } from '#http/callers/authorization.js';
 import type { ProblemResponse } from '#http/callers/failed-attempts.js';

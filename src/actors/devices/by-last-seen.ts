@@ -10,7 +10,8 @@ import { deviceProblems } from './problems.js';
 import type { KnownDevice } from './views/state.js';
 
 /**
- * The most devices that are sorted. It takes milliseconds, on the thread that authenticates them.
+ * The maximum number of devices that are sorted. It takes milliseconds, on the thread that
+ * authenticates them.
  */
 const SORTED_MAX = 10_000;
 

@@ -1,7 +1,8 @@
 /**
- * Decides the writes of the devices actor, on a draft and without I/O. Each function first checks
- * its preconditions, throwing a `CodedError` if one fails; then records any audit event, which may
- * also throw; and only then changes the draft.
+ * Validates the changes to devices (issuing enrollment tokens, enrolling, rotating and revoking),
+ * and turns each into records and audit events, without I/O. Each function first checks its
+ * preconditions, throwing a `CodedError` if one fails; then records any audit event, which may also
+ * throw; and only then changes the draft.
  */
 
 import { overlapOf } from '#identity/rotation.js';

@@ -1,6 +1,7 @@
 /**
- * The devices' state as one write batch sees it: the committed state, plus the batch's own changes.
- * `decide.ts` reads and changes it, and each change appends a record to the commit.
+ * Several writes to devices share one commit, and each must see the ones before it. This draft
+ * gives `decide.ts` the stored devices together with the batch's uncommitted changes, and appends a
+ * record for each change.
  */
 import { isLiveSecret } from '#identity/rotation.js';
 import type { Random } from '#runtime/random.js';

@@ -1,4 +1,8 @@
-/** Filters, sorts and searches devices through indexes that are built on first use. */
+/**
+ * Filters, sorts and searches the devices in memory, for the API's lists and the console's search.
+ * Its indexes are built on first use. A device's ordinal is its number in enrollment order, and
+ * serves as the cursor of a page.
+ */
 
 import { countWhile, KeyIndex, type PrefixPage } from '#runtime/collections/key-index.js';
 import { TEXT_END as END, hasPart } from '#runtime/collections/part-index.js';

@@ -1,7 +1,8 @@
 /**
- * Devices and enrollment tokens of deprovisioned users. Each stores the user generation under which
- * it was issued, and the user directory, which the devices actor follows, has the current
- * generation. That alone blocks them on every replica, whatever raced with the deprovisioning.
+ * Ends the devices and enrollment tokens of a user who is deprovisioned. Each user has a
+ * generation, a counter that every deprovisioning increases, and each device or token stores the
+ * generation under which it was issued. One from an older generation is blocked on every replica,
+ * whatever raced with the deprovisioning.
  *
  * For lists, and for older versions that do not know the user directory, the actor also writes
  * explicit records in the background (`revoke-ended.ts`): a void, which invalidates the user's

@@ -13,7 +13,7 @@ const LAST_SEEN_FLUSH_MS = 5_000;
  * minute.
  */
 const LAST_SEEN_EVERY_SECONDS = 30;
-/** The most devices per statement, which keeps one in the tens of milliseconds. */
+/** The maximum number of devices per statement, which keeps one in the tens of milliseconds. */
 const LAST_SEEN_BATCH_MAX = 5_000;
 
 /** This replica's unwritten last-seen times. A crash loses those since the last flush. */

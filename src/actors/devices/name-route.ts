@@ -7,7 +7,9 @@ import { fields, name } from '#http/schema/schema.js';
 import { devices } from './contract.js';
 import { namedDevices } from './schemas.js';
 
-/** The most devices to return. A name that more devices share does not identify any. */
+/**
+ * The maximum number of devices to return. A name that more devices share does not identify any.
+ */
 const NAMED_MAX = 20;
 
 export const deviceNameRoute: Route = defineRoute({

@@ -1,6 +1,7 @@
 /**
- * Pre-checks enrollments and rotations in the read queue, so that a brute-force attempt never takes
- * the stream's lock. The write checks again under the lock, and that result is authoritative.
+ * Rejects invalid device enrollments and credential rotations with a cheap read, before they become
+ * writes. Guessing tokens then cannot hold the lock that real changes need. The write checks
+ * everything again, and its result is the one that counts.
  */
 import { isLiveSecret } from '#identity/rotation.js';
 import type { Failure } from '#runtime/failure.js';
@@ -56,6 +57,8 @@ export class TokenRows {
     if (isTokenSuspended(state, row, nowMs)) {
       return { ...TOKEN_SUSPENDED, about: `a token of ${user}` };
     }
+    // A used token passes only for what may be a retry: with an idempotency key, or the same device
+    // key.
     if (spent === undefined || input.idempotency !== undefined) return true;
     const isSameKey = spent.deviceKey !== undefined && spent.deviceKey === input.deviceKey;
     return isSameKey ? true : rejection;

@@ -1,5 +1,7 @@
 /**
- * The edits actor.
+ * The edits actor lets administrators change teams, roles and budgets in the console, although
+ * those are defined in YAML files. It applies each change by writing the file or by opening a pull
+ * request.
  *
  * Owns administrators' changes to the policy's files, from the request to the outcome. The request
  * is committed before any file changes, and after a crash the file shows what became of it. The

@@ -1,4 +1,7 @@
-/** Turns a change into an edit of its YAML file. */
+/**
+ * Turns a change from the console, such as adding a member to a team, into an edit of its YAML file
+ * that keeps the file's comments and layout.
+ */
 import { hash } from 'node:crypto';
 import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
 import { editYaml } from '#delivery/pull-requests/yaml-edit.js';

@@ -1,4 +1,7 @@
-/** Edits as documents. They record what was asked for; the files remain the only settings. */
+/**
+ * How an edit, an administrator's change to a policy file, is stored: as a document that records
+ * what was asked for and how it ended. The files remain the only settings.
+ */
 import { code, ProposalQueue } from '#delivery/pull-requests/proposal.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';

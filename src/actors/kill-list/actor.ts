@@ -1,5 +1,7 @@
 /**
- * The kill-list actor.
+ * The kill-list actor keeps the emergency stops. A kill blocks a target, such as a user, an agent
+ * or a model, everywhere until it is lifted; this actor stores each change and broadcasts it, so
+ * that it is pushed to the gateways.
  *
  * Owns the `kill-list` stream: kills, lifts and expirations. An expiration is a lift that a replica
  * writes once the storage clock has passed it. Follows identity bindings, so that a kill covers all

@@ -1,6 +1,9 @@
 /**
- * The audit events of kills and lifts, and how `halo audit redo` repeats one that a restore has
- * lost.
+ * Declares the audit events of kills and lifts.
+ *
+ * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
+ * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
+ * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
  */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';

@@ -1,6 +1,7 @@
 /**
- * Decides the writes of the kill-list actor: an administrator's kills and lifts, and those that the
- * server makes when a user is renamed, a team changes, a kill expires or a failover loses one.
+ * Validates changes of the kill list, and turns them into stored records and audit events. A kill
+ * blocks a target, such as a user or a model, and a lift ends it. Administrators make both; the
+ * server also does when a user is renamed, a team changes, a kill expires or a failover loses one.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Members, Team } from '#policy/files/teams-file.js';
@@ -35,7 +36,9 @@ import {
   toKillAppend,
 } from './views/state.js';
 
-/** The most active kills, which keeps a snapshot of the list within a few megabytes. */
+/**
+ * The maximum number of active kills, which keeps a snapshot of the list within a few megabytes.
+ */
 export const KILL_LIST_ENTRIES_MAX = 10_000;
 
 /** Expirations per commit. The rest follow on the next poll; no caller waits for them. */
@@ -45,7 +48,7 @@ const LIFT_BATCH_MAX = 500;
 export class KillListDraft {
   readonly entries;
   version: number;
-  /** The known kills that this batch has decided on. */
+  /** The kills from before a failover that this batch has repeated, or found no need to repeat. */
   readonly settled: KnownKill[] = [];
   /** The teams whose members this batch stores. */
   readonly teams: Team[] = [];
@@ -61,6 +64,7 @@ export class KillListDraft {
   ) {
     this.entries = unit.over(state.entries);
     this.version = state.version;
+    // A slot is the reusable key of a kill's record. `left` has the time at which each was vacated.
     const { byName, left, next } = state.slots;
     this.slots = unit.over(byName);
     const isFree = (slot: number): boolean =>
@@ -130,7 +134,9 @@ export function missingKills(
       }
     }
   }
-  return [...missing.values()].slice(0, KILL_LIST_ENTRIES_MAX - entries.size);
+  // Repeated kills can take the list beyond its limit, and a negative end would count from the
+  // back.
+  return [...missing.values()].slice(0, Math.max(0, KILL_LIST_ENTRIES_MAX - entries.size));
 }
 
 function followRenames(draft: KillListDraft): Lifted {

@@ -1,4 +1,7 @@
-/** Keeps a team's members with its kill, so that a policy without the team cannot free them. */
+/**
+ * Stores a team's members together with its kill. Teams are defined in `teams.yaml`, so removing a
+ * killed team from that file would otherwise unblock its members.
+ */
 import { type Members, type Team, teamsFile } from '#policy/files/teams-file.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import type { KillEntry, KillTarget } from './contract.js';

@@ -1,6 +1,7 @@
 /**
- * Repeats the kills that a failover or restore has lost. Each running replica offers those that it
- * knew, and the write decides under the stream's lock, so that only the first one repeats a kill.
+ * Repeats the kills that a database failover or restore has lost, so that a blocked target does not
+ * come back. Storage then has a new epoch (the ID of its history). Each running replica offers the
+ * kills that it knew in the old epoch, and only the first to get the lock repeats each.
  */
 import { hash } from 'node:crypto';
 import { fromJson } from '#runtime/json.js';

@@ -1,6 +1,7 @@
 /**
- * Finds the keyless records (see `views/state.ts`) that older releases wrote for kills that have
- * ended. They can be deleted once the lift is older than `LIFTED_KEPT_MS`.
+ * Finds obsolete records in the kill list's stream, for `migrate --finish` to delete. Older
+ * releases kept a record of every kill and lift forever, without a key by which a newer record
+ * replaces it. They can go once the lift is older than `LIFTED_KEPT_MS`.
  */
 import type { StoredRecord } from '#storage/store.js';
 import type { SupersededRecords } from '#storage/superseded.js';

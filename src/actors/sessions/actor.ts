@@ -1,5 +1,6 @@
 /**
- * The sessions actor.
+ * The sessions actor decides whether a browser is signed in, as whom and with which roles. It
+ * creates a session after a sign-in, checks its cookie for every request, and ends it.
  *
  * Owns the `sessions` and `sign-ins` streams, the KV rows for sign-ins, provider logouts and
  * last-use times, and the encrypted ID tokens. Also binds user names to OIDC identities. Follows

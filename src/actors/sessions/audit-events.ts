@@ -1,6 +1,9 @@
 /**
- * The audit events of sign-ins and sessions, and what `halo audit redo` does if a restore loses
- * one.
+ * Declares the audit events of sign-ins and sessions.
+ *
+ * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
+ * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
+ * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
  */
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { apiCall, ONLY_GRANTS, type RedoEvent, type Report } from '#storage/writes/redo.js';
@@ -16,7 +19,9 @@ const endAgain: RedoEvent = ({ text }) => {
   return [{ target: sessionId, what: `end ${sessionId} of ${text('user')}`, calls }];
 };
 
-/** Repeats a lost extension, because it replaced an earlier one that can have been longer. */
+/**
+ * Repeats a lost extension of sign-ins. It may have shortened an earlier one, which is back now.
+ */
 const extendAgain: RedoEvent = ({ text }) => {
   const body = (nowMs: number) => ({
     seconds: Math.max(0, Math.floor((Date.parse(text('until')) - nowMs) / 1_000)),
@@ -35,8 +40,8 @@ const reportUsedLink: RedoEvent<Report> = ({ text, ageMs, isLost }) => {
 };
 
 /**
- * A lost sign-in needs no acceptance. Nearly every restore loses one, so operators would always
- * pass `--accept-lost-changes`, which accepts every other loss too.
+ * Reports a lost sign-in, without failing the redo. Nearly every restore loses one, so operators
+ * would otherwise always pass `--accept-lost-changes`, which accepts every other loss too.
  */
 const reportSignIn: RedoEvent<Report> = ({ text }) => {
   const what = `the sign-in of ${text('user')}`;

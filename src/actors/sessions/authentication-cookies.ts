@@ -28,7 +28,8 @@ const PLAIN = cookieNamed(COOKIE_NAMES.plain, 'session');
 const DOMAIN_COOKIE = cookieNamed(COOKIE_NAMES.ofDomain, 'access');
 
 /**
- * The most secrets to try per cookie name. A browser has one or two; more suggest cookie injection.
+ * The maximum number of secrets to try per cookie name. A browser has one or two; more suggest
+ * cookie injection.
  */
 const SECRETS_MAX = 8;
 /** The length of a secret after `halo_<kind>_`. */

@@ -1,6 +1,7 @@
 /**
- * The route table entry for session authentication. Forward auth (`http/forward-auth/`) serves it
- * instead of a handler, because proxies call it for every user request.
+ * Describes the endpoint that authenticates a user's session, for the OpenAPI document and the list
+ * of errors. It has no handler here: proxies call it for every request, so `http/forward-auth/`
+ * serves it on a faster path.
  */
 
 import { enums, optional } from 'superstruct';

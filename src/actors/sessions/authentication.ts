@@ -1,5 +1,7 @@
 /**
- * The session-specific part of forward auth (`http/forward-auth/`): cookies, groups and redirects.
+ * Before a proxy forwards a browser's request, it asks Halos who is signed in (forward auth).
+ * `http/forward-auth/` serves that question; this file reads the cookies, checks required groups,
+ * and redirects to the sign-in.
  */
 
 import type { ProblemResponse } from '#http/callers/failed-attempts.js';

@@ -1,6 +1,6 @@
 /**
- * Decides the writes of the sessions actor: sign-ins, sign-outs, logouts at the identity provider
- * and revocations.
+ * Validates sign-ins, sign-outs, logouts at the identity provider and revocations, and turns each
+ * into session records and audit events.
  */
 import { hash } from 'node:crypto';
 import type { Party } from '#audit/format/event.js';

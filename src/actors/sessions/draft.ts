@@ -1,6 +1,9 @@
 /**
- * The sessions as one write batch sees them: the committed state, plus the batch's own changes.
- * `decide.ts` reads and changes the draft.
+ * Several writes to sessions share one commit, and each must see the ones before it. This draft
+ * gives `decide.ts` the stored sessions together with the batch's uncommitted changes.
+ *
+ * It also hands out slots. A slot is the key of a session's record, and is reused once the session
+ * has long ended, so that storage does not grow with every sign-in.
  */
 import { BindingsDraft } from '#identity/bindings/draft.js';
 import type { Random } from '#runtime/random.js';
@@ -21,7 +24,9 @@ export class SessionsDraft {
   private readonly changed = new Map<string, Session>();
   private readonly slots: Slots;
   readonly bindings: BindingsDraft;
-  /** Names to take out of `SessionsState.unseeded` after the commit. */
+  /**
+   * User names that this batch has bound to their identity at the provider (`identity-binding.ts`).
+   */
   readonly seeded = new Set<string>();
   /** This batch's sign-ins, by user. */
   readonly signIns = new Map<string, LastSignIn>();

@@ -1,4 +1,7 @@
-/** The shadow-budget actor's calls, as plain data that crosses threads. Amounts are in microusd. */
+/**
+ * The calls of the shadow-budget actor, which caps what `halo-shadow` spends on repeating real
+ * calls with a candidate model to compare the two. Amounts are in microusd.
+ */
 import type { KeyPage } from '#http/routes/paging.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 

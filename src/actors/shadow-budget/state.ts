@@ -1,5 +1,7 @@
 /**
- * Storage layout of jobs, reservations and pairs. Each is a document; nothing is kept in memory.
+ * How `halo-shadow` stores its jobs (real calls to repeat with a candidate model), their
+ * reservations of budget, and the pairs of results to compare. Each is a document; nothing is kept
+ * in memory.
  */
 
 import { fromJson } from '#runtime/json.js';

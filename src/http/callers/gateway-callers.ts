@@ -12,7 +12,9 @@ import { TokenUnknown } from './failed-attempts.js';
 /** Replies with the ID of the gateway whose token has this digest, or `token_unknown`. */
 export type AuthenticateGateway = (tokenDigest: string, sink: ResponseSink) => void;
 
-/** The most cached tokens, far more than the number of gateways that call one replica. */
+/**
+ * The maximum number of cached tokens, far more than the number of gateways that call one replica.
+ */
 const CACHED_MAX = 4_096;
 const TOKEN_UNKNOWN = httpProblems.token_unknown.code;
 

@@ -1,4 +1,8 @@
-/** The hooks with which an actor module reads credentials and builds forward-auth responses. */
+/**
+ * Forward authentication (`forward-auth.ts`) is the same for devices, sessions and agent tokens,
+ * except for how a credential is read and answered. Each of those modules implements that part
+ * through this interface.
+ */
 import type { Problem } from '#runtime/problem.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest } from '../front/http-server.js';

@@ -15,7 +15,8 @@ const STALL_MS = 50;
 /** A response waits at most this many intervals: 2 s, since the bundled proxies time out at 3 s. */
 const WAIT_INTERVALS_MAX = 40;
 /**
- * The most bytes to discard after an early response, such as to a file uploaded to the wrong route.
+ * The maximum number of bytes to discard after an early response, such as to a file uploaded to the
+ * wrong route.
  */
 const DROPPED_BYTES_MAX = 64 * 1024 * 1024;
 /** The longest time to keep discarding. */

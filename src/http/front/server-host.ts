@@ -1,3 +1,7 @@
+/**
+ * Connects an HTTP server to the metrics and the log of its thread. The native and the portable
+ * server both report connections, bytes and failed handlers through this one adapter.
+ */
 import { describe } from '#runtime/failure.js';
 import { httpProblems } from '../problems/problems.js';
 import type { ExchangeHost } from '../routes/exchange.js';

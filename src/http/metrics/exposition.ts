@@ -79,7 +79,7 @@ function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
       response.writeHead(405, { allow: 'GET, HEAD' }).end();
       return;
     }
-    // Of a flood of pipelined scrapes, Node still reports those that it had read before the cut.
+    // Node still delivers pipelined scrapes that it had read before their connection was closed.
     if (request.socket.destroyed) return;
     sendMetrics(response, collect).catch((error: unknown) => {
       log.error({ error: describe(error) }, 'Failed to collect metrics.');

@@ -1,4 +1,7 @@
-/** The wire format of routes that follow another standard, such as SCIM, instead of RFC 9457. */
+/**
+ * Lets routes that follow another standard, such as SCIM or OAuth, use that standard's media type
+ * and error format instead of problem details (RFC 9457).
+ */
 import type { ProblemDetails } from '../problems/problem-details.js';
 
 export interface DialectProblem {

@@ -29,7 +29,10 @@ export interface Matched {
 
 /** A template that ends in this matches every deeper path that no other template matches. */
 const WILDCARD = '{rest}';
-/** The most cached paths, far more than the budgets, whose frequent routes have one path each. */
+/**
+ * The maximum number of cached paths, far more than the budgets, whose frequent routes have one
+ * path each.
+ */
 const CACHED_MAX = 1_024;
 
 export class Router {

@@ -1,7 +1,7 @@
 /**
- * A struct describes two representations. Over HTTP a time is text, `expiresAt`; between threads it
- * is a number, `expiresAtMs`, in ms since the Unix epoch. The `Info` type and the conversions in
- * both directions are derived from the struct.
+ * Converts between HTTP bodies and the values that actors exchange, which are called infos. One
+ * schema (a struct) describes both. They differ only in times: over HTTP a time is text,
+ * `expiresAt`; in an info it is a number, `expiresAtMs`, in ms since the Unix epoch.
  */
 import { instantMs, timeText } from '#runtime/time/instant.js';
 import type { TimeLeaf } from './schema.js';
@@ -46,8 +46,8 @@ type NameIn<
 type Flat<T> = { [Name in keyof T]: T[Name] };
 
 /**
- * What `bodyOf` can turn into a response. Unlike in an `Info`, a field that the response omits may
- * be undefined or null, and no list needs to be mutable.
+ * What a route's handler may return as `info`. It is looser than `Info`: a field that the response
+ * omits may be undefined or null, and no list needs to be mutable.
  */
 export type ResponseInfo<S extends Described> = S['schema'] extends TimeLeaf
   ? number | Absent<S['TYPE']>
@@ -72,21 +72,21 @@ type DeepReadonly<T> = T extends object ? { readonly [Key in keyof T]: DeepReado
 
 type Convert = (value: unknown) => unknown;
 /** One direction of the conversion: how it maps times and their field names. */
-interface Form {
+interface Direction {
   readonly time: Convert;
   readonly names: (name: string, isTime: boolean) => readonly [from: string, to: string];
-  readonly made: WeakMap<Described, Convert>;
+  readonly converters: WeakMap<Described, Convert>;
 }
 
-const AS_TEXT: Form = {
+const AS_TEXT: Direction = {
   time: (ms) => timeText(ms as number),
   names: (name, isTime) => [isTime ? `${name}Ms` : name, name],
-  made: new WeakMap(),
+  converters: new WeakMap(),
 };
-const AS_NUMBER: Form = {
+const AS_NUMBER: Direction = {
   time: (text) => instantMs(text as string),
   names: (name, isTime) => [name, isTime ? `${name}Ms` : name],
-  made: new WeakMap(),
+  converters: new WeakMap(),
 };
 
 /** Builds a response body: only the struct's fields, with times as text. */
@@ -99,24 +99,24 @@ export function infoOf<S extends Described>(struct: S): (body: S['TYPE']) => Inf
   return cachedConverter(struct, AS_NUMBER) as (body: S['TYPE']) => Info<S>;
 }
 
-function cachedConverter(struct: Described, form: Form): Convert {
-  const cached = form.made.get(struct);
+function cachedConverter(struct: Described, direction: Direction): Convert {
+  const cached = direction.converters.get(struct);
   if (cached !== undefined) return cached;
-  const convert = converter(struct, form);
-  form.made.set(struct, convert);
+  const convert = converter(struct, direction);
+  direction.converters.set(struct, convert);
   return convert;
 }
 
-function converter({ type, schema }: Described, form: Form): Convert {
-  if (isTimeLeaf(schema)) return orAbsent(form.time);
+function converter({ type, schema }: Described, direction: Direction): Convert {
+  if (isTimeLeaf(schema)) return orAbsent(direction.time);
   if (type === 'array') {
-    const convert = converter(schema as Described, form);
+    const convert = converter(schema as Described, direction);
     return orAbsent((list) => (list as readonly unknown[]).map(convert));
   }
   if (type !== 'object') return (value) => value;
   const fields = Object.entries(schema as Shape).map(([name, field]) => {
-    const [from, to] = form.names(name, isTimeLeaf(field.schema));
-    return { from, to, convert: converter(field, form), isNullable: field.is(null) };
+    const [from, to] = direction.names(name, isTimeLeaf(field.schema));
+    return { from, to, convert: converter(field, direction), isNullable: field.is(null) };
   });
   return orAbsent((value) => {
     const made: Record<string, unknown> = {};

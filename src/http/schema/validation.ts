@@ -6,7 +6,9 @@ import { quickCheck } from './quick-check.js';
 import { integerFromText, type Leaf, UNKNOWN_FIELD } from './schema.js';
 
 const ERRORS_MAX = 8;
-/** An unknown field's name is repeated only when it cannot be a secret put in the wrong place. */
+/**
+ * An unknown field's name is repeated only if it is too short and plain to be a misplaced token.
+ */
 const HARMLESS_NAME = /^[A-Za-z][A-Za-z0-9_-]{0,30}$/;
 
 /** Returns the canonical value, or throws `validation_failed` (422). */

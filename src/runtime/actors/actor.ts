@@ -89,7 +89,10 @@ export interface ActorDefinition {
 export interface ActorBounds<Write = ActorCall> {
   readonly readLane: LaneBounds;
   readonly writeLane: LaneBounds<Write>;
-  /** The most reads that share one catch-up read. It keeps an event-loop iteration short. */
+  /**
+   * The maximum number of reads that share one catch-up read. It keeps an event-loop iteration
+   * short.
+   */
   readonly readBatchMax: number;
   /** The total weight of the writes in one commit. It bounds the time under the stream's lock. */
   readonly writeBatchMax: number;

@@ -1,6 +1,8 @@
 /**
- * Coalesces identical queries: while one is in flight, later callers wait and share the next one.
- * The more callers there are, the fewer catch-up reads the actor does for each.
+ * Decides when `ActorChannel` may send the next of several identical queries to an actor. While one
+ * is in flight, new callers wait in the channel and then share the next; they cannot share the
+ * running one, which may have read its state before they asked. Under load, many callers thus share
+ * one database read.
  */
 import type { Clock } from '../time/clock.js';
 

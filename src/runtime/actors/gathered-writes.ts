@@ -1,7 +1,8 @@
 /**
- * Sends concurrent writes of one kind together, because a commit costs more than several of its
- * writes. The next message waits for as many callers as were waiting when the last one returned.
- * So a lone caller never waits, and neither do a few that each send again upon their response.
+ * Decides when `ActorChannel` sends waiting writes of one kind to an actor. Sending them together
+ * pays, because a commit costs more than several of its writes. The next message waits for as many
+ * callers as were waiting when the last one returned. So a lone caller never waits, and neither do
+ * a few that each send again upon their response.
  */
 import type { Clock, Timer } from '../time/clock.js';
 

@@ -1,6 +1,6 @@
 /**
- * Decides what happens to a read batch when its catch-up read fails. Most reads fail with it, but
- * some prefer the last known state to an error (`AllowsStale`).
+ * Decides what happens to a batch of reads when the actor cannot refresh its state from storage.
+ * Most reads fail, but some prefer the last known state to an error (`AllowsStale`).
  */
 import { CodedError } from '../failure.js';
 import type { ActorCall, ActorHandlers } from './actor.js';

@@ -16,7 +16,7 @@ export interface PrefixPage {
   readonly limit: number;
 }
 
-/** The most entries in a chunk, few enough that an insertion moves little memory. */
+/** The maximum number of entries in a chunk, few enough that an insertion moves little memory. */
 const CHUNK_MAX = 512;
 /**
  * The keys that are indexed, in a few milliseconds, before the event loop serves other requests.

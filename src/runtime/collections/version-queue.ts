@@ -1,7 +1,10 @@
 /** Delivers each new version of something in order, in the background, until it is accepted. */
 import type { Clock } from '../time/clock.js';
 
-/** The most versions that wait. A further one replaces the newest, which merges two changes. */
+/**
+ * The maximum number of versions that wait. A further one replaces the newest, which merges two
+ * changes.
+ */
 const WAITING_MAX = 16;
 const RETRY_MS = 5_000;
 

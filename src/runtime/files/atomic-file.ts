@@ -17,7 +17,7 @@ import {
 import { basename, dirname, join, resolve } from 'node:path';
 import { fsyncHandle } from './fsync.js';
 
-/** The most symbolic links that are followed, as on Linux. */
+/** The maximum number of symbolic links that are followed, as on Linux. */
 const LINKS_MAX = 40;
 
 /** A write in progress. End it with `keep` or `drop`. */

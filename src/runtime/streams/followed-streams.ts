@@ -1,7 +1,8 @@
 /**
- * The state of one actor and its position in the streams that it follows, both its own and those of
- * the shared views it uses. Cursors never move backwards: a record at or below one is dropped,
- * since a slow catch-up may return after a commit or another actor has moved the cursor.
+ * Keeps an actor's in-memory state up to date with the streams of records that it is built from:
+ * its own, and those of the views that it shares with other actors. A cursor is the last record
+ * applied from a stream. Cursors never move backwards: a record at or below one is dropped, since a
+ * slow read may return after a commit or another actor has moved the cursor.
  */
 import { MustReopen } from '../actors/actor.js';
 import { CodedError } from '../failure.js';

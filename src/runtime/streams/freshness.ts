@@ -1,6 +1,7 @@
 /**
- * The maximum staleness of the state that authenticates a caller; shared by the server and the
- * simulation.
+ * The timings that guarantee that a revoked credential stops working on every replica as soon as
+ * the revocation is acknowledged, although replicas cache authentications. The server and the
+ * simulation share them.
  */
 
 /**

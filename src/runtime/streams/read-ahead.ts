@@ -1,6 +1,7 @@
 /**
- * Starts the catch-up reads of several actors together, for a request that calls them one after
- * another. Its calls are then served from those reads, which began after the request arrived.
+ * Saves round trips for a request that calls several actors in turn. Before it answers, each actor
+ * reads the newest records from storage (a catch-up read). This file starts all those reads
+ * together when the request arrives, and serves its later calls from them.
  */
 import type { ActorRef } from '../actors/ask.js';
 import { type ActorContract, type Ask, actorClients } from '../actors/contract.js';

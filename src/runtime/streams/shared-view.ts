@@ -1,6 +1,7 @@
 /**
- * A read-only view of some streams that all actors of a thread share, so that it is replayed once
- * and held in memory once. Each actor's catch-up advances it for all of them.
+ * Lets the actors of one thread share state that several of them need, such as the user directory.
+ * A shared view is built from its streams of records once and held in memory once, and whichever
+ * actor reads new records advances it for all.
  */
 
 import type { Followed } from './followed.js';

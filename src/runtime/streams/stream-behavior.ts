@@ -1,6 +1,7 @@
 /**
- * What `stream-handlers.ts` needs from an actor, without the types of any contract or backend. An
- * actor's author does not implement this: `storage/writes/actors.ts` derives it from typed parts.
+ * The interface between the runtime (`stream-handlers.ts`) and an actor's own logic: how records
+ * build its state, how it answers reads, and how it decides writes. An actor's author does not
+ * implement this directly: `storage/writes/actors.ts` derives it from typed parts.
  */
 import type { ActorCall } from '../actors/actor.js';
 import type { AnySharedStreams, SharedViews } from './shared-view.js';

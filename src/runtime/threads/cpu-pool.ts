@@ -15,7 +15,7 @@ export interface CpuPool {
   close(): Promise<void>;
 }
 
-/** The most queued tasks, which are about a second of work for one core. */
+/** The maximum number of queued tasks, which are about a second of work for one core. */
 const QUEUE_MAX = 10_000;
 /** Idle workers exit after this, so an idle server has none. */
 const IDLE_MS = 30_000;

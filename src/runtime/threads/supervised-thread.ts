@@ -1,7 +1,7 @@
 /**
  * One supervised worker thread: started, called through comlink, and restarted when it dies.
  *
- * States: starting → running → (death) restarting → starting …; stopping → stopped is final.
+ * States: stopped → starting → running → (death) restarting → starting …; stopping → stopped.
  */
 
 import { once } from 'node:events';

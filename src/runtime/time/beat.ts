@@ -1,6 +1,7 @@
 /**
- * Runs periodic work at the multiples of its period, counted from one origin. Work that is due at
- * the same moment starts in one synchronous step, so storage can combine its reads.
+ * Aligns the periodic background work of a thread's actors. Each runs at the multiples of its
+ * period, counted from one origin, so work that is due together starts in one synchronous step, and
+ * storage can combine its reads.
  */
 import type { Clock, Timer } from './clock.js';
 

@@ -37,7 +37,7 @@ export interface YamlFile {
 export type KnownKeys = Readonly<Record<string, (value: unknown) => void>>;
 
 const NAME_CHARACTERS_MAX = 256;
-/** The most syntax errors that are reported. One wrong bracket can cause thousands. */
+/** The maximum number of syntax errors that are reported. One wrong bracket can cause thousands. */
 const YAML_FAULTS_MAX = 20;
 
 const DOTTED_THOUSANDS = /^[1-9]\d{0,2}\.000$/;

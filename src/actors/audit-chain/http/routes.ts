@@ -46,7 +46,7 @@ const PAGE_LIMIT_DEFAULT = 100;
 /** The size limit of a page. A record can have 256 KiB, so 500 of them could reach 128 MiB. */
 const PAGE_BYTES_MAX = 1024 * 1024;
 
-/** The most devices that a search by user covers, far more than one user enrolls. */
+/** The maximum number of devices that a search by user covers, far more than one user enrolls. */
 const USER_DEVICES_MAX = 500;
 
 type AuditQuery = {

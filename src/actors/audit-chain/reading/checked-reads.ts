@@ -1,4 +1,7 @@
-/** Serves the chainer's reads from storage, and reports which records fail verification. */
+/**
+ * Reads audit records from storage and verifies each before it is returned, so that a reader learns
+ * if one was tampered with.
+ */
 
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type {

@@ -1,4 +1,8 @@
-/** Finds a program anywhere in a recorded command line, as the hook would find it. */
+/**
+ * Implements `halo audit tail --program`: finds the audit records of shell commands that run a
+ * given program, even inside a pipeline or `sh -c`. A command is parsed in the same way as when the
+ * coding agent's hook decided on it.
+ */
 
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { shellCall } from '#coding-agents/shell/shell.js';
@@ -16,7 +20,7 @@ const QUOTES = '["\'\\\\`^]*';
 
 export class ProgramFilter {
   private readonly program: string;
-  /** Matches a command, or the JSON of a record, in which the name is a word. */
+  /** Matches the name as a whole word, even with quotes inside it, as in `ku"be"ctl`. */
   private readonly word: RegExp;
 
   constructor(program: string) {
@@ -31,8 +35,8 @@ export class ProgramFilter {
   }
 
   /**
-   * Whether a decision ran the program. A command that was too large to record counts, because
-   * nothing rules it out.
+   * Whether the command of a recorded decision runs the program. One that was too large to record
+   * counts, because nothing rules it out.
    */
   isIn(data: DecisionData): boolean {
     const { action, resource, hook } = data;

@@ -1,5 +1,6 @@
 /**
- * Identical requests of one batch share a result, since all of them arrived before the work began.
+ * Runs identical requests of one batch only once, such as the same page of the audit log for many
+ * open consoles. Sharing the result is safe, because all of them arrived before the work began.
  */
 
 export class SameRequests {

@@ -1,4 +1,7 @@
-/** Checks of audit records that need no other part of the log. */
+/**
+ * Checks single audit records for tampering: that a record matches its own hash and columns, and
+ * that its signature is valid.
+ */
 
 import type { SignatureClaim } from '#audit/verifier/chain-verifier.js';
 import type { Check } from '#audit/verifier/findings.js';

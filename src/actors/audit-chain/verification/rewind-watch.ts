@@ -1,6 +1,6 @@
 /**
- * Notices that a database has lost its newest audit records together with its head. What remains is
- * a valid log, so only a replica that saw the longer one can tell. A restore makes the watch void.
+ * Notices that a database has lost its newest audit records. What remains is still a valid log, so
+ * only a replica that saw the longer one can tell. After a known restore, the watch starts over.
  */
 import type { Clock } from '#runtime/time/clock.js';
 import type { EvidenceStore, StoredHead } from '#storage/evidence-store.js';

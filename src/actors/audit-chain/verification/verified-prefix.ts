@@ -1,4 +1,8 @@
-/** One pass over the audit log, from its oldest live record to the head, in small steps. */
+/**
+ * Verifies the audit log from its oldest record to its newest: each record's hash, its link to the
+ * one before, and its signature. One such pass runs in small steps, so that other work is not
+ * delayed.
+ */
 import { KEY_ID_CHARACTERS, KIND_ARCHIVED } from '#audit/format/format.js';
 import type { Keyring } from '#audit/format/keyring.js';
 import { ChainVerifier, type Pins, type SignatureClaim } from '#audit/verifier/chain-verifier.js';

@@ -1,6 +1,6 @@
 /**
- * Drains the outbox for a stopping server or a one-shot command, since no other process may be
- * running to chain its events.
+ * Appends all pending audit events to the log before a process exits. A stopping server or a
+ * one-shot command must do that itself, because no other process may be running.
  */
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js';

@@ -1,6 +1,7 @@
 /**
- * Appends the audit log's signed statements: checkpoints, key rotations and accepted restores.
- * Unlike events, they do not pass through the outbox.
+ * Appends the records that the audit log makes about itself, called statements: checkpoints, which
+ * attest to everything before them, key rotations, and accepted restores. Unlike other events, they
+ * are written directly, without waiting in the outbox.
  */
 
 import { type CheckpointState, isCheckpointDue } from '#audit/format/chain.js';

@@ -11,7 +11,7 @@ import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../sche
 type Row = Readonly<Record<string, unknown>>;
 
 const PATH = '/api/v1/budgets';
-/** The most subjects that a command prints. Scripts can page through the API. */
+/** The maximum number of subjects that a command prints. Scripts can page through the API. */
 const SUBJECTS_MAX = 100;
 
 const cell = (heading: string, field = heading.toLowerCase()): Column<Row> => ({

@@ -1,4 +1,7 @@
-/** Lists and releases open holds for administrators. */
+/**
+ * Lists and releases the reservations of budget (holds) that were never settled, such as those of a
+ * gateway that crashed.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -14,7 +17,8 @@ import type { BudgetWriter } from '../writer.js';
 
 const ROWS_PER_READ = 1_000;
 /**
- * The most holds that one request scans. Holds have no index, because it would slow every write.
+ * The maximum number of holds that one request scans. Holds have no index, because it would slow
+ * every write.
  */
 const SCANNED_MAX = 100_000;
 const HOLDERS_MAX = 10_000;

@@ -1,4 +1,7 @@
-/** Deletes counters of `total` budgets. It never consults the policy, which may lack the budget. */
+/**
+ * Implements `halo budget purge`: deletes the counters of idle subjects in a budget that never
+ * resets (`period: total`). It does not consult the policy, which may no longer have the budget.
+ */
 import type { PurgeCounters, PurgedCounters } from '../contract.js';
 import type { BudgetWriter } from '../writer.js';
 

@@ -18,7 +18,7 @@ export interface Person {
   readonly lacksGroups: boolean;
 }
 
-/** The most groups that a session keeps in memory, far more than Entra sends. */
+/** The maximum number of groups that a session keeps in memory, far more than Entra sends. */
 const GROUPS_MAX = 1_000;
 const NAME = name('A name.');
 

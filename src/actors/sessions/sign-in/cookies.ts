@@ -1,6 +1,6 @@
 /**
- * Builds the `Set-Cookie` values of a sign-in and a sign-out: the session cookie, the cookie for
- * sibling hosts, and the one that ties a sign-in to its browser.
+ * The names and `Set-Cookie` values of the cookies that a sign-in sets and a sign-out deletes: the
+ * session's, the one for sibling hosts, and the one that ties a sign-in to its browser.
  */
 import { COOKIE_NAMES } from '../authentication-cookies.js';
 
