@@ -3,7 +3,7 @@
  *
  * Restoring a backup loses the newest changes, so each event also says what `halo audit redo` does
  * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
- * nothing. `grants` marks a change that gave access, and whose loss is therefore safe.
+ * nothing. A change that `grants` access is repeated only if it was the latest decision.
  */
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { type AuditEventTable, SERVER } from '#storage/writes/audit-event-kinds.js';

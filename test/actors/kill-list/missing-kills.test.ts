@@ -1,0 +1,18 @@
+import t from 'tap';
+import { KILL_LIST_ENTRIES_MAX, missingKills } from '#actors/kill-list/decide.js';
+import { LinkedKillList, targetKey } from '#actors/kill-list/views/state.js';
+
+/** The kills that a list of this size lacks, if its killed user has three more names. */
+function missingAt(size: number): string[] {
+  const links = { hasLinks: true, namesOf: () => ['ann', 'ann.b', 'ann.c', 'ann.d'] };
+  const kill = { kind: 'user', id: 'ann', reason: 'A leak.', by: 'ops', atMs: 1 };
+  const kills = new Map([[targetKey(kill), kill]]);
+  const entries = { size, get: (key: string) => kills.get(key), values: () => kills.values() };
+  return missingKills(new LinkedKillList(links as never), entries, 2).map(({ id }) => id);
+}
+
+t.test('kills follow a user’s other names only up to the list’s limit', async (t) => {
+  t.strictSame(missingAt(1), ['ann.b', 'ann.c', 'ann.d']);
+  t.strictSame(missingAt(KILL_LIST_ENTRIES_MAX - 1), ['ann.b']);
+  t.strictSame(missingAt(KILL_LIST_ENTRIES_MAX + 1), [], 'repeated kills can exceed the limit');
+});
