@@ -95,10 +95,13 @@ function follow(): Promise<number> {
   const silence = setTimeout(() => socket.terminate(), SILENCE_MAX_MS);
   const pages: Snapshot[] = [];
   let acknowledged = '';
+  // A large message can take long to arrive, so any bytes end the silence.
+  socket.on('upgrade', (response) => {
+    socket.once('open', () => response.socket.on('data', () => silence.refresh()));
+  });
   // `ws` responds to pings automatically.
   socket.on('message', (data, isBinary) => {
     if (socket.readyState !== WebSocket.OPEN) return;
-    silence.refresh();
     const frame = isBinary ? undefined : parse(String(data));
     if (!frame || !apply(frame, pages)) return socket.terminate();
     const position = `${list?.epoch}.${list?.version}`;

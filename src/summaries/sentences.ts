@@ -49,7 +49,7 @@ function templateOf(kind: string, record: AuditRecord, sentences: Sentences): st
     : template;
 }
 
-/** The sentence in parts. Those at odd positions are names, which views emphasize. */
+/** The sentence in parts. Those at odd positions are names, which pages emphasize. */
 export function sentenceParts(record: AuditRecord, sentences: Sentences): string[] {
   const { kind } = record;
   if (kind === undefined) return ['This record is damaged'];

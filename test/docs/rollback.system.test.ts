@@ -53,7 +53,11 @@ testWithRelease(
     }
 
     matches(t, notes, containing('`HALO_EXPECT_BACKUPS=true`'));
+    // The address is checked after the names in server.env, so neither run starts a server.
+    const start = () => released('halo', 'up', '--listen', 'no address');
+    matches(t, await start(), { code: 2, err: containing('HALO_EXPECT_BACKUPS') });
     setup.edit('halos/server.env', (text) => text.replace(/^HALO_EXPECT_BACKUPS=.*\n/m, ''));
+    matches(t, await start(), { code: 2, err: containing('listen') });
     if (release !== RELEASE_1_5) {
       for (const [file, key] of [
         ['gateway.yaml', 'scanUserText'],

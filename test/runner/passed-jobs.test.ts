@@ -74,6 +74,9 @@ t.test('the conditions change with a source file or a seed, but not with output'
   writeFileSync(join(root, '.tap', 'record'), 'output');
   t.strictSame(readConditions(root, { TERM: 'xterm' }), before);
   t.strictNotSame(readConditions(root, { SEED: '7' }), before);
+  const withCodex = readConditions(root, { CODEX_PROGRAM: 'one/codex' });
+  t.strictNotSame(withCodex, before);
+  t.strictSame(readConditions(root, { CODEX_PROGRAM: 'other/codex' }), withCodex);
   writeFileSync(join(root, 'src', 'a.ts'), 'two');
   t.strictNotSame(readConditions(root, {}), before);
 });

@@ -8,7 +8,11 @@ import type { Job } from './jobs.js';
 import { hasPassed, type JobResult } from './run-job.js';
 
 /** The variables that change what a test checks, or whether it may be skipped. */
-const TEST_VARIABLE = /^(CI|SEED|STEPS|MINUTES|\w*ROUNDS|\w+_PROGRAM)$/;
+const TEST_VARIABLE = /^(CI|STEPS|MINUTES|WORLDS|SILENT_SECONDS|\w*(SEED|ROUNDS|_RECORDS))$/;
+/**
+ * A program's path differs between runs that install it in a new folder, so only its name counts.
+ */
+const PROGRAM_VARIABLE = /^\w+_PROGRAM$/;
 
 /** Everything besides the job itself that an earlier pass must have in common with this run. */
 export interface Conditions {
@@ -25,12 +29,16 @@ export function readConditions(root: string, environment = process.env): Conditi
     const content = readFileSync(join(root, path));
     tree.update(`${path} ${content.length}\n`).update(content);
   }
-  const names = Object.keys(environment).filter((name) => TEST_VARIABLE.test(name));
+  const names = Object.keys(environment).sort();
+  const settings = names.filter((name) => TEST_VARIABLE.test(name));
   return {
     tree: tree.digest('hex'),
     node: `${process.version} ${process.platform} ${process.arch}`,
     front: TESTED_FRONT.kind,
-    variables: names.sort().map((name) => `${name}=${environment[name]}`),
+    variables: [
+      ...settings.map((name) => `${name}=${environment[name]}`),
+      ...names.filter((name) => PROGRAM_VARIABLE.test(name)),
+    ],
   };
 }
 

@@ -44,7 +44,7 @@ export interface RepeatRotation extends ByAdmin, Pick<CreateKey, 'models'> {
   readonly id: string;
   readonly rotatedAtMs: number;
   readonly expiresAtMs: number;
-  /** Absent if the old secret ended immediately. */
+  /** When the old secret ends. It is absent if that secret ended immediately. */
   readonly oldSecretExpiresAtMs?: number;
 }
 
@@ -73,7 +73,7 @@ export interface KnownKey extends ApiKey {
   readonly limitedIn?: { readonly budget: string; readonly period: string };
 }
 
-/** On the thread of the devices actor, whose view of the user directory it shares. */
+/** The actor runs on the devices actor's thread, to share its view of the user directory. */
 export const apiKeys = actor(
   'api-keys',
   { threadIndex: 0 },

@@ -1,6 +1,7 @@
 /**
- * The reads of the API keys actor: authenticating a secret, and the lists for the console, the
- * overview and receipts.
+ * The reads of the API keys actor. `authenticate` finds the key of a secret. The others list keys:
+ * for the console, for the overview's warnings, and for the receipt that says what ended when a
+ * user left.
  */
 import type { StoredKey } from '#identity/api-keys.js';
 import { problemFailure } from '#runtime/problem.js';
@@ -18,7 +19,7 @@ const EXPIRY_NOTICE_MS = 14 * DAY_MS;
  * of the list.
  */
 const REPORTED_MAX = 500;
-/** A secret's use is stored this often. Rejected calls can go on for weeks. */
+/** The use of an old or expired secret is stored this often. Rejected calls can go on for weeks. */
 const SAVE_EVERY_MS = { accepted: MINUTE_MS, rejected: 10 * MINUTE_MS };
 /** How long a rejected call is reported. This spans two runs of a daily job. */
 const STILL_CALLS_MS = 25 * HOUR_MS;
@@ -55,15 +56,18 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
       .map((key) => keyInfo(key, storeTimeMs)),
   names: ({ keys }, ids) =>
     ids.flatMap((id) => keys.byId.get(id) ?? []).map(({ id, name, user }) => ({ id, name, user })),
+  // The keys of which this user received a secret that still works.
   createdBy: (state, creator, { storeTimeMs }) =>
     state
       .working(storeTimeMs)
       .filter((key) => hasWorkingSecret(key, creator, storeTimeMs))
       .map(({ id, name, user }) => ({ kind: 'api-key', id, name, user })),
+  // The owners of working keys whom the identity provider does not manage.
   unprovisioned: (state, _none, { storeTimeMs }) => {
     const users = state.working(storeTimeMs).map(({ user }) => user);
     return [...new Set(users)].filter((user) => !state.directory.named.get(user)?.isProvisioned);
   },
+  // The keys that the user's latest deprovisioning ended. Each one increases the generation.
   endedOf: (state, user) => {
     const { generation, endedAtMs } = userIn(state.directory, user);
     return [...state.keys.byId.values()]
@@ -71,11 +75,13 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
       .filter((key) => !key.isRevoked && endedAtMs < key.expiresAtMs)
       .map(({ id, name }) => ({ id, name }));
   },
+  // The working keys that call as this user.
   heldBy: (state, user, { storeTimeMs }) =>
     state
       .working(storeTimeMs)
       .filter((key) => key.user === user)
       .map(({ id, name }) => ({ id, name })),
+  // The keys that expire soon, apart from those that were meant to be short-lived.
   expiring: (state, { of }, { storeTimeMs }) =>
     state
       .working(storeTimeMs)
@@ -87,12 +93,14 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
       .sort((one, other) => one.expiresAtMs - other.expiresAtMs)
       .slice(0, REPORTED_MAX)
       .map((key) => keyInfo(key, storeTimeMs)),
+  // The keys with which an application recently made a call that was rejected.
   stillCalled: (state, _none, { storeTimeMs }) =>
     state
       .listed(storeTimeMs)
       .filter(({ lastRejectedAtMs = 0 }) => storeTimeMs - lastRejectedAtMs < STILL_CALLS_MS)
       .slice(0, REPORTED_MAX)
       .map((key) => keyInfo(key, storeTimeMs)),
+  // The working keys that have a limit of their own.
   limited: (state, _none, { storeTimeMs }) =>
     state
       .working(storeTimeMs)

@@ -1,7 +1,4 @@
-/**
- * Registers the audit chainer actor with the server: its settings files, what it stores, and the
- * audit events that each write records.
- */
+/** Registers the audit chainer actor with the server, with the audit events that it records. */
 import { defineModule } from '#storage/writes/module.js';
 import { replicaAuditEvents } from './audit-events.js';
 import { auditChainer } from './contract.js';

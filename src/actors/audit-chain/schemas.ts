@@ -55,7 +55,7 @@ export const auditPage = fields({
   next: optional(
     count('The `after` value for the next page (`before` with `tail`). Absent on the last page.'),
   ),
-  /** With `tail`: one for each decision among the items. */
+  /** A summary of each decision among the items. Only a request with `tail` gets them. */
   summaries: optional(array(fields({ ref: name('The record’s ref.'), ...callSummary.schema }))),
   omitted: optional(array(omission)),
   searched: optional(

@@ -1,6 +1,7 @@
 /**
- * Creates the audit events for a limit that is nearly used or has denied a hold. The subject’s row
- * notes each alert, so that all replicas together record it once per period.
+ * Creates the audit events that tell people that a limit is nearly used, or has denied a call. The
+ * usage row of the user or team notes each alert, so that all replicas together record it once per
+ * period.
  */
 import { type AuditEvent, eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { BudgetUsage } from './budget-usage.js';

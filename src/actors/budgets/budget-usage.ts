@@ -1,7 +1,10 @@
 /**
- * Decides whether a hold fits one subject’s budget, and charges it. A subject is whatever the
- * budget counts separately, such as a user. Its usage is kept in slots, which are spans of time
- * (`periods.ts`), so that old usage can expire.
+ * The arithmetic of one subject’s budget: its limit, whether a call fits, charges and corrections,
+ * alerts, and the time of the next reset.
+ *
+ * A subject is whatever the budget counts separately, such as a user. A hold is the reservation of
+ * a call’s likely cost. Usage is kept in slots, which are spans of time (`periods.ts`), so that old
+ * usage can expire. `SlotUse` in `count.ts` explains a slot’s numbers.
  */
 import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
@@ -22,7 +25,7 @@ export interface HoldTerms {
 /** A subject's usage, evaluated against one budget's period and limit. */
 export class BudgetUsage {
   constructor(
-    protected readonly use: CountedRow,
+    protected readonly row: CountedRow,
     readonly budget: Budget,
     protected readonly count: Count,
     protected readonly nowMs: number,
@@ -34,7 +37,7 @@ export class BudgetUsage {
   }
 
   get subject(): string {
-    return this.use.subject;
+    return this.row.subject;
   }
 
   get isOfEndedKey(): boolean {
@@ -42,7 +45,7 @@ export class BudgetUsage {
   }
 
   get limit(): number {
-    const own = this.use.ownLimit(this.budget);
+    const own = this.row.ownLimit(this.budget);
     if (own !== undefined && !own.onlyLowers) return own.limit;
     return Math.min(own?.limit ?? Infinity, defaultLimit(this.budget, this.subject, this.nowMs));
   }
@@ -91,9 +94,11 @@ export class BudgetUsage {
   }
 
   /**
-   * A metered hold is allowed while usage is below the limit, even if it overdraws the budget. At
-   * or above the limit, `continue` holds share `ALLOWANCE` so that running responses can finish;
-   * the first is allowed whatever its size. Budgets that count requests are never overdrawn.
+   * Decides whether a hold is granted. A streamed response is metered: it holds its cost in steps,
+   * a `start` and then a `continue` for each further part. A metered hold is allowed while usage is
+   * below the limit, even if it overdraws the budget. At or above the limit, `continue` holds share
+   * `ALLOWANCE` so that running responses can finish; the first is allowed whatever its size.
+   * Budgets that count requests are never overdrawn.
    */
   admits(amount: number, { metered }: HoldTerms): boolean {
     if (metered === undefined || this.budget.unit === 'requests') return this.fits(amount);
@@ -128,11 +133,14 @@ export class BudgetUsage {
       left -= taken;
       const rest = used - taken;
       const now: SlotUse = rest < held ? [rest, rest, cuts + 1, rest] : [rest, held, cuts, uncut];
-      this.use.put(this.count.slots, slot, now);
+      this.row.put(this.count.slots, slot, now);
     }
   }
 
-  /** Marks an alert as sent. Returns false if it already was, for this limit and period. */
+  /**
+   * Marks an alert as sent. Returns false if it already was, for this limit and period. An alert
+   * that rested on an estimate is sent once more when settled usage confirms it.
+   */
   claimAlert(alert: AlertKind, isEstimate: boolean): boolean {
     const { limit, nowMs } = this;
     const before = this.count.told[alert];
@@ -140,12 +148,12 @@ export class BudgetUsage {
     if (wasSent && (isEstimate || !before.isEstimate)) return false;
     const untilMs = this.slots.periodEndsAtMs;
     this.count.told[alert] = isEstimate ? { limit, untilMs, isEstimate } : { limit, untilMs };
-    this.use.touch();
+    this.row.touch();
     return true;
   }
 
   renew(): void {
-    this.use.renew();
+    this.row.renew();
   }
 
   /**
@@ -179,7 +187,7 @@ export class BudgetUsage {
       const untilMs = this.slots.endsAtMs(slot);
       return { fromMs, untilMs, used, held };
     });
-    const own = this.use.ownLimit(this.budget) ?? null;
+    const own = this.row.ownLimit(this.budget) ?? null;
     const label = this.budget.keys?.labelOf(this.subject);
     const info = { subject: this.subject, ...this.status(), held: this.held, own, slots };
     return label === undefined ? info : { label, ...info };
@@ -187,12 +195,12 @@ export class BudgetUsage {
 
   protected charge(slot: string, used: number, held: number): void {
     const [usedBefore, heldBefore, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
-    this.use.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
+    this.row.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
   }
 
   /** Returns the limit at a future time, by which a temporary override may have ended. */
   private limitAt(atMs: number): number {
-    const own = this.use.ownLimit(this.budget);
+    const own = this.row.ownLimit(this.budget);
     if (own?.onlyLowers) return this.limit;
     const lasting = [own, own?.revertsTo].find((one) => one && (one.untilMs ?? Infinity) > atMs);
     return lasting?.limit ?? defaultLimit(this.budget, this.subject, this.nowMs);

@@ -1,7 +1,7 @@
 /**
- * Capacity guard. Each hold and usage batch is a row for days, and the file backend keeps rows in
- * memory. New holds and batches are rejected before memory runs out, so that kills and revocations
- * keep working.
+ * Stops budget rows from filling the memory of the file backend, which keeps all rows there. Each
+ * reservation (a hold) and each report of usage is a row for days. New ones are rejected before
+ * memory runs out, so that kills and revocations keep working.
  */
 import { problemError } from '#runtime/problem.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';

@@ -34,8 +34,8 @@ export interface BudgetStatus {
   readonly limit: number;
   readonly used: number;
   /**
-   * When the oldest counted usage expires or, if the budget is full, when a call fits again. In ms
-   * since the Unix epoch. Null if usage never expires.
+   * When the oldest counted usage expires or, if the budget is full, when a call fits again, in ms
+   * since the Unix epoch. It is null without usage, and for a `total` or per-prompt budget.
    */
   readonly resetAtMs: number | null;
 }
@@ -185,7 +185,7 @@ export type UsageErrorCode = (typeof USAGE_ERROR_CODES)[number];
 
 /** The result of a batch. Every record not listed in `refused` is counted. */
 export interface AddedUsage {
-  /** False if the batch had already been counted. */
+  /** Whether this call counted the batch. It is false for a repeated batch. */
   readonly applied: boolean;
   /** IDs of holds that were settled after their expiry. */
   readonly late: readonly string[];

@@ -1,8 +1,8 @@
 /**
  * Computes when usage stops counting. Usage is kept in slots, which are spans of time. A rolling
- * period, such as the last hour, has `ROLLING_SLOTS` slots, and each counts until all of it is
- * older than the period. A calendar period is one slot, named after its first local date, so a day
- * has 23, 24 or 25 hours.
+ * period, such as the last hour, is `ROLLING_SLOTS` slots long, and a slot counts until all of it
+ * is older than the period. A calendar period is one slot, named after its first local date, so a
+ * day has 23, 24 or 25 hours.
  */
 import { Temporal } from 'temporal-polyfill';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
@@ -49,9 +49,9 @@ export interface Slots {
   counts(slot: string): boolean;
   /** Whether the slot must stay stored, because a settlement may still correct it. */
   isKept(slot: string): boolean;
-  /** When a slot that counts began. It is null for a `total` period. */
+  /** When a slot that counts began. It is null for a `total` period, and per prompt. */
   startsAtMs(slot: string): number | null;
-  /** When the usage in a slot that counts will expire. It is null for a `total` period. */
+  /** When the usage in a slot that counts will expire. It is null where `startsAtMs` is. */
   endsAtMs(slot: string): number | null;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Caps what one prompt to a coding agent can cost, for a budget with `per: prompt`. All of a
- * caller's recent prompts are counted in the caller's row, each in a slot of its own, so that
- * prompts need no rows and share the caller's limit.
+ * Caps what one prompt to a coding agent can cost, for a budget with `per: prompt`. Each prompt has
+ * its own counter, and may spend up to the limit. The counters are stored as the slots of the
+ * caller's usage row, so prompts need no rows of their own.
  */
 import { hash } from 'node:crypto';
 import { HOUR_MS } from '#runtime/time/units.js';
@@ -52,7 +52,10 @@ export class PromptUsage extends BudgetUsage {
     return terms.prompt === undefined || this.statusFor(terms).used < this.limit;
   }
 
-  /** Reserves nothing. The hold only tells its settlement which prompt to charge. */
+  /**
+   * Starts a call without reserving any amount. The result names the prompt’s counter, to which the
+   * call’s actual cost is later charged.
+   */
   override hold(_amount: number, { prompt }: HoldTerms = {}): Charged {
     if (prompt === undefined) return { of: this.count.of, slot: NO_SLOT };
     const slot = slotOf(prompt);

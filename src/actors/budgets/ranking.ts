@@ -1,4 +1,7 @@
-/** Ranks a budget's subjects by usage. Usage changes as slots expire, so it cannot be indexed. */
+/**
+ * Finds the users, teams or keys (a budget's subjects) that have used the most. Old usage expires
+ * as time passes, so no index can keep that order, and the rows must be scanned.
+ */
 
 import { countWhile } from '#runtime/collections/key-index.js';
 import type { Store } from '#storage/store.js';

@@ -1,4 +1,7 @@
-/** Read-only budget queries. Concurrent lookups of single subjects share one read. */
+/**
+ * Answers the budgets actor’s read-only calls, such as how much a user has left. Concurrent lookups
+ * share one read of storage.
+ */
 
 import type { ResultOf } from '#runtime/actors/contract.js';
 import type { ReadContext } from '#runtime/streams/stream-behavior.js';

@@ -1,4 +1,7 @@
-/** Budget routes for gateways: check, hold and report. For admin routes see `admin/`. */
+/**
+ * The routes with which gateways enforce budgets: they check whether a call fits, reserve its
+ * likely cost (a hold), and report its actual usage. The administrators’ routes are in `admin/`.
+ */
 import { array, boolean, enums, nullable, optional, type Struct } from 'superstruct';
 import { administrator, defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
 import { quickCheck } from '#http/schema/quick-check.js';

@@ -1,6 +1,7 @@
 /**
- * The stored row of one subject in one budget: its usage, and the overrides of its limit. A row can
- * have two counts of usage, because replicas can briefly disagree about the budget’s period.
+ * The stored row of one subject, such as a user, in one budget: its usage, and any limit of its
+ * own. A row can have two counts of usage, because replicas can briefly disagree about the budget’s
+ * period.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { fromJson } from '#runtime/json.js';

@@ -1,4 +1,7 @@
-/** Classifies a subject by how much of its limit it has spent, for lists and the overview. */
+/**
+ * Says whether a user, team or key is within its budget, near the limit or at it, for lists and the
+ * overview.
+ */
 import type { BudgetInfo, RankedSubject } from './contract.js';
 
 /**

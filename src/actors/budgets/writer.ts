@@ -4,6 +4,8 @@
  *
  * No mailbox keeps those actors apart, and none could keep replicas apart. A row's lock does: each
  * write lists the rows that it changes, and storage holds their locks until the commit.
+ * Holds are first decided on cached rows. Their commit locks the rows and compares them, and a
+ * conflict has the batch decided again.
  */
 
 import { documentName } from '#storage/store.js';

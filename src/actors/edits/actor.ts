@@ -1,7 +1,7 @@
 /**
  * The edits actor lets administrators change teams, roles and budgets in the console, although
- * those are defined in YAML files. It applies each change by writing the file or by opening a pull
- * request.
+ * those are defined in YAML files. It writes the file or opens a pull request. If it can do
+ * neither, the administrator gets the change to apply by hand.
  *
  * Owns administrators' changes to the policy's files, from the request to the outcome. The request
  * is committed before any file changes, and after a crash the file shows what became of it. The

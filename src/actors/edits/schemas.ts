@@ -20,7 +20,7 @@ import { AMOUNT_MAX, UNITS } from '../budgets/schemas.js';
 
 /** A larger team is better kept as a group. */
 const NAMES_MAX = 1_000;
-/** In one change. The file is parsed again for each. */
+/** The maximum number of team limits in one change. The file is parsed again for each. */
 const TEAM_LIMITS_MAX = 20;
 
 const action = word(['create', 'update', 'remove'], 'An update keeps the fields that it omits.');

@@ -1,6 +1,6 @@
 /**
- * Registers the kill-list actor with the server: its settings files, what it stores, and the audit
- * events that each write records.
+ * Registers the kill-list actor with the server: what it stores, and the audit events that each
+ * write records.
  */
 import { defineModule } from '#storage/writes/module.js';
 import { killListAuditEvents } from './audit-events.js';

@@ -1,4 +1,4 @@
-/** This process's view of leader election, for `/v1/status` and metrics. */
+/** What this process knows of leader election, for `/v1/status` and metrics. */
 
 import type { MetricFamily } from '#http/metrics/families.js';
 import type { LeaseInfo } from '#runtime/leases/elector.js';

@@ -22,7 +22,7 @@ function withCurrent(text: string, { release, from, to, experiment }: CurrentCha
     const listed = yaml.get(['releases']) as ReadonlyArray<{ readonly id: string }>;
     const entry = ['releases', listed.findIndex(({ id }) => id === release)];
     // An experiment whose candidate becomes the current value would make the file invalid.
-    if (isCandidate) yaml.delete(entry, ['experiment']);
+    if (isCandidate) yaml.delete(entry, ['experiment'], 'drop');
     yaml.set([...entry, 'current'], to);
   });
   requireValid(releasesFile, edited);

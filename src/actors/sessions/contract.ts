@@ -46,9 +46,9 @@ export interface SignIn {
   readonly maxMs: number;
   /** Whether to issue a second secret for sibling hosts in the cookie domain. */
   readonly withNeighbors: boolean;
-  /** Absent for a sign-in without a provider. */
+  /** The identity provider's session, if the user signed in with one. */
   readonly provider?: ProviderSession;
-  /** For a sign-in with a link: the audit ref of the link's creation. */
+  /** The audit ref of the link's creation, if the user signed in with a link. */
   readonly link?: string;
 }
 
@@ -70,7 +70,7 @@ export interface SignedIn {
   readonly session: SessionInfo;
   /** Valid for every route on this host. */
   readonly secret: string;
-  /** For sibling hosts. Valid only for forward auth. */
+  /** The secret for sibling hosts, which is valid only for forward auth. */
   readonly siblingSecret?: string;
 }
 
@@ -92,7 +92,10 @@ export interface SignOutByProvider {
   readonly issuer: string;
   /** The provider's session ID. Also cancels a sign-in that is still in progress. */
   readonly session?: string;
-  /** Without `session`, ends this user's sessions whose ID token is no newer than `issuedAtMs`. */
+  /**
+   * The user who signed out. If `session` is absent, all their sessions end whose ID token is no
+   * newer than `issuedAtMs`.
+   */
   readonly subject?: string;
   readonly issuedAtMs: number;
 }
@@ -120,7 +123,7 @@ export interface ListSessions {
 /** A page of sessions. Its cursor is valid only within `epoch`. */
 export interface SessionPage {
   readonly items: readonly SessionInfo[];
-  /** Absent on the last page. */
+  /** Where the next page begins. It is absent on the last page. */
   readonly next?: number;
   readonly epoch: string;
 }

@@ -55,7 +55,7 @@ export interface ShadowBudgetEnvironment {
   readonly store: Store;
   readonly log: Log;
   readonly scope: string;
-  /** In microusd. */
+  /** The scope's spending limit, in microusd. */
   readonly limit: number;
   readonly retentionMs: number;
 }

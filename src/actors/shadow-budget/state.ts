@@ -1,7 +1,9 @@
 /**
- * How `halo-shadow` stores its jobs (real calls to repeat with a candidate model), their
- * reservations of budget, and the pairs of results to compare. Each is a document; nothing is kept
- * in memory.
+ * The stored documents of `halo-shadow`, a program that repeats real calls with a candidate model
+ * to compare the results.
+ *
+ * A job is one real call. It has a pair (the two results) for each candidate, and each pair
+ * reserves its cost in advance. A scope is the name under which workers share one spending limit.
  */
 
 import { fromJson } from '#runtime/json.js';
@@ -24,6 +26,7 @@ const POSITION_KIND = 'shadow-place';
 export const LAST_POSITION: DocumentKey = { kind: 'shadow-last-place', id: '' };
 const POSITION_DIGITS = 16;
 
+/** A scope’s spending limit, as a budget that never resets. */
 export function budgetOf(scope: string, limit: number): Budget {
   const period = { period: 'total', zone: 'UTC', weekStart: 'monday' } as const;
   return { name: scope, unit: 'microusd', ...period, limit, subjects: 'any', alertAt: 1 };

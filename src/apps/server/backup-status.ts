@@ -10,7 +10,10 @@ export const BACKUP_STATUS_FILE = 'data/daily-backup/status.json';
 /** What the overview knows about a setup's daily backups, besides their status. */
 export interface DailyBackups {
   readonly statusFile: string;
-  /** When the setup first ran. Absent without `HALO_EXPECT_BACKUPS`. */
+  /**
+   * When `halo up` wrote the gateway's token, which it does at its first run, and again if the
+   * server rejects the token. It is absent without `HALO_EXPECT_BACKUPS`.
+   */
   readonly expectedSinceMs?: number;
 }
 

@@ -19,8 +19,8 @@ const CACHED_MAX = 4_096;
 const TOKEN_UNKNOWN = httpProblems.token_unknown.code;
 
 /**
- * Each HTTP thread has one. The cache serves only routes whose actor verifies the token again, so a
- * revoked token is never accepted from it.
+ * Authenticates gateways by their tokens, with a cache for each HTTP thread. The cache serves only
+ * routes whose actor verifies the token again, so a revoked token is never accepted from it.
  */
 export class GatewayCallers implements BearerAuthenticator {
   /** The gateways by token digest. A token's owner never changes; only its validity does. */

@@ -10,10 +10,10 @@ const LINGER_MS = 250;
 
 /**
  * Resolves when no request is in flight and all remaining connections are idle, or after
- * `deadlineMs`.
+ * `withinMs`.
  */
-export async function idle(metrics: FrontMetrics, clock: Clock, deadlineMs: number): Promise<void> {
-  const endMs = clock.monotonicMs() + deadlineMs;
+export async function idle(metrics: FrontMetrics, clock: Clock, withinMs: number): Promise<void> {
+  const endMs = clock.monotonicMs() + withinMs;
   let open = metrics.connections;
   let sinceMs = clock.monotonicMs();
   for (;;) {

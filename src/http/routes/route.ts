@@ -170,7 +170,7 @@ export interface Route {
   readonly verifiesGatewayToken?: boolean;
   /**
    * The handler gets an `unverified-device`, and must have an actor verify its `credentialDigest`
-   * before anything else happens. The route lists the errors of that check itself.
+   * before it reads or changes any state. The route lists the errors of that check itself.
    */
   readonly verifiesDeviceCredential?: true;
   /** A killed device's error includes the kill's reason, if the gateways' settings allow that. */

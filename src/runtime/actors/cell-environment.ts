@@ -1,4 +1,7 @@
-/** What an `ActorCell` needs from the thread that runs it. */
+/**
+ * The clock, randomness and log that a thread gives to each `ActorCell`, the object that runs one
+ * actor: it queues the actor's calls, enforces their deadlines, and restarts it after a crash.
+ */
 import type { Log } from '../log/log.js';
 import type { Random } from '../random.js';
 import type { Clock } from '../time/clock.js';

@@ -8,8 +8,8 @@ import { type Ask, actorClients } from './contract.js';
 import type { FromActorThread } from './protocol.js';
 
 /**
- * Each calling thread has one of these. The supervisor attaches each actor thread to it, with the
- * list of that thread's actors.
+ * Sends a thread's calls to the threads that run the actors. The supervisor attaches each actor
+ * thread to it, with the list of that thread's actors.
  */
 export class FrontActors {
   /** Calls fail with `actor_restarted` until the actor's thread is attached. */

@@ -2,7 +2,7 @@
 
 import { failure } from '../failure.js';
 
-/** The response when a queue is full. It drains in less than the second that callers must wait. */
+/** The response when a queue is full. Callers must wait a second, in which a full queue drains. */
 export const LANE_FULL = failure('overloaded', 'The mailbox is full.', 1);
 
 export interface Reply {

@@ -11,7 +11,7 @@ import { type SharedStreams, SharedView, type SharedViews } from './shared-view.
 import type { StreamBehavior } from './stream-behavior.js';
 import type { StoreTypes, StreamStore } from './stream-store.js';
 
-/** An instance lives from one replay until the next, or until the actor closes. */
+/** An actor's state and its cursors, from one replay until the next, or until the actor closes. */
 export class FollowedStreams<State, T extends StoreTypes> {
   /** The position of each view when its cursors were last adopted. */
   private readonly adopted: Array<T['position'] | undefined> = [];

@@ -1,12 +1,15 @@
 /**
- * The handlers of an actor that follows and writes streams: coalesced catch-up reads, group commit
- * on an overlay, and replay. The domain logic is in its behavior: pure state and transitions.
+ * Keeps an actor's in-memory state in step with its streams, which are append-only journals in
+ * storage. It replays them at the start, reads new records once for all waiting calls (a catch-up
+ * read), and commits all waiting writes in one transaction. The actor supplies its `behavior`: the
+ * pure functions that apply a record and decide a write. Writes are decided on an overlay, a draft
+ * of the state that is discarded if the commit fails.
  *
  * Invariants:
  * - Records read under the lock are applied before anything is decided. A decision is applied only
  *   after its commit. After an unknown outcome the cursor stays; the next catch-up resolves it.
  * - A write's deadline is checked under the lock: a caller that timed out may have written
- *   again since, and a late lift, for example, must not undo a newer kill.
+ *   again since, and the late write must not undo the newer one.
  * - A batch that storage rejects is bisected until the offending write fails alone.
  * - On shared storage, a revocation is acknowledged after the commit wait (`freshness.ts`).
  */

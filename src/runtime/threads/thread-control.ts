@@ -63,7 +63,7 @@ export interface FrontThreadControl extends ThreadControl {
 
 export interface ThreadStart<Data> {
   readonly name: string;
-  /** For `ThreadEvent`s to the supervisor. */
+  /** The port on which the thread sends `ThreadEvent`s to the supervisor. */
   readonly events: MessagePort;
   readonly data: Data;
   /** The last value that this thread's predecessor sent in a `retain` event, if any. */

@@ -96,8 +96,11 @@ export class YamlEditor {
     });
   }
 
-  /** Removes keys from the map, or positions from the list, at `above`. Comment lines stay. */
-  delete(above: YamlPath, keys: YamlPath): void {
+  /**
+   * Removes keys from the map, or positions from the list, at `above`. Comment lines within a
+   * removed item stay, unless `comments` is `drop`.
+   */
+  delete(above: YamlPath, keys: YamlPath, comments: 'keep' | 'drop' = 'keep'): void {
     const parent = this.nodeAt(above);
     if (!isCollection(parent)) return;
     const places = new Set(keys.map((key) => indexIn(parent, key)));
@@ -111,8 +114,10 @@ export class YamlEditor {
       for (const item of items.reverse()) {
         const start = startOf(item);
         if (parent.flow) this.cutFromFlow(parent, item);
-        else
-          this.cutLines(isSeq(parent) ? this.dashBefore(start, parent) : start, this.endOf(item));
+        else {
+          const from = isSeq(parent) ? this.dashBefore(start, parent) : start;
+          this.cutLines(from, this.endOf(item), comments);
+        }
       }
       if (parent.flow || kept.length > 0) return;
       const at = this.colonOf(this.pairAt(above)) + 1;
@@ -157,7 +162,7 @@ export class YamlEditor {
     const [comma = ''] = /^\s*,(?: +(?![ #]))?/.exec(this.text.slice(end)) ?? [];
     const isAlone =
       this.beginsLine(start) && /^ *,? *(?:#.*)?$/.test(this.text.slice(end, this.lineEnd(end)));
-    if (isAlone) this.cutLines(start, end);
+    if (isAlone) this.cutLines(start, end, 'keep');
     else this.splice(start, end + comma.length, '');
     if (comma !== '' || previous === undefined) return;
     const at = this.endOf(previous);
@@ -165,15 +170,12 @@ export class YamlEditor {
   }
 
   /**
-   * Removes an item's lines, except for comment lines. If the item is a key that shares its line
-   * with a list's dash, the dash stays.
+   * Removes an item's lines, and keeps or drops the comment lines among them. If the item is a key
+   * that shares its line with a list's dash, the dash stays.
    */
-  private cutLines(start: number, end: number): void {
-    const comments =
-      this.text
-        .slice(start, end)
-        .match(/^ *#.*\n/gm)
-        ?.join('') ?? '';
+  private cutLines(start: number, end: number, inner: 'keep' | 'drop'): void {
+    const kept = inner === 'keep' ? this.text.slice(start, end).match(/^ *#.*\n/gm) : null;
+    const comments = kept?.join('') ?? '';
     const after = this.lineEnd(end) + 1;
     if (this.beginsLine(start)) this.splice(this.lineStart(start), after, comments);
     else this.splice(start - 1, after, `\n${comments}`);

@@ -1,4 +1,4 @@
-/** The optional parts of an actor. `actor-parts.ts` has the required ones. */
+/** The optional hooks of an actor. `actor-parts.ts` has what every actor must provide. */
 
 import type { ActorContract, BroadcastOf, ReadOf, WriteOf } from '#runtime/actors/contract.js';
 import type { CATCH_UP } from '#runtime/streams/read-ahead.js';

@@ -1,6 +1,6 @@
 /**
  * What the author of an actor provides. `actors.ts` has a whole example of each kind, and
- * `actor-hooks.ts` has the optional parts that only some actors need.
+ * `actor-hooks.ts` has the optional hooks that only some actors need.
  */
 
 import type { ActorContract, KindsOf, PayloadOf, ResultOf } from '#runtime/actors/contract.js';

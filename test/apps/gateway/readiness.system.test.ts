@@ -40,9 +40,9 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
   t.teardown(() => gateway.stop('SIGKILL'));
   const url = `http://${address}`;
   const probe = (path: string) => call(url, '', { method: 'GET', path });
-  const reports = (text: string): Promise<unknown> => {
+  const reports = (text: string, at = url): Promise<unknown> => {
     const isReported = async () =>
-      (await fetch(`${url}/readyz`).then((response) => response.text(), String)).includes(text);
+      (await fetch(`${at}/readyz`).then((response) => response.text(), String)).includes(text);
     return eventually(isReported, WITHIN_MS, text);
   };
   await reports('the kill list is not loaded yet');
@@ -54,6 +54,12 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
   t.equal((await call(url, credential)).status, 503, 'the server cannot admit a call');
   t.strictSame([(await probe('/healthz')).status, (await probe('/readyz')).status], [200, 503]);
   t.notOk(existsSync(readyFile));
+
+  const otherAddress = `127.0.0.1:${await freePort()}`;
+  const other = spawnGateway(files, first.url, '--listen', otherAddress);
+  t.teardown(() => other.stop('SIGKILL'));
+  await reports('no server is ready yet', `http://${otherAddress}`);
+  t.equal(await other.stop('SIGTERM'), 0, 'a gateway that still waits stops cleanly');
 
   rmSync(join(policy, 'broken.cedar'));
   await reports('"status":"ready"');

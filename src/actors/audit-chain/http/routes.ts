@@ -225,7 +225,7 @@ function verifiedBody(page: AuditPage, returned: readonly ChainedRecord[]): obje
 function fitting(records: readonly ChainedRecord[]): readonly ChainedRecord[] {
   let bytes = 0;
   const end = records.findIndex(({ text }, index) => {
-    bytes += text.length;
+    bytes += Buffer.byteLength(text);
     return index > 0 && bytes > PAGE_BYTES_MAX;
   });
   return end === -1 ? records : records.slice(0, end);

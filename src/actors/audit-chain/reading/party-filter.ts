@@ -16,13 +16,13 @@ export interface PartyFilter {
   readonly actor?: string | undefined;
   /** What was acted on: the value or ID of one of `TARGET_FIELDS`, or a command's target. */
   readonly target?: string | undefined;
-  /** With `target`: a second ID that matches in its place. */
+  /** A second ID that matches in the place of `target`. */
   readonly orTarget?: string | undefined;
   /** A policy rule among a decision's reasons. */
   readonly rule?: string | undefined;
   /** A user who acted, or for whom an agent did. */
   readonly user?: string | undefined;
-  /** With `user`: the IDs of their devices. */
+  /** The IDs of the devices of `user`. */
   readonly devices?: readonly string[] | undefined;
   /** A program anywhere in a decision's command line. */
   readonly program?: string | undefined;

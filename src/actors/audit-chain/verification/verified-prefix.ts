@@ -30,7 +30,7 @@ export type StepResult = 'more' | 'end' | 'moved' | FailedRecord;
 export class LogHistory {
   /** The public keys that the log has introduced, by ID. */
   readonly keys = new Map<string, string>();
-  /** The newest record that any pass has read. */
+  /** The newest record that any pass has verified. */
   seenTo = -1;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The `halo budget` commands that clean up: they list and release open holds, and purge the
- * counters of idle subjects.
+ * The `halo budget` commands that clean up: they release the reservations (holds) that a crashed
+ * gateway left open, and purge the counters of users or other subjects that are long idle.
  */
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';

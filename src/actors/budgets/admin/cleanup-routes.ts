@@ -1,6 +1,10 @@
 /**
- * The administrators’ routes that clean up: they list and release open holds, and purge the
- * counters of idle subjects.
+ * The administrators’ routes that clean up budgets: they release open holds, and purge the counters
+ * of idle subjects.
+ *
+ * A hold is a gateway’s reservation of budget for one call, and stays open if the gateway crashes.
+ * A subject is whatever a budget counts separately, such as a user, and its counter stays forever
+ * in a budget that never resets.
  */
 import { array, optional } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';

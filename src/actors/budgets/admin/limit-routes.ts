@@ -1,6 +1,6 @@
 /**
- * The administrators’ routes that show a budget’s usage, override one subject’s limit, and adjust
- * its usage.
+ * The administrators’ routes that show a budget’s usage. For one subject (a user, team or key that
+ * the budget counts separately), they also set another limit and correct the usage.
  */
 import { array, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';

@@ -1,4 +1,7 @@
-/** Administrative changes for one subject: limit overrides and usage adjustments. */
+/**
+ * Carries out an administrator’s change for one user, team or key (a subject of a budget): a limit
+ * that overrides the default, or a correction of its usage.
+ */
 
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';

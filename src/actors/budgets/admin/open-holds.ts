@@ -1,6 +1,6 @@
 /**
- * Lists and releases the reservations of budget (holds) that were never settled, such as those of a
- * gateway that crashed.
+ * Lists and releases the reservations of budget (holds) that are not settled yet: those of running
+ * calls, and those that a crashed gateway left behind.
  */
 
 import { fromJson } from '#runtime/json.js';

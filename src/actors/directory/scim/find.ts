@@ -99,10 +99,10 @@ function byMember({ scim }: DirectoryView, condition: Condition): Matcher<KnownG
 }
 
 /** The users that meet all conditions, in creation order. */
-export function findPeople(info: DirectoryView, query: FindEntries): Found<PersonInfo> {
-  const { scim } = info;
-  const isActive = ({ name }: KnownPerson): boolean => userIn(info.users, name).active;
-  const emails = (condition: Condition) => byEmail(info, condition);
+export function findPeople(view: DirectoryView, query: FindEntries): Found<PersonInfo> {
+  const { scim } = view;
+  const isActive = ({ name }: KnownPerson): boolean => userIn(view.users, name).active;
+  const emails = (condition: Condition) => byEmail(view, condition);
   const searches: Searches<KnownPerson> = {
     ...resourceSearches(scim.people, 'username'),
     emails,
@@ -122,9 +122,9 @@ export function findPeople(info: DirectoryView, query: FindEntries): Found<Perso
 }
 
 /** Like `findPeople`. The page ends early once its groups exceed `MEMBERS_OF_PAGE_MAX` members. */
-export function findGroups(info: DirectoryView, query: FindGroups): Found<GroupInfo> {
-  const { scim } = info;
-  const members = (condition: Condition) => byMember(info, condition);
+export function findGroups(view: DirectoryView, query: FindGroups): Found<GroupInfo> {
+  const { scim } = view;
+  const members = (condition: Condition) => byMember(view, condition);
   const searches = {
     ...resourceSearches(scim.groups, 'displayname'),
     members,

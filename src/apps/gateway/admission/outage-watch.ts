@@ -6,7 +6,7 @@ import { ServerTransport } from '#client/transport/server-transport.js';
 import { DISK_FULL } from '#runtime/files/disk-full.js';
 import { parseObject } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
-import { type Clock, delay, type Timer } from '#runtime/time/clock.js';
+import { type Clock, type Timer } from '#runtime/time/clock.js';
 
 const PROBE = { method: 'GET', path: '/readyz', headers: {}, withinMs: 3_000 };
 const PROBE_PERIOD_MS = 1_000;
@@ -26,6 +26,7 @@ export class OutageWatch {
   private readonly closing = new AbortController();
   private isProbing = false;
   private timer: Timer | undefined;
+  private endPause: (() => void) | undefined;
 
   constructor(
     url: readonly string[],
@@ -45,13 +46,22 @@ export class OutageWatch {
   async firstServer(): Promise<void> {
     while (!(await this.canAdmit())) {
       this.closing.signal.throwIfAborted();
-      await delay(this.clock, STARTING_PERIOD_MS);
+      await this.pause();
     }
   }
 
   close(): void {
     this.closing.abort();
     this.timer?.cancel();
+    this.endPause?.();
+  }
+
+  /** Ends early at `close`, because its timer does not keep a stopping process alive. */
+  private pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.endPause = resolve;
+      this.clock.schedule(resolve, STARTING_PERIOD_MS);
+    });
   }
 
   /** Probes one URL. After a failure, the transport moves to the next one. */

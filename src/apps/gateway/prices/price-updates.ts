@@ -9,14 +9,14 @@ import type { ReviewedPrices } from '#pricing/download-review.js';
 import type { Log } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
 import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
+import { backoffMs } from '#runtime/time/backoff.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import type { GatewayConfig } from '../config/config.js';
 import { DOWNLOAD_FILE, type Download, readDownload, saveDownload } from './saved-download.js';
 
 const CHECK_MS = 1_000;
-/** Doubles after each failure, up to an hour. */
-const RETRY_MS = 60_000;
+const RETRIES = { backoffMinMs: 60_000, backoffMaxMs: HOUR_MS };
 /** For the download and its review, which take a few seconds. */
 const TASK_MS = 120_000;
 
@@ -115,7 +115,7 @@ export class PriceUpdates {
       if (isObsolete()) return;
       const count = (this.failure?.count ?? 0) + 1;
       const reason = shortened((error as Error).message);
-      const retryAtMs = clock.monotonicMs() + Math.min(RETRY_MS * 2 ** (count - 1), HOUR_MS);
+      const retryAtMs = clock.monotonicMs() + backoffMs(count, RETRIES);
       this.failure = { count, reason, retryAtMs };
       log.warn({ reason }, 'Cannot update prices; keeping the previous ones.');
     }

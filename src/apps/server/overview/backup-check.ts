@@ -27,7 +27,7 @@ const AGE_MAX_MS = 25 * HOUR_MS + RUN_MAX_MS;
 const FIRST_WITHIN_MS = 2 * DAY_MS;
 const TURN_OFF =
   `If you have turned backups off, delete ${BACKUP_STATUS_FILE}, ` +
-  'and set HALO_EXPECT_BACKUPS=false in server.env.';
+  'set HALO_EXPECT_BACKUPS=false in server.env, and restart.';
 
 const MISSING: Problem = {
   code: 'backup_missing',

@@ -33,7 +33,10 @@ async function callerOf(call: Parameters<typeof resolveRequester>[0], ask: Ask) 
   return { as, user, own: await ownBudgets(ask, { user, device }) };
 }
 
-/** Without `subject`, the one with the least left. Throws `budget_unknown`. */
+/**
+ * Finds the caller's share of a budget. If the caller has several and names no `subject`, it is the
+ * one with the least left. Throws `budget_unknown`.
+ */
 function requireOwn(own: readonly OwnBudget[], budget: string, subject?: string): OwnBudget {
   const [found] = own
     .filter((one) => one.budget.name === budget && one.subject === (subject ?? one.subject))

@@ -1,6 +1,9 @@
 /**
- * Implements a `WebSocketRoute` on uWebSockets.js. It tracks the open connections because an
- * upgrade needs one of them: see `upgrade-batch.ts`.
+ * Implements a `WebSocketRoute` on uWebSockets.js.
+ *
+ * The library can close a connection by mistake if a request is upgraded after an asynchronous
+ * check, such as authentication. `upgrade-batch.ts` avoids that by upgrading inside a callback of
+ * another connection, so this file also tracks the open connections.
  */
 
 import type {
