@@ -15,6 +15,8 @@ export const API_KEYS_STREAM = 'api-keys';
 export interface KeyLimit {
   readonly limit: number;
   readonly onlyLowers?: true;
+  /** The period for which the amount was set. Default: that of `KeyLimits`. */
+  readonly period?: string;
   readonly untilMs: number | null;
   readonly reason: string;
   readonly by: string;
@@ -41,6 +43,8 @@ export interface Rotation {
   readonly isManaged: boolean;
   /** A restore has repeated this rotation, so no one has the key's current secret. */
   readonly isSecretLost?: true;
+  /** The last secrets that rotations have ended, kept to notice applications that still use them. */
+  readonly endedDigests?: readonly string[];
 }
 
 /** The secret that the last rotation replaced. */
@@ -61,6 +65,8 @@ interface AddedFields {
   readonly oldSecret?: OldSecret | undefined;
   /** The last call with a secret that had expired. */
   readonly lastRejectedAtMs?: number | undefined;
+  /** An administrator has changed the key's models or expiry, so its owner cannot undo that. */
+  readonly isManaged?: true | undefined;
 }
 
 export interface StoredKey extends AddedFields {
@@ -105,7 +111,7 @@ export class KeyRecords {
   readonly bySlot = new Map<number, StoredKey>();
   /** Includes ended keys, until their slots are reused. */
   readonly byId = new Map<string, StoredKey>();
-  /** By current and old secret. Omits revoked keys. */
+  /** By current, old and recently ended secret. Omits revoked keys. */
   readonly byDigest = new Map<string, StoredKey>();
   /** The number of unrevoked keys of each user who has had one. */
   readonly countByUser = new Map<string, number>();
@@ -145,11 +151,11 @@ export function keyLabel({ name, user }: Pick<StoredKey, 'name' | 'user'>): stri
 }
 
 export function keyRecord(key: StoredKey, format: Format): Append {
-  const { models, limits, rotation, oldSecret, lastRejectedAtMs } = key;
+  const { models, limits, rotation, oldSecret, lastRejectedAtMs, isManaged } = key;
   const body = encodeFields(format, 'key', {
     ...Object.fromEntries(FIELDS.map((field) => [field, key[field]])),
     digest: models === undefined ? key.digest : RESTRICTED + key.digest,
-    added: { models, limits, rotation, oldSecret, lastRejectedAtMs },
+    added: { models, limits, rotation, oldSecret, lastRejectedAtMs, isManaged },
   });
   return { stream: API_KEYS_STREAM, key: `slot/${key.slot}`, body };
 }
@@ -165,6 +171,6 @@ function decodeKey(body: string): StoredKey {
   return key.models === undefined ? key : { ...key, digest: key.digest.slice(RESTRICTED.length) };
 }
 
-function digestsOf({ digest, oldSecret }: StoredKey): string[] {
-  return oldSecret === undefined ? [digest] : [digest, oldSecret.digest];
+function digestsOf({ digest, oldSecret, rotation }: StoredKey): string[] {
+  return [digest, ...(oldSecret ? [oldSecret.digest] : []), ...(rotation?.endedDigests ?? [])];
 }

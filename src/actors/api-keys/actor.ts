@@ -14,6 +14,7 @@ import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
 import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { budgetsFile } from '../budgets/settings.js';
+import { change } from './change.js';
 import { apiKeys } from './contract.js';
 import { create, noteUse, revoke, rotate } from './decide.js';
 import { KeysDraft } from './draft.js';
@@ -46,7 +47,7 @@ export function apiKeysActor(
       },
       draft: (state: ApiKeysState, unit: OpenUnitOfWork) =>
         new KeysDraft(state, unit, random, budgets()),
-      writes: { create, rotate, repeatRotation, revoke, noteUse, ...LIMIT_WRITES },
+      writes: { create, change, rotate, repeatRotation, revoke, noteUse, ...LIMIT_WRITES },
       background: (state) => scan.advance(state, budgets()),
       due: ({ unsavedUses }, nowMs) => {
         const uses = [...unsavedUses.values()].slice(0, SAVED_USES_MAX);

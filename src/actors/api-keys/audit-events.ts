@@ -33,6 +33,20 @@ const rotateAgain: RedoEvent = ({ text, data, nowMs, ageMs }) => {
   ];
 };
 
+/** A shorter life and fewer models must return after a restore. A new name or a grant is lost. */
+const restrictAgain: RedoEvent = ({ text, data }) =>
+  (['models', 'expiresAt'] as const).flatMap((field) => {
+    const value = data[field];
+    if (value === null || value === undefined) return [];
+    const body = { [field]: value, onlyRestricts: true };
+    return {
+      target: `${text('key')} ${field}`,
+      what: `the ${field === 'models' ? 'models' : 'expiry'} of ${text('key')}`,
+      calls: [apiCall('post', ['api-keys', text('key'), 'change'], body)],
+      ifGone: 'must be created again',
+    };
+  });
+
 export const apiKeyAuditEvents = {
   'api-key.created': {
     when: 'An API key was created, or a repeated request replaced its secret.',
@@ -73,6 +87,20 @@ export const apiKeyAuditEvents = {
     },
     sentence: '{by} rotated the API key {name} of {user}',
     restore: { repeated: rotateAgain },
+  },
+  'api-key.changed': {
+    when: 'An API key got another name, list of models or expiry, and kept its secret.',
+    by: ['admin', 'user'],
+    data: {
+      key: 'key ID',
+      user: 'its user',
+      name: 'name',
+      formerName: 'its name before the change; null if that stayed',
+      models: 'the new patterns of models, with `*` for all; null if they stayed',
+      expiresAt: 'the new expiration time; null if it stayed',
+    },
+    sentence: '{by} changed the API key {name} of {user}',
+    restore: { repeated: restrictAgain },
   },
   'api-key.revoked': {
     when: 'An API key was revoked.',

@@ -1,22 +1,29 @@
-/** The `halo key` commands, which list, create, rotate and revoke API keys. */
+/** The `halo key` commands, which list, create, change, rotate and revoke API keys. */
+import { array } from 'superstruct';
 import { type Api, ApiError } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
+import { warnAndAsk } from '#cli/api/warn-and-ask.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import type { CommandGroup, CommandSpec, Output } from '#cli/program/command.js';
 import { type Column, printable, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { fields } from '#http/schema/schema.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, roundedText } from '#runtime/text/dollars.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { catalog } from '../catalog/schemas.js';
 import {
   apiKey,
+  changedApiKey,
   createdApiKey,
   listedApiKey,
   OVERLAP_SECONDS_MAX,
   TTL_SECONDS_MAX,
   USAGE_DAYS,
 } from './schemas.js';
+import { ENDS_OLD_SECRET, modelWarnings } from './warnings.js';
 
 const PATH = '/api/v1/api-keys';
 const TTL_BOUNDS = { minMs: 1_000, maxMs: TTL_SECONDS_MAX * 1000 };
@@ -106,6 +113,36 @@ function limitIn(text: string): number {
   return microusd;
 }
 
+/**
+ * Sends a change of a key, and warns of likely mistakes. A terminal gets the warnings first, with a
+ * question. A script gets those of the response.
+ */
+async function sendChecked<Key extends { readonly warnings?: readonly string[] | undefined }>(
+  api: Api,
+  output: Output,
+  { models, rotated }: { readonly models: string[] | undefined; readonly rotated?: string },
+  send: () => Promise<Key>,
+): Promise<Key> {
+  const early = output.confirm === undefined ? [] : await earlyWarnings(api, models, rotated);
+  for (const warning of early) await warnAndAsk(output, warning);
+  const key = await send();
+  for (const warning of key.warnings ?? []) {
+    if (!early.includes(warning)) output.err(`halo: warning: ${printable(warning)}\n`);
+  }
+  return key;
+}
+
+async function earlyWarnings(api: Api, models: string[] | undefined, rotated: string | undefined) {
+  const warnings: string[] = [];
+  if (rotated !== undefined) {
+    const { items } = await fetchItems(api, PATH, listedApiKey, { search: rotated, limit: 1 }, 1);
+    if (items[0]?.oldSecret && !items[0].needsSecret) warnings.push(ENDS_OLD_SECRET);
+  }
+  if (models === undefined) return warnings;
+  const { items } = readAs(fields({ items: array(catalog) }), await api.get('/api/v1/catalog'));
+  return [...warnings, ...modelWarnings(models, items)];
+}
+
 const LIST: CommandSpec = {
   usage: 'list',
   description: 'List API keys with their last use and spend (default)',
@@ -156,10 +193,13 @@ const CREATE: CommandSpec = {
       limit: limit === undefined ? undefined : limitIn(limit),
       audiences: given.text('audience')?.split('\n'),
     };
-    return async (api, { isJson, err }) => {
+    return async (api, output) => {
+      const { isJson, err } = output;
       // The user is checked first, because creating the key makes even a mistyped name known.
       const isUnknown = await isUnknownUser(api, user);
-      const value = readAs(createdApiKey, await api.postIdempotent(PATH, body));
+      const value = await sendChecked(api, output, body, async () =>
+        readAs(createdApiKey, await api.postIdempotent(PATH, body)),
+      );
       const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;
       if (!isJson) err(`${printable(note)}\n`);
       if (isUnknown) warnOfUnknownUser({ err }, user);
@@ -188,8 +228,11 @@ const ROTATE: CommandSpec = {
       ttlSeconds: secondsIn('--ttl', given.text('ttl'), TTL_BOUNDS),
       models: given.text('model')?.split('\n'),
     };
-    return async (api, { isJson, err }) => {
-      const value = readAs(createdApiKey, await api.postIdempotent(path, body));
+    return async (api, output) => {
+      const { isJson, err } = output;
+      const value = await sendChecked(api, output, { models: body.models, rotated: id }, async () =>
+        readAs(createdApiKey, await api.postIdempotent(path, body)),
+      );
       const { name, user, oldSecret, expiresAt } = value;
       const old = oldSecret ? `works until ${minuteOf(oldSecret.expiresAt)}` : 'no longer works';
       const lines = [
@@ -199,6 +242,36 @@ const ROTATE: CommandSpec = {
       ];
       if (!isJson) err(`${lines.map(printable).join('\n')}\n`);
       return { value, text: `${printable(value.key)}\n` };
+    };
+  },
+};
+
+const CHANGE: CommandSpec = {
+  usage: 'change <id>',
+  description: 'Change an API key’s name, models or expiry, and keep its secret',
+  options: [
+    { name: 'name', value: 'NAME', help: 'What the key is for' },
+    { name: 'ttl', value: 'DURATION', help: 'How long it works from now on, up to 366d' },
+    { ...MODEL, help: "Replace its list of models; '*' allows all; repeatable" },
+  ],
+  prepare: ({ words: [id = ''], given }) => {
+    const path = `${pathOf(id)}/change`;
+    const seconds = secondsIn('--ttl', given.text('ttl'), TTL_BOUNDS);
+    const body = {
+      name: given.text('name'),
+      models: given.text('model')?.split('\n'),
+      expiresAt: seconds && new Date(systemClock.wallMs() + seconds * 1000).toISOString(),
+    };
+    if (Object.values(body).every((value) => value === undefined)) {
+      throw new UsageError('specify --name, --model or --ttl');
+    }
+    return async (api, output) => {
+      const value = await sendChecked(api, output, body, async () =>
+        readAs(changedApiKey, await api.postIdempotent(path, body)),
+      );
+      const { name, user, models, expiresAt } = value;
+      const terms = `${models?.join(', ') ?? 'any model'} until ${minuteOf(expiresAt)}`;
+      return { value, text: `${printable(`Changed ${name} of ${user}: ${terms}.`)}\n` };
     };
   },
 };
@@ -217,6 +290,6 @@ const REVOKE: CommandSpec = {
 
 export const KEY_COMMANDS: CommandGroup = {
   name: 'key',
-  description: 'List, create, rotate and revoke API keys for gateway calls',
-  commands: [LIST, CREATE, ROTATE, REVOKE],
+  description: 'List, create, change, rotate and revoke API keys for gateway calls',
+  commands: [LIST, CREATE, CHANGE, ROTATE, REVOKE],
 };

@@ -39,6 +39,13 @@ export interface RotateKey extends RevokeKey, Pick<CreateKey, 'models'> {
   readonly overlapSeconds: number;
 }
 
+export interface ChangeKey extends RevokeKey, Pick<CreateKey, 'models'> {
+  readonly name?: string | undefined;
+  readonly expiresAtMs?: number | undefined;
+  /** Ignores whatever would widen or extend the key, as when a restore repeats the change. */
+  readonly onlyRestricts?: boolean | undefined;
+}
+
 /** A rotation that a restore has lost, with the values of its audit event. */
 export interface RepeatRotation extends ByAdmin, Pick<CreateKey, 'models'> {
   readonly id: string;
@@ -121,6 +128,7 @@ export const apiKeys = actor(
     create: write<CreateKey, IssuedKey>({ replaysItself: true }),
     rotate: write<RotateKey, IssuedKey>({ replaysItself: true, revokes: true }),
     repeatRotation: write<RepeatRotation, ApiKey>({ operator: true, revokes: true }),
+    change: write<ChangeKey, ApiKey>({ operator: true, revokes: true }),
     noteUse: write<SecretUse, void>(),
     setLimit: write<SetLimit, SubjectInfo>({ operator: true }),
     removeLimit: write<AdminBudgetChange, SubjectInfo>({ operator: true }),

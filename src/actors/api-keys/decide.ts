@@ -19,6 +19,7 @@ import { userIn } from '../directory/views/state.js';
 import type { ApiKey, CreateKey, IssuedKey, RevokeKey, RotateKey, SecretUse } from './contract.js';
 import type { KeysDraft } from './draft.js';
 import { apiKeyProblems } from './problems.js';
+import { TTL_SECONDS_MAX } from './schemas.js';
 import { creatorOf, issuedAtMsOf, keyInfo, lifetimeMsOf, recipientOf } from './state.js';
 
 /**
@@ -27,6 +28,8 @@ import { creatorOf, issuedAtMsOf, keyInfo, lifetimeMsOf, recipientOf } from './s
  */
 const KEYS_MAX = 100_000;
 const USER_KEYS_MAX = 100;
+/** The number of a key's ended secrets whose use is still noticed. */
+const ENDED_SECRETS_MAX = 3;
 /**
  * How long an ended key keeps its slot. Its record names its spend, whose daily totals are kept for
  * 400 days.
@@ -109,28 +112,33 @@ export function rotate(draft: KeysDraft, input: RotateKey): IssuedKey {
 function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredKey {
   const { by, ttlSeconds, overlapSeconds } = input;
   const user = by.type === 'user' ? by.id : undefined;
-  const isManaged = key.rotation?.isManaged || creatorOf(key) !== key.user || user !== key.user;
+  const isManaged =
+    key.isManaged || key.rotation?.isManaged || creatorOf(key) !== key.user || user !== key.user;
   const hasGivenLimit = key.limits?.overrides.some(
     (one) => one.untilMs === null && !one.onlyLowers,
   );
   // An owner who rotates a key cannot extend it, if an administrator has set its terms or limit.
   const isBound = (isManaged || hasGivenLimit) && input.ofUser !== undefined;
   if (isBound) requireNoMore(key, input, nowMs);
-  const ttlMs = ttlSeconds === undefined ? lifetimeMsOf(key) : ttlSeconds * SECOND_MS;
+  const usualMs = Math.min(lifetimeMsOf(key), TTL_SECONDS_MAX * SECOND_MS);
+  const ttlMs = ttlSeconds === undefined ? usualMs : ttlSeconds * SECOND_MS;
   const expiresAtMs = Math.min(nowMs + ttlMs, isBound ? key.expiresAtMs : Infinity);
   // After a restore has lost the current secret, applications can only have the one before it.
   const replaced = key.rotation?.isSecretLost ? key.oldSecret : currentSecretOf(key);
   const overlapEndMs = Math.min(nowMs + overlapSeconds * SECOND_MS, expiresAtMs);
-  const oldSecret = replaced && endingBy(replaced, overlapEndMs);
+  // A forgotten secret also ends its running calls, which an expired one does not.
+  const oldSecret = replaced && overlapSeconds > 0 ? endingBy(replaced, overlapEndMs) : undefined;
+  const endedDigests = [key.digest, key.oldSecret?.digest, ...(key.rotation?.endedDigests ?? [])]
+    .flatMap((digest) => (digest === undefined || digest === oldSecret?.digest ? [] : digest))
+    .slice(0, ENDED_SECRETS_MAX);
   // The time identifies the rotation to a repeated request, so no two may share it.
   const atMs = Math.max(nowMs, (key.rotation?.atMs ?? 0) + 1);
   return {
     ...key,
     expiresAtMs,
     models: restrictionOf(input.models ?? key.models),
-    rotation: { atMs, user, ttlMs, isManaged },
-    // A forgotten secret also ends its running calls, which an expired one does not.
-    oldSecret: overlapSeconds === 0 ? undefined : oldSecret,
+    rotation: { atMs, user, ttlMs, isManaged, endedDigests },
+    oldSecret,
     lastRejectedAtMs: undefined,
   };
 }
@@ -151,6 +159,11 @@ function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKe
     const detail = `Only an administrator can extend this key past ${eventTime(key.expiresAtMs)}.`;
     throw problemError(httpProblems.role_missing, detail);
   }
+  requireNoWider(key, models);
+}
+
+/** Throws unless the key's list already allows everything that `models` allows. */
+export function requireNoWider(key: StoredKey, models: readonly string[]): void {
   const wider = models.find((one) => key.models?.every((allowed) => !isWithin(one, allowed)));
   if (wider !== undefined) {
     throw problemError(httpProblems.role_missing, `Only an administrator can add ${wider}.`);
@@ -161,7 +174,7 @@ function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKe
  * Whether `pattern` allows no more than `allowed`. Matching ignores a provider’s prefix, so a
  * pattern with one can be wider than it looks.
  */
-function isWithin(pattern: string, allowed: string): boolean {
+export function isWithin(pattern: string, allowed: string): boolean {
   return pattern === allowed || (withoutPrefix(pattern) === pattern && matches(allowed, pattern));
 }
 
@@ -179,7 +192,8 @@ export function noteUse(draft: KeysDraft, { id, digest, atMs }: SecretUse): void
   // A rotation since the call has made it irrelevant.
   if (key === undefined || atMs < (key.rotation?.atMs ?? 0)) return;
   const old = digest === key.oldSecret?.digest ? key.oldSecret : undefined;
-  if (atMs >= (old ?? key).expiresAtMs) draft.put({ ...key, lastRejectedAtMs: atMs });
+  const hasEnded = key.rotation?.endedDigests?.includes(digest);
+  if (hasEnded || atMs >= (old ?? key).expiresAtMs) draft.put({ ...key, lastRejectedAtMs: atMs });
   else if (old !== undefined) draft.put({ ...key, oldSecret: { ...old, lastUsedAtMs: atMs } });
 }
 

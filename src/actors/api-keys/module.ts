@@ -10,6 +10,7 @@ export const apiKeysModule = defineModule({
   auditEvents: apiKeyAuditEvents,
   writes: {
     create: ['api-key.created'],
+    change: ['api-key.changed'],
     rotate: ['api-key.rotated'],
     repeatRotation: ['api-key.rotated'],
     revoke: ['api-key.revoked'],

@@ -28,17 +28,23 @@ export const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
   authenticate: (state, { digest, allowsExpired }, { storeTimeMs: nowMs }) => {
     const key = state.keys.byDigest.get(digest);
     if (key === undefined) return problemFailure(apiKeyProblems.api_key_unknown);
-    const old = digest === key.digest ? undefined : key.oldSecret;
+    const isRejectionDue = nowMs - (key.lastRejectedAtMs ?? 0) >= SAVE_EVERY_MS.rejected;
+    const noteUse = (): void => {
+      if (allowsExpired || !state.isListed(key, nowMs)) return;
+      state.unsavedUses.set(digest, { id: key.id, digest, atMs: nowMs });
+    };
+    const old = digest === key.oldSecret?.digest ? key.oldSecret : undefined;
+    if (old === undefined && digest !== key.digest) {
+      // A rotation has ended this secret.
+      if (isRejectionDue) noteUse();
+      return problemFailure(apiKeyProblems.api_key_unknown);
+    }
     const { expiresAtMs } = old ?? key;
     const hasExpired = !allowsExpired && nowMs >= expiresAtMs;
     // Calls with an old or expired secret are noted, to show who still has to switch.
-    const isRejectionDue = nowMs - (key.lastRejectedAtMs ?? 0) >= SAVE_EVERY_MS.rejected;
     const isOldUseDue =
       old !== undefined && nowMs - (old.lastUsedAtMs ?? 0) >= SAVE_EVERY_MS.accepted;
-    const isDue = hasExpired ? isRejectionDue : isOldUseDue;
-    if (isDue && !allowsExpired && state.isListed(key, nowMs)) {
-      state.unsavedUses.set(digest, { id: key.id, digest, atMs: nowMs });
-    }
+    if (hasExpired ? isRejectionDue : isOldUseDue) noteUse();
     return { key: keyInfo(key, nowMs), expiresAtMs, hasExpired, isOld: old !== undefined };
   },
   get: (state, id, { storeTimeMs }) => {

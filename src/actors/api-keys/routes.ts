@@ -1,4 +1,7 @@
-/** Creating, rotating, listing and revoking API keys. No route accepts a key as its credential. */
+/**
+ * Creating, changing, rotating, listing and revoking API keys. No route accepts a key as its
+ * credential.
+ */
 import { array, optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
@@ -22,6 +25,7 @@ import {
   textLike,
   userName,
   word,
+  yesOrNo,
 } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { LISTED_MODELS_MAX, MODEL_PATTERN } from '#policy/files/teams-file.js';
@@ -31,6 +35,7 @@ import { problemError } from '#runtime/problem.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import { budgetProblems } from '../budgets/problems.js';
 import { AMOUNT_MAX } from '../budgets/schemas.js';
+import { catalogs } from '../catalog/contract.js';
 import { devices } from '../devices/contract.js';
 import { deviceProblems } from '../devices/problems.js';
 import { directoryProblems } from '../directory/problems.js';
@@ -45,6 +50,7 @@ import { MODEL_AUDIENCE, requireOwnAudiences } from './own-audiences.js';
 import { apiKeyProblems } from './problems.js';
 import {
   apiKey,
+  changedApiKey,
   createdApiKey,
   listedApiKey,
   OVERLAP_SECONDS_DEFAULT,
@@ -52,6 +58,7 @@ import {
   TTL_SECONDS_DEFAULT,
   TTL_SECONDS_MAX,
 } from './schemas.js';
+import { ENDS_OLD_SECRET, modelWarnings } from './warnings.js';
 
 const AUDIENCES_MAX = 32;
 
@@ -123,9 +130,10 @@ const createKey = defineRoute({
     const limit =
       wantedLimit === undefined ? undefined : await checkedLimit(ask, wantedLimit, isAdmin);
     const wanted = { user, name, ttlSeconds, audiences, postureExempt, models, ...asAdmin(call) };
+    const warnings = await warningsOn(ask, models);
     const created = await ask(apiKeys).create(wanted);
     if (limit !== undefined) await applyLimit(ask, created.id, limit, wanted.by);
-    return { status: 201, info: created };
+    return { status: 201, info: withWarnings(created, warnings) };
   },
 });
 
@@ -164,7 +172,9 @@ const rotateKey = defineRoute({
   handle: async (call, { ask }) => {
     const { caller } = call;
     const { ttlSeconds, models, overlapSeconds = OVERLAP_SECONDS_DEFAULT } = call.body;
-    const { id, user, postureExempt } = await ask(apiKeys).get(call.path.id);
+    const { id, user, postureExempt, oldSecret, rotatedAtMs, needsSecret } = await ask(apiKeys).get(
+      call.path.id,
+    );
     if ((onlyUser(caller) ?? user) !== user) throw problemError(apiKeyProblems.api_key_not_found);
     await requireMayCreate(caller, user, postureExempt, ask);
     await requireListsKnown(ask, models);
@@ -172,9 +182,58 @@ const rotateKey = defineRoute({
     const isTemporary = temporaryRoles(caller).temporary?.adminUntilMs !== undefined;
     const ofUser = isTemporary ? user : onlyUser(caller);
     const wanted = { id, ofUser, ttlSeconds, overlapSeconds, models, ...asAdmin(call) };
-    return { status: 200, info: await ask(apiKeys).rotate(wanted) };
+    const warnings = await warningsOn(ask, models);
+    const rotated = await ask(apiKeys).rotate(wanted);
+    // A repeated request finds its own old secret, which it leaves as it is.
+    const isRepeated = rotated.rotatedAtMs === rotatedAtMs;
+    if (oldSecret !== undefined && !needsSecret && !isRepeated) warnings.push(ENDS_OLD_SECRET);
+    return { status: 200, info: withWarnings(rotated, warnings) };
   },
 });
+
+const keyChange = fields({
+  name: optional(apiKey.schema.name),
+  models: optional(modelList),
+  expiresAt: optional(instant('When it stops working, within 366 days.')),
+  onlyRestricts: optional(yesOrNo('Ignores what would widen or extend the key. For a restore.')),
+});
+
+const changeKey = defineRoute({
+  operationId: 'changeApiKey',
+  summary: 'Change an API key’s name, models or expiry; only administrators widen or extend it',
+  method: 'POST',
+  path: '/api/v1/api-keys/{id}/change',
+  callers: ['session', 'admin'],
+  pathParameters: byId,
+  body: { struct: keyChange, example: { models: ['claude-haiku-*'] } },
+  answers: [{ status: 200, description: 'The key. Its secret stays.', body: changedApiKey }],
+  problems: [apiKeyProblems.api_key_not_found, leaderProblems.replica_outdated],
+  handle: async (call, { ask }) => {
+    const { caller } = call;
+    const change = infoOf(keyChange)(call.body);
+    const { name, models, expiresAtMs, onlyRestricts } = change;
+    if ([name, models, expiresAtMs].every((value) => value === undefined)) {
+      throw problemError(httpProblems.validation_failed, 'Give a name, models or expiresAt.');
+    }
+    const { id, user } = await ask(apiKeys).get(call.path.id);
+    if ((onlyUser(caller) ?? user) !== user) throw problemError(apiKeyProblems.api_key_not_found);
+    const isTemporary = temporaryRoles(caller).temporary?.adminUntilMs !== undefined;
+    const ofUser = isTemporary ? user : onlyUser(caller);
+    if (onlyRestricts && ofUser !== undefined) throw problemError(httpProblems.role_missing);
+    await requireListsKnown(ask, models);
+    const warnings = await warningsOn(ask, models);
+    const changed = await ask(apiKeys).change({ id, ofUser, ...change, ...asAdmin(call) });
+    return { status: 200, info: withWarnings(changed, warnings) };
+  },
+});
+
+async function warningsOn(ask: Ask, models: readonly string[] | undefined): Promise<string[]> {
+  return models === undefined ? [] : modelWarnings(models, await ask(catalogs).list());
+}
+
+function withWarnings<Key>(key: Key, warnings: readonly string[]): Key {
+  return warnings.length === 0 ? key : { ...key, warnings };
+}
 
 const lostRotation = fields({
   rotatedAt: instant('When the rotation happened.'),
@@ -316,5 +375,5 @@ export const knownByKeys: KnowsUser = async (ask, user) => {
 export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 
 export function apiKeyRoutes(withUsage: AddUsage): readonly Route[] {
-  return [createKey, rotateKey, repeatRotation, listKeys(withUsage), revokeKey];
+  return [createKey, changeKey, rotateKey, repeatRotation, listKeys(withUsage), revokeKey];
 }

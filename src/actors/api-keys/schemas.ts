@@ -55,7 +55,12 @@ export const listedApiKey = fields({
   budget: optional(keyBudget),
 });
 
-export const createdApiKey = fields({
+export const changedApiKey = fields({
   ...apiKey.schema,
+  warnings: optional(array(opaque(1_024, 'An effect of the request that may be a mistake.'))),
+});
+
+export const createdApiKey = fields({
+  ...changedApiKey.schema,
   key: opaque(256, 'The secret, which is shown only once.'),
 });

@@ -60,6 +60,7 @@ export function keyInfo(key: StoredKey, nowMs: number): KnownKey {
     rotation,
     oldSecret,
     lastRejectedAtMs,
+    isManaged,
     ...rest
   } = key;
   const { expiresAtMs = 0, lastUsedAtMs } = oldSecret ?? {};

@@ -14,6 +14,7 @@
  */
 
 import { linksView } from '#identity/bindings/shared-views.js';
+import { teamsFile } from '#policy/files/teams-file.js';
 import { ACTOR_BOUNDS, type ActorDefinition } from '#runtime/actors/actor.js';
 import type { WriteOf } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
@@ -39,6 +40,7 @@ import {
   type PurgeCounters,
   type ReleaseHold,
 } from './contract.js';
+import { effectiveLimitsOf } from './effective-limits.js';
 import { bitmapRows } from './finished-ids.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
 import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
@@ -115,6 +117,16 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
           ranked: (_, request, context) => reader.ranked(request, context),
           findSubjects: (_, request, { storeTimeMs }) => reader.findSubjects(request, storeTimeMs),
           summaries: (_, _none, { storeTimeMs }) => reader.summaries(storeTimeMs),
+          outdatedLimits: (_, _none, { storeTimeMs }) => reader.outdatedLimits(storeTimeMs),
+          limitsOf: (_, { callers, under }, { storeTimeMs }) => {
+            const active = { teams: settings.of(teamsFile), budgets: known() };
+            return effectiveLimitsOf(
+              store,
+              teamBudgets.under(under ?? active),
+              callers,
+              storeTimeMs,
+            );
+          },
           history: (_, request, { storeTimeMs }) => reader.history(request, storeTimeMs),
           openHolds: (gateways, request, { storeTimeMs: nowMs }) =>
             listHolds({ store, gateways, known: known(), nowMs }, request),

@@ -189,7 +189,15 @@ export class BudgetUsage {
     });
     const own = this.row.ownLimit(this.budget) ?? null;
     const label = this.budget.keys?.labelOf(this.subject);
-    const info = { subject: this.subject, ...this.status(), held: this.held, own, slots };
+    const setFor = this.row.outdatedLimit(this.budget);
+    const info = {
+      subject: this.subject,
+      ...this.status(),
+      held: this.held,
+      own,
+      slots,
+      ...(setFor && { setFor }),
+    };
     return label === undefined ? info : { label, ...info };
   }
 

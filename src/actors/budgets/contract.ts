@@ -7,9 +7,11 @@ import type { LikelyCost } from '#client/admissions/admission-types.js';
 import type { Metering } from '#client/budgets/hold-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { Info } from '#http/schema/info.js';
+import type { Teams } from '#policy/files/teams-file.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { effectiveLimits } from './limit-schemas.js';
 import type {
   budget,
   budgetAmount,
@@ -17,8 +19,10 @@ import type {
   budgetHistory,
   budgetSpend,
   openHold,
+  outdatedLimit,
   usageRecord,
 } from './schemas.js';
+import type { Budget } from './settings.js';
 
 /** Names a subject in a budget. `subject` is as the gateway sent it, and not yet canonical. */
 export interface BudgetSubject {
@@ -219,6 +223,25 @@ export interface LimitWriter {
   removeLimit(request: AdminBudgetChange): Promise<SubjectInfo>;
 }
 
+/** An override as it was set, before the budget’s unit or period changed. */
+export type OutdatedLimit = Info<typeof outdatedLimit>;
+
+export type EffectiveLimits = Info<typeof effectiveLimits>;
+
+/** A user, an agent that acts for no user, or an API key. A user can have a `device` or `agent`. */
+export interface LimitedCaller {
+  readonly user?: string;
+  readonly device?: string;
+  readonly agent?: string;
+  readonly key?: string;
+}
+
+export interface ReadLimits {
+  readonly callers: readonly LimitedCaller[];
+  /** The settings to evaluate, as for a preview. Default: the active ones. */
+  readonly under?: { readonly teams: Teams; readonly budgets: ReadonlyMap<string, Budget> };
+}
+
 export interface LimitOverride {
   /** See `SetLimit`. */
   readonly onlyLowers?: true;
@@ -258,6 +281,7 @@ export interface SubjectInfo extends BudgetStatus {
   readonly label?: string;
   readonly held: number;
   readonly own: LimitOverride | null;
+  readonly setFor?: OutdatedLimit;
   /** The slots that count toward the limit, newest first. */
   readonly slots: readonly SlotInfo[];
 }
@@ -320,6 +344,13 @@ export const budgets = actor(
     /** Subjects whose names begin with `prefix`, in the same letter case. */
     findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectInfo[]>(),
     summaries: read<void, readonly BudgetSummary[]>(),
+    /** What each caller may use, in the order of the request. */
+    limitsOf: read<ReadLimits, readonly EffectiveLimits[]>(),
+    /** The names of the subjects whose own limits need a new amount, for each budget with any. */
+    outdatedLimits: read<
+      void,
+      readonly { readonly budget: string; readonly names: readonly string[] }[]
+    >(),
     history: read<ReadHistory, Info<typeof budgetHistory>>(),
     hold: write<CreateHold, HoldResult>(),
     /** Creates several holds, and returns their results in request order. */

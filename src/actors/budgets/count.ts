@@ -3,7 +3,7 @@
  * split into slots, which are spans of time that expire as a whole. `Count` is all of it, under one
  * unit and period.
  */
-import type { LimitOverride } from './contract.js';
+import type { LimitOverride, OutdatedLimit } from './contract.js';
 import type { Budget } from './settings.js';
 
 /**
@@ -51,6 +51,7 @@ export interface Charged {
 export interface CountedRow {
   readonly subject: string;
   ownLimit(budget: Budget): LimitOverride | undefined;
+  outdatedLimit(budget: Budget): OutdatedLimit | undefined;
   put(slots: Record<string, SlotUse>, slot: string, use: SlotUse): void;
   touch(): void;
   renew(): void;

@@ -83,12 +83,20 @@ export class KeySubjects {
     const limits = this.keys.find(id)?.limits;
     const budget = limits && budgetOfKey(this.budgets.values(), limits);
     if (limits === undefined || budget?.name !== this.budget) return undefined;
-    if (budget.name === limits.budget || budget.period === limits.period) return limits;
-    // The limits were set in another budget with another period, so their amounts mean something
-    // else here. They may only lower the limit: $50 a month must not replace $5 a day.
-    const lowering = (one: KeyLimit): KeyLimit => ({ ...one, onlyLowers: true });
-    const { overrides, own } = limits;
-    return { ...limits, atMs: 0, overrides: overrides.map(lowering), own: own && lowering(own) };
+    const isMoved = budget.name !== limits.budget && budget.period !== limits.period;
+    // Release 1.5 knows no `period`. It relies on `onlyLowers` for limits from another budget.
+    const completed = (one: KeyLimit): KeyLimit => ({
+      period: limits.period,
+      ...one,
+      ...(isMoved && { onlyLowers: true }),
+    });
+    const { overrides, own, atMs } = limits;
+    return {
+      ...limits,
+      atMs: isMoved ? 0 : atMs,
+      overrides: overrides.map(completed),
+      own: own && completed(own),
+    };
   }
 }
 

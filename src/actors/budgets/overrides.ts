@@ -2,7 +2,8 @@
  * An override gives one subject, such as a user, a limit other than the budget's default. Overrides
  * form a stack: a temporary one covers (hides) others, which apply again when it expires.
  */
-import type { LimitOverride } from './contract.js';
+import type { LimitOverride, OutdatedLimit } from './contract.js';
+import { usualLengthMs } from './period-lengths.js';
 
 const COVERED_MAX = 8;
 
@@ -12,11 +13,19 @@ const COVERED_MAX = 8;
  */
 export interface StoredLimit extends Omit<LimitOverride, 'revertsTo'> {
   readonly unit?: string;
+  /** The budget’s period when the amount was set. Release 1.5 keeps this field, but sets none. */
+  readonly period?: string;
   /**
    * The overrides that this one hides, in the order in which they apply after it. Only the
    * outermost override has this field.
    */
   readonly covered?: readonly StoredLimit[];
+}
+
+/** What gives an amount its meaning. */
+interface Measure {
+  readonly unit: string;
+  readonly period: string;
 }
 
 /** The unexpired overrides, in the order in which they apply. */
@@ -34,11 +43,12 @@ export function storedOverrides([first, ...covered]: StoredLimit[]): StoredLimit
   return first === undefined || covered.length === 0 ? first : { ...first, covered };
 }
 
-/** The override that applies now to a budget of that unit. */
-export function activeOverride(all: StoredLimit[], budgetUnit: string): LimitOverride | undefined {
-  const [first, next] = all.filter((one) => appliesIn(one, budgetUnit));
+/** The override that applies now to that budget. */
+export function activeOverride(all: StoredLimit[], budget: Measure): LimitOverride | undefined {
+  const applying = all.filter((one) => appliesIn(one, budget.unit));
+  const [first, next] = applying.map((one) => converted(one, budget.period));
   if (first === undefined) return undefined;
-  const { unit: _, ...active } = first;
+  const { unit: _, period: __, ...active } = first;
   if (next === undefined) return active;
   return { ...active, revertsTo: { limit: next.limit, untilMs: next.untilMs } };
 }
@@ -48,18 +58,42 @@ export function activeOverride(all: StoredLimit[], budgetUnit: string): LimitOve
  * override, and lower limits that outlast it, to revert to; it replaces the rest, so that a
  * temporary raise can be shortened or reduced.
  */
-export function withOverride(
-  all: StoredLimit[],
-  added: StoredLimit & { readonly unit: string },
-): StoredLimit[] {
+export function withOverride(all: StoredLimit[], added: StoredLimit & Measure): StoredLimit[] {
   const endMs = added.untilMs;
   if (endMs === null) return [added];
   const covered = all.filter(
     (one) =>
       appliesIn(one, added.unit) &&
-      (one.untilMs === null || (one.untilMs > endMs && one.limit < added.limit)),
+      (one.untilMs === null ||
+        (one.untilMs > endMs && converted(one, added.period).limit < added.limit)),
   );
   return [added, ...covered.slice(-COVERED_MAX)];
+}
+
+/**
+ * Returns an override as it applies in a period. One that was set for a period of another length
+ * keeps its rate per day, and can only lower the default limit: $60 a month becomes $2 a day. If
+ * either period has no length, the amount stays.
+ */
+export function converted(stored: StoredLimit, period: string): StoredLimit {
+  if (fitsPeriod(stored, period)) return stored;
+  const [fromMs, toMs] = [stored.period ?? period, period].map(usualLengthMs);
+  const limit = fromMs && toMs ? Math.floor((stored.limit * toMs) / fromMs) : stored.limit;
+  return { ...stored, limit: Math.min(limit, Number.MAX_SAFE_INTEGER), onlyLowers: true };
+}
+
+/** The first override that was set for another unit or period, and so needs a new amount. */
+export function outdatedOverride(all: StoredLimit[], budget: Measure): OutdatedLimit | undefined {
+  const found = all.find((one) => !appliesIn(one, budget.unit) || !fitsPeriod(one, budget.period));
+  if (found === undefined) return undefined;
+  const { limit, unit = budget.unit, period = budget.period } = found;
+  return { limit, unit, period };
+}
+
+function fitsPeriod({ limit, period: setFor }: StoredLimit, period: string): boolean {
+  if (setFor === undefined || setFor === period || limit === 0) return true;
+  const lengthMs = usualLengthMs(period);
+  return lengthMs !== undefined && lengthMs === usualLengthMs(setFor);
 }
 
 function appliesIn({ unit, limit }: StoredLimit, budgetUnit: string): boolean {

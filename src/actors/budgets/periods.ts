@@ -5,17 +5,8 @@
  * day has 23, 24 or 25 hours.
  */
 import { Temporal } from 'temporal-polyfill';
-import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
+import { ROLLING_PERIODS } from './period-lengths.js';
 
-/** Period lengths in ms. */
-export const ROLLING_PERIODS = {
-  '1m': 60_000,
-  '1h': HOUR_MS,
-  '1d': DAY_MS,
-  '7d': 7 * DAY_MS,
-  '30d': 30 * DAY_MS,
-  '90d': 90 * DAY_MS,
-} as const;
 export const CALENDAR_PERIODS = ['day', 'week', 'month'] as const;
 /** The days of the week, in the order of `Temporal`’s `dayOfWeek`, which starts at 1. */
 export const WEEKDAYS = [

@@ -20,6 +20,8 @@ const TOP = 5;
 interface Ranking {
   readonly subjects: readonly RankedSubject[];
   readonly summary: Omit<BudgetSummary, 'budget'>;
+  /** The names of the subjects whose own limits need a new amount. */
+  readonly outdated: readonly string[];
 }
 
 /** Caches rankings by `Budget` object identity, so a changed definition is ranked again. */
@@ -46,6 +48,10 @@ export class Rankings {
     return (await this.of(budget, nowMs)).summary;
   }
 
+  async outdated(budget: Budget, nowMs: number): Promise<Ranking['outdated']> {
+    return (await this.of(budget, nowMs)).outdated;
+  }
+
   private async of(budget: Budget, nowMs: number): Promise<Ranking> {
     const before = this.kept.get(budget);
     if (before !== undefined && nowMs < before.untilMs) return before.ranking;
@@ -66,13 +72,15 @@ export class Rankings {
   private async rank(budget: Budget, nowMs: number): Promise<Ranking> {
     const { kind } = usageKey(budget.name, '');
     const subjects: RankedSubject[] = [];
+    const outdated: string[] = [];
     for (let isFull = true; isFull; ) {
       const documents = await this.store.listDocuments(kind, subjects.at(-1)?.subject ?? '', PAGE);
       for (const { id, body } of documents) {
-        const { subject, label, used, held, limit } = new UsageRow(id, body, nowMs)
+        const { subject, label, used, held, limit, setFor } = new UsageRow(id, body, nowMs)
           .of(budget)
           .info();
         subjects.push({ subject, used, held, limit, ...(label && { label }) });
+        if (setFor && !budget.keys?.hasEnded(subject, nowMs)) outdated.push(label ?? subject);
       }
       isFull = documents.length === PAGE;
     }
@@ -100,7 +108,7 @@ export class Rankings {
       exhausted: inState('exhausted'),
       nearlyExhausted: inState('nearly_exhausted'),
     };
-    return { subjects, summary };
+    return { subjects, summary, outdated };
   }
 }
 

@@ -143,6 +143,15 @@ export class BudgetReader {
     return all;
   }
 
+  async outdatedLimits(nowMs: number): Promise<ResultOf<typeof budgets, 'outdatedLimits'>> {
+    const found = [];
+    for (const budget of this.known().values()) {
+      const names = await this.rankings.outdated(budget, nowMs);
+      if (names.length > 0) found.push({ budget: budget.name, names });
+    }
+    return found;
+  }
+
   async history(request: ReadHistory, nowMs: number): Promise<ResultOf<typeof budgets, 'history'>> {
     const { budget, subject } = resolveSubject(this.known(), {
       ...request,

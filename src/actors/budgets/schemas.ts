@@ -103,6 +103,12 @@ export const madeHold = fields({
   ),
 });
 
+export const outdatedLimit = fields({
+  limit: count('The subject’s own limit as it was set. It needs a new amount.'),
+  unit: name('The budget’s unit at that time.'),
+  period: name('The budget’s period at that time.'),
+});
+
 /** A subject's full status, including its override and slots. */
 export const explainedSubject = fields({
   subject: nameWithText('The subject to charge. Surrounding whitespace is ignored.'),
@@ -129,6 +135,7 @@ export const explainedSubject = fields({
       ),
     }),
   ),
+  setFor: optional(outdatedLimit),
   slots: array(
     fields({
       from: optional(time('The start of the slot.')),

@@ -12,7 +12,8 @@ import { unitWarning } from '#runtime/text/dollars.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { budgetUnit, fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
 import type { KeySubjects } from './key-subjects.js';
-import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
+import { ROLLING_PERIODS } from './period-lengths.js';
+import { CALENDAR_PERIODS, isCalendarZone, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';
 
 const limit = define<number | string>('a limit', (one) => {

@@ -8,11 +8,12 @@ import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 import { BudgetUsage } from './budget-usage.js';
-import type { LimitOverride } from './contract.js';
+import type { LimitOverride, OutdatedLimit } from './contract.js';
 import type { Charged, Count, CountedRow, SlotUse } from './count.js';
 import {
   activeOverride,
   liveOverrides,
+  outdatedOverride,
   type StoredLimit,
   storedOverrides,
   withOverride,
@@ -67,6 +68,7 @@ export class UsageRow implements CountedRow {
   private retainDays: number | undefined;
   private changed = false;
   private isMerged = false;
+  private readonly lacksPeriods: boolean;
   /**
    * Whether the stored row differs from the overrides in its API key’s record. `overridesIn` sets
    * it.
@@ -80,7 +82,11 @@ export class UsageRow implements CountedRow {
   ) {
     const known = stored === undefined ? undefined : (fromJson(stored) as StoredUse);
     this.counts = [...(known?.counts ?? [])];
-    this.overrides = liveOverrides(known?.own, nowMs);
+    const live = liveOverrides(known?.own, nowMs);
+    // Release 1.5 stored no period with an override, but its last write counted under that period.
+    const period = this.counts[0]?.of.split(' ')[1];
+    this.lacksPeriods = period !== undefined && live.some((one) => one.period === undefined);
+    this.overrides = period && this.lacksPeriods ? live.map((one) => ({ period, ...one })) : live;
     this.usedOn = known?.usedOn;
     this.retainDays = known?.retainDays;
   }
@@ -96,7 +102,11 @@ export class UsageRow implements CountedRow {
 
   ownLimit(budget: Budget): LimitOverride | undefined {
     const all = this.overridesIn(budget);
-    return all.length === 0 ? undefined : activeOverride(all, budget.unit);
+    return all.length === 0 ? undefined : activeOverride(all, budget);
+  }
+
+  outdatedLimit(budget: Budget): OutdatedLimit | undefined {
+    return outdatedOverride(this.overridesIn(budget), budget);
   }
 
   /**
@@ -107,16 +117,20 @@ export class UsageRow implements CountedRow {
     if (keys !== undefined && !this.isMerged) {
       const inRow = this.overrides;
       this.overrides = keys.overridesOf(this.subject, inRow, this.nowMs);
-      this.lacksKeyLimits = !isDeepStrictEqual(this.overrides, inRow);
+      this.lacksKeyLimits = this.lacksPeriods || !isDeepStrictEqual(this.overrides, inRow);
       this.isMerged = true;
     }
     return this.overrides;
   }
 
-  /** Adds an override, or removes all overrides if `own` is undefined. */
-  setOverride(own: LimitOverride | undefined, budget: Budget): void {
+  /**
+   * Adds an override, or removes all overrides if `own` is undefined. An override that is restored
+   * keeps the period for which it was set.
+   */
+  setOverride(own: StoredLimit | undefined, budget: Budget): void {
+    const { unit, period } = budget;
     const before = this.overridesIn(budget);
-    this.overrides = own === undefined ? [] : withOverride(before, { ...own, unit: budget.unit });
+    this.overrides = own === undefined ? [] : withOverride(before, { period, ...own, unit });
     this.changed = true;
   }
 

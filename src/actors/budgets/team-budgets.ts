@@ -3,7 +3,8 @@
  * `teamLimits`, and the API keys. The actor finds the team itself, so that reports, and gateways
  * that know no teams, use the same limit as admissions.
  */
-import { teamsFile } from '#policy/files/teams-file.js';
+import type { StoredKey } from '#identity/api-keys.js';
+import { type Teams, teamsFile } from '#policy/files/teams-file.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import {
   confirmedTeamsOf,
@@ -15,6 +16,14 @@ import {
 import { type KeySource, withKeys } from './key-subjects.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
 import type { KnownBudgets } from './subjects.js';
+
+/** Everything besides the usage rows that decides what a caller may use. */
+export interface LimitSources {
+  readonly teams: Teams;
+  readonly budgets: KnownBudgets;
+  teamsOf(user: string | undefined, agents: readonly string[]): string[];
+  findKey(id: string): StoredKey | undefined;
+}
 
 export class TeamBudgets {
   private views: TeamViews | undefined;
@@ -41,20 +50,28 @@ export class TeamBudgets {
     const written = this.settings.of(budgetsFile);
     let known = this.connected.get(written);
     if (known === undefined) {
-      const teams = this.settings.of(teamsFile);
-      const payingTeamOf = (user: string, nowMs: number): PayingTeam | undefined => {
-        const { views } = this;
-        const name = views && teamsOf(teams, views, user)[0];
-        if (views === undefined || name === undefined) return undefined;
-        return {
-          name,
-          isUnconfirmed: unconfirmedTeamsOf(teams, views, user, nowMs).includes(name),
-        };
-      };
-      known = new Map([...written].map(([name, budget]) => [name, { ...budget, payingTeamOf }]));
-      if (this.keys !== undefined) known = withKeys(known, this.keys);
+      known = this.under({ teams: this.settings.of(teamsFile), budgets: written }).budgets;
       this.connected.set(written, known);
     }
     return known;
+  }
+
+  /** Connects any version of the settings, such as a proposed one, to today's members and keys. */
+  under({ teams, budgets: written }: Pick<LimitSources, 'teams' | 'budgets'>): LimitSources {
+    const payingTeamOf = (user: string, nowMs: number): PayingTeam | undefined => {
+      const { views } = this;
+      const name = views && teamsOf(teams, views, user)[0];
+      if (views === undefined || name === undefined) return undefined;
+      return { name, isUnconfirmed: unconfirmedTeamsOf(teams, views, user, nowMs).includes(name) };
+    };
+    const known = new Map(
+      [...written].map(([name, budget]) => [name, { ...budget, payingTeamOf }]),
+    );
+    return {
+      teams,
+      budgets: this.keys === undefined ? known : withKeys(known, this.keys),
+      teamsOf: (user, agents) => (this.views ? teamsOf(teams, this.views, user, agents) : []),
+      findKey: (id) => this.keys?.find(id),
+    };
   }
 }

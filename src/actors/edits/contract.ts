@@ -53,6 +53,8 @@ export interface RequestEdit extends ByAdmin {
   readonly checked: CheckedChange;
   readonly method: Exclude<PolicyEdit['method'], 'manual'>;
   readonly reason: string;
+  /** Sentences on how callers' limits change, for a pull request's description. */
+  readonly effects?: readonly string[];
 }
 
 export interface EndEdit {

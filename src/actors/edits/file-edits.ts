@@ -32,6 +32,14 @@ export function textDigest(text: string): string {
   return hash('sha256', text);
 }
 
+/** Names the kind of change. A title cannot be escaped, so it has no text from users. */
+export function titleOf({ team, role, budget }: PolicyChange): string {
+  if (team) return `${VERBS[team.action]} a team`;
+  if (budget) return `${VERBS[budget.action]} a budget`;
+  if (role) return role.action === 'grant' ? 'Grant a role' : 'Remove a role';
+  return 'Change the mode of hooks';
+}
+
 export function editOf({ team, role, budget, hooks }: PolicyChange): DescribedEdit {
   if (team) {
     return yamlEdit(teamsFile.name, `${VERBS[team.action]} the team ${team.name}`, (yaml) =>

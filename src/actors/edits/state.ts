@@ -2,6 +2,7 @@
  * How an edit, an administrator's change to a policy file, is stored: as a document that records
  * what was asked for and how it ended. The files remain the only settings.
  */
+
 import { code, ProposalQueue } from '#delivery/pull-requests/proposal.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
@@ -9,6 +10,7 @@ import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { CheckedChange, EndEdit, PolicyEdit, RequestEdit } from './contract.js';
+import { titleOf } from './file-edits.js';
 
 export type StoredEdit = CheckedChange & Omit<PolicyEdit, 'pullRequest'>;
 
@@ -36,7 +38,7 @@ export async function allOf(store: Store, kind: DocumentKind<StoredEdit>): Promi
 }
 
 export function requestEdit(unit: OpenUnitOfWork, request: RequestEdit): void {
-  const { id, checked, method, reason, by, idempotency } = request;
+  const { id, checked, method, reason, by, idempotency, effects = [] } = request;
   // `answered` throws if the idempotency key was used for another request.
   unit.values.answered(idempotency);
   if (PENDING.get(unit, id) ?? ENDED.get(unit, id)) return;
@@ -48,8 +50,19 @@ export function requestEdit(unit: OpenUnitOfWork, request: RequestEdit): void {
   PENDING.put(unit, id, { id, method, state: 'pending', by: by.id, atMs, ...checked });
   if (method !== 'pull-request') return;
   const why = unit.evidence.mask('reason', reason);
-  const body = `${code(summary)}\n\nRequested by ${code(by.id)}, with the reason ${code(why)}.`;
-  const proposal = { key: id, atMs, title: `Change ${file}`, body, summary, change: checked };
+  const body = [
+    code(summary),
+    ...(effects.length > 0 ? [effects.map((one) => `- ${code(one)}`).join('\n')] : []),
+    `Requested by ${code(by.id)}, with the reason ${code(why)}.`,
+  ].join('\n\n');
+  const proposal = {
+    key: id,
+    atMs,
+    title: titleOf(checked.change),
+    body,
+    summary,
+    change: checked,
+  };
   for (const queued of PROPOSALS.open(proposal, true))
     unit.putDocument(queued, queued.body, queued.expiresAtMs);
 }

@@ -4,7 +4,9 @@ import { BY_KEY, paging } from '#http/routes/paging.js';
 import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
 import { fields, instant, instantMs, jsonObject, name } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
+import { teamsFile } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { catalogs } from '../catalog/contract.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf, verifyDevice } from '../devices/requester.js';
 import {
@@ -15,6 +17,7 @@ import {
   reportKey,
 } from './contract.js';
 import { fleetProblems } from './problems.js';
+import { defaultModelsOf } from './profiles/default-models.js';
 import { profilesFile } from './profiles/settings.js';
 import { type StagingContext, stagingOf } from './profiles/staging.js';
 import { type Facts, isScalarFact } from './rules.js';
@@ -51,11 +54,17 @@ async function reporterOf(caller: RouteCaller, ask: Ask): Promise<string> {
 async function profileFields(receipt: ReportReceipt, context: StagingContext): Promise<object> {
   const device = deviceOf(receipt);
   if (device === undefined) return {};
+  const { ask, settings } = context;
+  const hasLists = settings.of(teamsFile).all.some(({ models }) => models !== undefined);
   if (receipt.kind !== PROFILE_REPORT_KIND) {
-    return context.settings.of(profilesFile) === null ? {} : { hasProfile: true };
+    return settings.of(profilesFile) === null && !hasLists ? {} : { hasProfile: true };
   }
   const staging = await stagingOf(context);
-  return { profile: (await context.ask(fleet).profileOffer({ device, staging })) ?? undefined };
+  const offer = await ask(fleet).profileOffer({ device, staging });
+  const lists = offer && hasLists ? await ask(fleet).deviceModelLists(device) : [];
+  if (lists.length === 0) return { profile: offer ?? undefined };
+  const served = (await ask(catalogs).list()).flatMap(({ models }) => models);
+  return { profile: { ...offer, models: { lists, defaults: defaultModelsOf(lists, served) } } };
 }
 
 const putReport = defineRoute({

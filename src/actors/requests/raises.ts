@@ -76,6 +76,8 @@ export function revertRaise(
   const budgets = lockedBudgets(draft, request, input);
   const own = budgets.row(budget.name, subject).ownLimit(budget);
   if (own === undefined || own.untilMs !== request.endsAtMs || own.limit < amount) return;
+  // After a change of period, the raise already allows no more than the default.
+  if (own.onlyLowers) return;
   const limit = own.limit - amount;
   if (own.revertsTo !== undefined || limit !== defaultLimit(budget, subject, draft.nowMs)) {
     changeLimit(budgets, request, limit, own.untilMs, input.by);

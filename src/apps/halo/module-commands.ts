@@ -10,7 +10,7 @@ import {
 } from '#actors/audit-chain/cli/commands.js';
 import { SINKS_COMMAND } from '#actors/audit-export/commands.js';
 import { ACCEPT_MOVED_COMMAND, ARCHIVES_COMMAND } from '#actors/audit-retention/commands.js';
-import { BUDGET_COMMANDS } from '#actors/budgets/admin/commands.js';
+import { BUDGET_COMMANDS, LIMITS_COMMAND } from '#actors/budgets/admin/commands.js';
 import { CALL_COMMANDS } from '#actors/calls/commands.js';
 import { CONNECTION_COMMANDS } from '#actors/connections/commands.js';
 import { decisionCommands, type WithDecisions } from '#actors/decisions/commands.js';
@@ -69,7 +69,7 @@ export const MODULE_COMMANDS: Readonly<
   gateways: [GATEWAY_COMMANDS],
   decisions: [...decisionCommands(withDecisions), mandateCommands(withDecisions)],
   calls: [...CALL_COMMANDS, COMMAND_TEXT_COMMANDS],
-  budgets: [BUDGET_COMMANDS],
+  budgets: [BUDGET_COMMANDS, LIMITS_COMMAND],
   leader: [LEADER_COMMANDS],
   releases: [EXP_COMMANDS],
   'audit-chainer': [

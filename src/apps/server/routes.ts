@@ -73,6 +73,7 @@ import { admissionRoute } from './admissions/routes.js';
 import { withUsage } from './api-keys/key-usage.js';
 import { editRoutes } from './edits/routes.js';
 import { hookRoutes } from './hooks/routes.js';
+import { limitRoutes } from './limits/routes.js';
 import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
@@ -172,6 +173,7 @@ export const ROUTES: readonly Route[] = [
   ...loginLinkRoutes,
   ...meRoutes,
   ...ownBudgetRoutes,
+  ...limitRoutes,
   ...leadRoutes,
   promptRoute,
   ...profileRoutes,

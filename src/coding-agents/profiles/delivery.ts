@@ -1,6 +1,6 @@
 /** What a device and the server exchange about profiles, in a fleet report and its response. */
 
-import type { PerAgent } from '../names.js';
+import type { PerAgent, ProfileAgent } from '../names.js';
 import type { ClientSettings } from './user-profile.js';
 
 export const PROFILE_REPORT_KIND = 'halod.profile';
@@ -28,7 +28,16 @@ export interface OfferedProfile {
 }
 
 /** Empty if there is no `profiles.yaml`. A device that rejects `candidate` uses `stable`. */
+/** What a device needs to start its agents on a model that its user's teams allow. */
+export interface ModelOffer {
+  readonly lists: readonly { readonly models: readonly string[] }[];
+  /** An allowed model for each agent that has one. It applies only if the usual one is denied. */
+  readonly defaults: { readonly [Client in ProfileAgent]?: string };
+}
+
 export interface ProfileOffer {
+  /** Present if one of the user's teams has a list of models. */
+  readonly models?: ModelOffer;
   readonly stable?: OfferedProfile;
   readonly candidate?: OfferedProfile;
   /** The run that tries the candidate. */

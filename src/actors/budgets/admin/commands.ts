@@ -2,10 +2,12 @@
  * The `halo budget` commands that show usage, override a limit and adjust usage. Amounts are
  * checked against the budget’s unit before they are sent.
  */
+
 import type { Api } from '#cli/api/api.js';
 import { readAs } from '#cli/api/read-response.js';
 import { nameWarnings } from '#cli/api/unknown-name.js';
 import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
+import { warnAndAsk } from '#cli/api/warn-and-ask.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { reasonOf } from '#cli/options/reason-option.js';
@@ -16,13 +18,15 @@ import type {
   Output,
   ServerCommand,
 } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
+import { factsText, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, unitWarning } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { instantMs, isInstant } from '#runtime/time/instant.js';
 import { DAY_MS } from '#runtime/time/units.js';
+import { effectiveLimits } from '../limit-schemas.js';
+import { limitFacts } from '../limit-text.js';
 import { withBudget } from '../schemas.js';
 import { CLEANUP_COMMANDS, REASON } from './cleanup-commands.js';
 import {
@@ -115,6 +119,23 @@ export const BUDGET_COMMANDS: CommandGroup = {
   commands: [LIST, EXPLAIN, LIMIT, ADJUST, ...CLEANUP_COMMANDS],
 };
 
+export const LIMITS_COMMAND: CommandSpec = {
+  usage: 'limits <name>',
+  description: 'Show the teams, limits and models of a user, an API key (by its ID) or an agent',
+  options: [{ name: 'agent', help: 'The name is that of an agent which acts for no user' }],
+  prepare: ({ words: [name = ''], given }) => {
+    if (name.startsWith('halo_'))
+      throw new UsageError('specify the key’s ID, from `halo key list`');
+    const kind = given.on('agent') ? 'agent' : name.startsWith('key_') ? 'key' : 'user';
+    return async (api, output) => {
+      const path = `/api/v1/limits?${new URLSearchParams({ [kind]: name })}`;
+      const value = readAs(effectiveLimits, await api.get(path));
+      if (kind === 'user' && (await isUnknownUser(api, name))) warnOfUnknownUser(output, name);
+      return { value, text: factsText(limitFacts(value)) };
+    };
+  },
+};
+
 /** Runs the command, then warns if the subject is a user, team or agent that is unknown. */
 function forSubject(
   budget: string,
@@ -160,7 +181,7 @@ async function unitFor(
 ): Promise<string | undefined> {
   const unit = await unitOf(api, budget);
   const ambiguity = ambiguityWarning(text);
-  if (ambiguity !== undefined) output.err(`halo: warning: ${ambiguity}\n`);
+  if (ambiguity !== undefined) await warnAndAsk(output, ambiguity);
   if (isDollars && unit !== 'microusd') {
     // Rejects with the server's error if the budget is unknown.
     const found = readAs(withBudget, await api.get(`${budgetPath(budget)}?limit=1`)).budget?.unit;
@@ -172,7 +193,7 @@ async function unitFor(
   const warning = text.startsWith('0')
     ? `the amount is ${dollarsText(value)}; if you typed a dollar amount, put it in single quotes`
     : unitWarning(value);
-  if (warning !== undefined) output.err(`halo: warning: ${warning}\n`);
+  if (warning !== undefined) await warnAndAsk(output, warning);
   return unit;
 }
 

@@ -7,6 +7,7 @@ import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { AdjustUsage, LimitOverride, SetLimit, SubjectInfo } from '../contract.js';
+import { converted, type StoredLimit } from '../overrides.js';
 import { budgetProblems } from '../problems.js';
 import { type Budget, defaultLimit } from '../settings.js';
 import type { UsageRow } from '../state.js';
@@ -64,10 +65,11 @@ export function removeLimit(
   const row = writer.row(budget.name, subject);
   const removed = replacedLimit(row.ownLimit(budget));
   const kept = keptByKey(budget, row);
+  const next = kept && converted(kept, budget.period);
   const isKept =
     removed?.until === null &&
-    removed.limit === kept?.limit &&
-    row.ownLimit(budget)?.onlyLowers === kept.onlyLowers;
+    removed.limit === next?.limit &&
+    row.ownLimit(budget)?.onlyLowers === next.onlyLowers;
   if (removed !== null && !isKept) {
     writer.unit.evidence.record({
       kind: 'budget.limit-removed',
@@ -76,7 +78,7 @@ export function removeLimit(
         budget: budget.name,
         subject,
         label: budget.keys?.labelOf(subject) ?? null,
-        limit: kept?.limit ?? defaultLimit(budget, subject, writer.unit.nowMs),
+        limit: next?.limit ?? defaultLimit(budget, subject, writer.unit.nowMs),
         removed,
       },
     });
@@ -89,14 +91,15 @@ export function removeLimit(
  * Returns the override that an API key keeps after a removal. Ending its temporary override does
  * not also end a lasting reduction.
  */
-function keptByKey(budget: Budget, row: UsageRow): LimitOverride | undefined {
+function keptByKey(budget: Budget, row: UsageRow): StoredLimit | undefined {
   if (budget.keys === undefined) return undefined;
   const own = budget.keys.ownLimitOf(row.subject);
   const hidden = row
     .overridesIn(budget)
     .slice(1)
     .find(({ untilMs }) => untilMs === null);
-  return hidden !== undefined && hidden.limit < (own ?? budget).limit ? hidden : own;
+  const amountOf = (one: StoredLimit): number => converted(one, budget.period).limit;
+  return hidden && amountOf(hidden) < (own ? amountOf(own) : budget.limit) ? hidden : own;
 }
 
 /** Adds to a subject’s usage. A negative amount reduces slots newest first, never below 0. */

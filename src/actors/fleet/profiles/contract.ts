@@ -1,5 +1,6 @@
 /** The fleet actor's calls for profiles. Callers pass in the state of the profiles' release. */
 
+import type { ModelList } from '#client/admissions/admission-types.js';
 import type { ProfileOffer } from '#coding-agents/profiles/delivery.js';
 import type { Info } from '#http/schema/info.js';
 import { read } from '#runtime/actors/contract.js';
@@ -37,6 +38,8 @@ export interface TrialReports {
 export const PROFILE_CALLS = {
   /** Null if the device must keep what it has, because its version is not available. */
   profileOffer: read<Staged & { readonly device: string }, ProfileOffer | null>(),
+  /** The lists of models of the teams of a device's user. */
+  deviceModelLists: read<string, readonly ModelList[]>(),
   userProfiles: read<Staged & { readonly user: string }, UserProfiles>(),
   fleetProfiles: read<Staged, FleetProfiles & { readonly users: ArmUsers }>(),
   trialReports: read<Tried, TrialReports>(),

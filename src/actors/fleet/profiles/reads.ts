@@ -1,6 +1,6 @@
 /** The fleet actor's side of `contract.ts`. */
 import { httpProblems } from '#http/problems/problems.js';
-import { teamsFile } from '#policy/files/teams-file.js';
+import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
@@ -11,7 +11,7 @@ import { postureFile } from '../settings.js';
 import type { FleetState } from '../state.js';
 import { summarizeProfiles, trialReports } from './adoption.js';
 import type { PROFILE_CALLS } from './contract.js';
-import { offerFor, type ProfileSnapshot, profilesOfUser } from './offers.js';
+import { membershipOf, offerFor, type ProfileSnapshot, profilesOfUser } from './offers.js';
 import { profilesFile } from './settings.js';
 
 export function profileReads(
@@ -30,6 +30,11 @@ export function profileReads(
   };
   return {
     profileOffer: (state, input, context) => offerFor(at(state, context.storeTimeMs), input),
+    deviceModelLists: (state, device, context) => {
+      const now = at(state, context.storeTimeMs);
+      const user = state.devices.byId.get(device)?.user;
+      return user === undefined ? [] : modelListsOf(now.teams, membershipOf(now, user).teams);
+    },
     userProfiles: (state, input, context) =>
       profilesOfUser(at(state, context.storeTimeMs, input.version), clock, input),
     fleetProfiles: (state, input, context) =>

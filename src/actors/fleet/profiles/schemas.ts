@@ -34,6 +34,12 @@ export const profileOffer = fields({
   stable: optional(offeredProfile),
   candidate: optional(offeredProfile),
   run: optional(name('The run that tries the candidate.')),
+  models: optional(
+    fields({
+      lists: array(fields({ models: array(name('A pattern that a team of the user allows.')) })),
+      defaults: jsonObject('By coding agent: the model to start with if its usual one is denied.'),
+    }),
+  ),
 });
 
 export const userProfiles = fields({

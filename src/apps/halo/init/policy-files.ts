@@ -58,7 +58,7 @@ budgets:
   # Limits programs that act for no user, such as CI jobs.
   - {name: workloads, per: agent, callers: workloads, unit: microusd, period: day, limit: $100}
   # A counter for each API key, in addition to its user's. A key's own limit needs it.
-  # - {name: keys, per: key, unit: microusd, period: month, limit: $500}
+  - {name: keys, per: key, unit: microusd, period: month, limit: $3000}
   # - {name: team, per: team, unit: microusd, period: month, limit: $5000}
 `;
 

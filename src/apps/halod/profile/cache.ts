@@ -2,14 +2,16 @@
  * The profile that this device last received. Its user can edit the file, so the settings are
  * validated again on every use, and a damaged file counts as no profile.
  */
+
 import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
-import type { ProfileReport } from '#coding-agents/profiles/delivery.js';
+import type { ModelOffer, ProfileReport } from '#coding-agents/profiles/delivery.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { readJsonFile } from '#coding-agents/settings/json-file.js';
 import { isRecord } from '#runtime/json.js';
 import type { Device } from '../device.js';
 import type { Contact, StateDirectory } from '../state.js';
+import { modelOfferIn } from './default-model.js';
 
 export interface Cache {
   /** The device ID. */
@@ -17,6 +19,7 @@ export interface Cache {
   /** When the server last confirmed the settings. */
   readonly checkedAtMs: number;
   readonly settings: ClientSettings;
+  readonly models?: ModelOffer | undefined;
   readonly report: ProfileReport;
   /** Identifies the program that each reported version came from. */
   readonly programs: { readonly [Client in CodingAgent]?: string | undefined };
@@ -35,7 +38,8 @@ export function readCache(state: StateDirectory, id: string): Cache | undefined 
       [settings, programs].every(isRecord) &&
       isRecord(report) &&
       Object.values(report).every((fact) => typeof fact === 'string');
-    return isWhole && saved['id'] === id ? (saved as unknown as Cache) : undefined;
+    if (!isWhole || saved['id'] !== id) return undefined;
+    return { ...(saved as unknown as Cache), models: modelOfferIn(saved['models']) };
   } catch {
     return undefined;
   }
@@ -47,5 +51,7 @@ export function usesProfile(
   state: StateDirectory,
   contact: Contact,
 ): boolean {
-  return contact.hasProfile === true || readCache(state, identity.id)?.report.version !== undefined;
+  if (contact.hasProfile === true) return true;
+  const cache = readCache(state, identity.id);
+  return cache?.report.version !== undefined || cache?.models !== undefined;
 }

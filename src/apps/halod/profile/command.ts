@@ -104,7 +104,8 @@ export function whileProfileIsRemoved(
       await work();
     } finally {
       const cache = readCache(state, state.requireIdentity().id);
-      if (cache !== undefined) await (await Delivery.open(surroundings)).write(cache.settings);
+      if (cache !== undefined)
+        await (await Delivery.open(surroundings)).write(cache.settings, cache.models);
     }
   });
 }

@@ -1,10 +1,12 @@
 /** Brings a profile to each client that uses Halos on this device. */
+
 import {
   type PerProfileAgent,
   PROFILE_AGENTS,
   type ProfileAgent,
   resolvePerAgent,
 } from '#coding-agents/names.js';
+import type { ModelOffer } from '#coding-agents/profiles/delivery.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
@@ -16,6 +18,7 @@ import { filesOf } from '../setup/machine.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { type Accepted, acceptProfile } from './accept.js';
 import { type Consent, readConsent } from './consent.js';
+import { withAllowedModel } from './default-model.js';
 import { inspectSection, type SectionState, writeSection } from './user-section.js';
 
 /** Reads the machine's configuration once, so that two profiles are compared on equal terms. */
@@ -57,12 +60,12 @@ export class Delivery {
   }
 
   /** Needs the profile's lock. Returns why a client cannot get it, and serves the others. */
-  async write(settings: ClientSettings): Promise<string[]> {
+  async write(settings: ClientSettings, models?: ModelOffer): Promise<string[]> {
     const failures = [...this.helperFaults];
     const reasonOf = (error: unknown): string[] => [(error as Error).message];
     for (const client of PROFILE_AGENTS) {
-      const entries = this.userEntries(client, settings);
       for (const file of this.files[client]) {
+        const entries = await this.entriesFor(client, file, settings, models);
         const section = { ...this.surroundings, client, file };
         failures.push(...(await writeSection(section, entries).catch(reasonOf)));
       }
@@ -88,9 +91,27 @@ export class Delivery {
   }
 
   /** Whether the user's `file` has the profile. Changes nothing. */
-  inspect(client: ProfileAgent, file: string, settings: ClientSettings): Promise<SectionState> {
+  async inspect(
+    client: ProfileAgent,
+    file: string,
+    settings: ClientSettings,
+    models?: ModelOffer,
+  ): Promise<SectionState> {
     const section = { ...this.surroundings, client, file };
-    return inspectSection(section, this.userEntries(client, settings));
+    return inspectSection(section, await this.entriesFor(client, file, settings, models));
+  }
+
+  /** Lists of models bind only calls through the gateway, so other clients keep their default. */
+  private async entriesFor(
+    client: ProfileAgent,
+    file: string,
+    settings: ClientSettings,
+    models: ModelOffer | undefined,
+  ): Promise<Accepted['entries']> {
+    const entries = this.userEntries(client, settings);
+    if (models === undefined || !(await usesGateway(client, file, this.surroundings)))
+      return entries;
+    return withAllowedModel(client, entries, models);
   }
 
   private userEntries(client: ProfileAgent, settings: ClientSettings): Accepted['entries'] {
@@ -100,6 +121,19 @@ export class Delivery {
   private accept(client: ProfileAgent, settings: ClientSettings): Accepted {
     return acceptProfile(client, settings[client], this.consent, this.managed.get(client));
   }
+}
+
+/** Whether `halod setup`, or an administrator's managed settings, send model calls to Halos. */
+async function usesGateway(
+  client: ProfileAgent,
+  file: string,
+  { state, host }: Surroundings,
+): Promise<boolean> {
+  const part = SETUP_PARTS[client];
+  const own = (await recordedInstallations(client, state)).find((one) => one.file === file);
+  if (own !== undefined && part.choicesIn(own.applied).gatewayUrl !== undefined) return true;
+  const tables = await Promise.all(part.managedFiles(host).map(tableOrEmpty));
+  return tables.some((table) => commandsIn(client, table).some(({ isKeyHelper }) => isKeyHelper));
 }
 
 /** The files that `halod setup` has configured, and the usual one if an administrator has. */

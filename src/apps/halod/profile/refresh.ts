@@ -3,6 +3,7 @@
  * takes a candidate whole or not at all. Of the stable version it takes every key that it can, so
  * that a rollback always arrives, and a missing consent lifts no restriction.
  */
+
 import { replacePrivateFile } from '#cli/files/private-file.js';
 import { CODING_AGENTS, isProfileAgent, perAgent, resolvePerAgent } from '#coding-agents/names.js';
 import {
@@ -16,6 +17,7 @@ import type { Device } from '../device.js';
 import { recordedInstallations, type Surroundings } from '../setup/installations.js';
 import { type Cache, cachePath, readCache } from './cache.js';
 import { installedVersion } from './client-versions.js';
+import { modelOfferIn } from './default-model.js';
 import { Delivery } from './deliver.js';
 
 /** Keeps the report within its 4 KB. */
@@ -43,7 +45,8 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const delivery = await Delivery.open(surroundings);
     const { profile, problems, rejectedRun } = choose(offer, delivery, before);
     const settings = profile?.settings ?? {};
-    const failures = await delivery.write(settings);
+    const models = modelOfferIn(offer.models);
+    const failures = await delivery.write(settings, models);
     const unconfined = await delivery.sandboxProblems(settings);
     const installed = await resolvePerAgent(CODING_AGENTS, async (client) => {
       // Profiles say nothing about the others, so one that does not use Halos is never started.
@@ -61,7 +64,14 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
       ...perAgent(CODING_AGENTS, (client) => installed[client].version),
     };
     const programs = perAgent(CODING_AGENTS, (client) => installed[client].program);
-    const cache: Cache = { id, checkedAtMs: host.clock.wallMs(), settings, report, programs };
+    const cache: Cache = {
+      id,
+      checkedAtMs: host.clock.wallMs(),
+      settings,
+      models,
+      report,
+      programs,
+    };
     await replacePrivateFile(cachePath(state), JSON.stringify(cache), host.random);
     // If this fails, the next refresh begins with the same report.
     if (JSON.stringify(report) !== JSON.stringify(before?.report))

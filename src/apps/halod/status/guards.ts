@@ -7,6 +7,7 @@ import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/c
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { valueAt } from '#coding-agents/settings/table.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { OwnBudget } from '../budget.js';
 import { missingSandbox } from '../coverage/sandboxes.js';
@@ -14,15 +15,19 @@ import type { Device } from '../device.js';
 import { type Cache, readCache, usesProfile } from '../profile/cache.js';
 import { installedVersion } from '../profile/client-versions.js';
 import { profileFindings } from '../profile/command.js';
+import { isDenied } from '../profile/default-model.js';
 import { Delivery } from '../profile/deliver.js';
 import { refreshProfile } from '../profile/refresh.js';
 import type { Surroundings } from '../setup/installations.js';
 import { PROFILE_MS } from '../upkeep.js';
+import type { OwnLimits } from './limits.js';
 
 export interface Guards {
   readonly budgets: readonly OwnBudget[];
   /** Only a team's budget could be charged, and the user is in no team. */
   readonly needsTeam: boolean;
+  /** Undefined if the server cannot be reached, or is too old to list them. */
+  readonly limits: OwnLimits | undefined;
   /** The device's profile. */
   readonly cache: Cache | undefined;
 }
@@ -70,6 +75,7 @@ export async function guardFindings(
   const hasBudgets = guarded.gatewayUrl !== undefined;
   return [
     ...(hasBudgets ? await budgetFindings(guarded, inspection) : []),
+    ...(hasBudgets ? await modelFindings(guarded, inspection) : []),
     ...(cache?.report.version ? await findingsOfProfile(guarded, cache, inspection) : []),
   ];
 }
@@ -90,6 +96,36 @@ async function budgetFindings(
   const most = roundedText(cap.limit, cap.budget.unit);
   const text = `The cap of ${most} per prompt does not apply to ${title}, because ${cause}.`;
   return [...findings, problem(text, fix)];
+}
+
+async function modelFindings(
+  { name, userFile }: Guarded,
+  { limits, cache, environment }: Guards & Surroundings,
+): Promise<Finding[]> {
+  const lists = limits?.modelLists ?? [];
+  if (!isProfileAgent(name) || lists.length === 0) return [];
+  const table = await tableOrEmpty(userFile);
+  const { title, defaultModel } = PRODUCTS[name];
+  const variable =
+    name === 'claude-code'
+      ? (valueAt(table, ['env', 'ANTHROPIC_MODEL']) ?? environment['ANTHROPIC_MODEL'])
+      : undefined;
+  const chosen = variable ?? table['model'];
+  const model = String(chosen ?? defaultModel);
+  const list = lists.find((one) => isDenied(name, model, [one]));
+  if (list === undefined) return [];
+  const text = `${title} starts with ${model}, which the team ${list.name} may not use. Its models are ${list.models.join(', ')}.`;
+  if (variable !== undefined)
+    return [problem(text, 'Set ANTHROPIC_MODEL to one of them, or unset it.')];
+  const isDeliverable = chosen === undefined && cache?.models?.defaults[name] !== undefined;
+  return [
+    problem(
+      text,
+      isDeliverable
+        ? 'Run `halod profile`.'
+        : `Select one with /model in ${title}, or set \`model\` in ${userFile}.`,
+    ),
+  ];
 }
 
 /** Holds end with their calls, and a rate limit frees up within a minute. */
@@ -126,7 +162,7 @@ async function findingsOfProfile(
   if (exclusion) findings.push(problem(exclusion, `Run \`${installCommand(name, bounds)}\`.`));
   const delivery = await Delivery.open(surroundings);
   const { isApplied, problems } = await delivery
-    .inspect(name, userFile, cache.settings)
+    .inspect(name, userFile, cache.settings, cache.models)
     .catch(() => ({ isApplied: false, problems: [] }));
   if (!isApplied) {
     const text = `${userFile} lacks settings of the profile ${cache.report.version}.`;

@@ -1,4 +1,6 @@
 /** `halod status`: the state of the device, and a diagnosis of each client's setup. */
+
+import { limitFacts } from '#actors/budgets/limit-text.js';
 import { type Console, factsText } from '#cli/program/console.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { budgetRow, fetchBudgets, type OwnBudget } from '../budget.js';
@@ -16,6 +18,7 @@ import type { StateDirectory } from '../state.js';
 import { evidenceRows, notSetUpRows } from './agents.js';
 import { type ClientStatus, inspectClients } from './clients.js';
 import { currentProfile } from './guards.js';
+import { fetchLimits, type OwnLimits } from './limits.js';
 import { openSecretFindings } from './secrets.js';
 
 type Row = readonly [string, string];
@@ -32,6 +35,8 @@ export interface Status {
   readonly posture: Posture | null;
   /** Empty if the server cannot be reached, or is too old to list them. */
   readonly budgets: readonly OwnBudget[];
+  /** The user's teams, limits and lists of models. Null if the server does not provide them. */
+  readonly limits: OwnLimits | null;
   /** The version of the profile that the device has. */
   readonly profile: string | null;
   readonly errors: readonly string[];
@@ -79,7 +84,8 @@ export async function readStatus(
   const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
   const { items: budgets = [], needsTeam = false } = own ?? {};
   const { cache, findings: ofProfile } = await currentProfile(accepted, surroundings);
-  const guards = { budgets, needsTeam, cache };
+  const limits = accepted && (await fetchLimits(accepted));
+  const guards = { budgets, needsTeam, limits, cache };
   const [clients, agents, secrets = []] = await Promise.all([
     inspectClients({ ...surroundings, ...guards, device: accepted }),
     surveyAgents(surroundings, 'all'),
@@ -97,6 +103,7 @@ export async function readStatus(
     lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
     posture: blockedState(failure) === undefined ? (current ?? posture) : null,
     budgets,
+    limits: limits ?? null,
     profile: cache?.report.version ?? null,
     errors: [...new Set(errors)],
     ...collectFacts(state.factsPath, host.version),
@@ -178,6 +185,7 @@ export function statusText(status: Status): string {
     ['last contact', status.lastContactAt ?? 'never'],
     ...(posture === null ? [] : postureRows(posture, age)),
     ...status.budgets.map(budgetRow),
+    ...(status.limits === null ? [] : limitFacts(status.limits)),
     ...(status.profile === null ? [] : [['profile', status.profile] as const]),
     ...status.errors.map((error): Row => ['error', error]),
     ...status.warnings.map((warning): Row => ['warning', warning]),

@@ -4,23 +4,17 @@ import { agentContextOf, callerOf, holderOf, isFor } from '#actors/agents/claims
 import { agents } from '#actors/agents/contract.js';
 import type { CredentialKind, Identification } from '#actors/agents/credential-kind.js';
 import { agentProblems } from '#actors/agents/problems.js';
-import { rollingMs } from '#actors/budgets/periods.js';
+import { budgetsOf } from '#actors/budgets/caller-budgets.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
 import type { AgentCredential } from '#actors/decisions/credential.js';
 import { allowedId, allowedUser, devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
-import type {
-  AdmissionRequest,
-  Caller,
-  CallerBudget,
-  Identified,
-} from '#client/admissions/admission-types.js';
+import type { AdmissionRequest, Identified } from '#client/admissions/admission-types.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
 import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
 import { problemError } from '#runtime/problem.js';
-import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 
 export interface Found {
   readonly identified: Identified;
@@ -53,7 +47,7 @@ export async function identify(
     rejection,
     ...found
   } = await kind.identify(request, context);
-  const budgets = budgetsOf(found.caller, request, context.settings);
+  const budgets = budgetsOf(found.caller, request, context.settings.of(budgetsFile));
   const ofTeams = modelListsOf(context.settings.of(teamsFile), found.caller.teams);
   const identified = { budgets, ...found };
   if (ofTeams.length > 0) identified.modelLists = [...(found.modelLists ?? []), ...ofTeams];
@@ -93,37 +87,4 @@ async function identifyAgent(
   const expiresAt = new Date(claims.exp * 1000).toISOString();
   const credential = { caller, agent: agentContextOf(claims) };
   return { caller: { teams, ...caller }, identity, expiresAt, watch, credential };
-}
-
-/**
- * The budgets that apply to the caller: those that the gateway lists, plus the server's own that
- * have a `per`. If both define a name with a different `per` or unit, the gateway's version
- * applies.
- */
-function budgetsOf(
-  caller: Caller,
-  { budgets: listed = [], hold }: AdmissionRequest,
-  settings: AcceptedSettings,
-): CallerBudget[] {
-  const prompt = caller.user ?? `agent:${caller.agent}`;
-  const subjects = { team: caller.teams[0], all: 'all', prompt, ...caller };
-  const defined = settings.of(budgetsFile);
-  const completed = (rule: CallerBudget): CallerBudget => {
-    const subject = subjects[rule.per];
-    const budget = defined.get(rule.name);
-    const whole = budget && rollingMs(budget) !== undefined ? { rolling: true, ...rule } : rule;
-    return subject === undefined ? whole : { subject, ...whole };
-  };
-  const all = new Map(
-    listed.map(({ name, unit, per }) => [name, completed({ name, unit, per, listed: true })]),
-  );
-  for (const { name, unit, per, models, callers } of defined.values()) {
-    if (callers === 'workloads' && caller.user !== undefined) continue;
-    if (per === 'prompt' && hold?.prompt === undefined) continue;
-    const same = all.get(name) ?? { unit, per };
-    if (per === undefined || same.per !== per || same.unit !== unit) continue;
-    all.set(name, completed(models ? { name, unit, per, models } : { name, unit, per }));
-  }
-  // A budget per key is an addition to the others, so it never rejects a caller without a key.
-  return [...all.values()].filter(({ per }) => per !== 'key' || caller.key !== undefined);
 }

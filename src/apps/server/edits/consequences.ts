@@ -1,4 +1,5 @@
 /** What a change would do to today's users, kills and counters, and what forbids it. */
+
 import { budgetsFile } from '#actors/budgets/settings.js';
 import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
@@ -12,6 +13,7 @@ import { teamsFile } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { budgetConsequences } from './budget-consequences.js';
 import { knownUsers, naming } from './known-users.js';
+import { changeSentences, type LimitChange, limitChanges } from './limit-changes.js';
 import { teamConsequences } from './team-consequences.js';
 
 function versionsOf<Settings>(
@@ -58,6 +60,15 @@ async function withIdentity(ask: Ask, users: readonly string[]): Promise<string[
   return users.filter((_, at) => identities[at]?.isKnown);
 }
 
+/** How the limits of callers would change. Only teams and budgets decide those. */
+export async function limitChangesOf(plan: EditPlan, ask: Ask): Promise<LimitChange[]> {
+  const { team, budget } = plan.checked.change;
+  if (plan.settings.after === undefined || !(team || budget)) return [];
+  const [oldTeams, teams] = versionsOf(plan, teamsFile);
+  const [oldBudgets, budgets] = versionsOf(plan, budgetsFile);
+  return limitChanges(ask, { teams: oldTeams, budgets: oldBudgets }, { teams, budgets });
+}
+
 export async function consequencesOf(plan: EditPlan, context: RouteContext): Promise<string[]> {
   if (plan.settings.after === undefined) return [];
   const { ask } = context;
@@ -67,6 +78,7 @@ export async function consequencesOf(plan: EditPlan, context: RouteContext): Pro
   );
   const isAhead = plan.checked.policy !== context.settings.digest;
   return [
+    ...changeSentences(await limitChangesOf(plan, ask)),
     ...(team ? await teamConsequences(context, team, ...versionsOf(plan, teamsFile)) : []),
     ...(budget ? await budgetConsequences(context, budget, ...versionsOf(plan, budgetsFile)) : []),
     ...(role ? await roleConsequences(ask, role, ...versionsOf(plan, rolesFile)) : []),

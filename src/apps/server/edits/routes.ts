@@ -1,4 +1,5 @@
 /** Previewing and applying changes to teams, roles, budgets and the hooks' mode. */
+
 import { hash } from 'node:crypto';
 import { array } from 'superstruct';
 import {
@@ -27,7 +28,8 @@ import { fieldProblem } from '#http/schema/validation.js';
 import { ROLES } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
-import { consequencesOf, errorsOf } from './consequences.js';
+import { consequencesOf, errorsOf, limitChangesOf } from './consequences.js';
+import { publicSentences } from './limit-changes.js';
 
 const PATH = '/api/v1/policy/edits';
 const EXAMPLE: PolicyChange = {
@@ -108,12 +110,11 @@ const applyEdit = defineRoute({
     const seed = admin.idempotency ? JSON.stringify(admin.idempotency) : random.bytes(16);
     const id = `edit_${hash('sha256', seed).slice(0, 24)}`;
     if (!(await ask(edits).exists(id))) {
-      await ask(edits).request({
-        id,
-        reason,
-        ...applicable(await planOf(change, ask), digest),
-        ...admin,
-      });
+      const plan = await planOf(change, ask);
+      const { checked, method } = applicable(plan, digest);
+      const effects =
+        method === 'pull-request' ? publicSentences(await limitChangesOf(plan, ask)) : [];
+      await ask(edits).request({ id, reason, checked, method, effects, ...admin });
     }
     const edit = await ask(edits).complete(id);
     if (edit.state !== 'abandoned') return { status: 200, info: edit };

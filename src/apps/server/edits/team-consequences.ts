@@ -1,10 +1,11 @@
 import { agents } from '#actors/agents/contract.js';
+import { catalogs } from '#actors/catalog/contract.js';
 import type { TeamChange } from '#actors/edits/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
+import { allowsNoServedModel } from '#client/admissions/model-lists.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Team, Teams } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { limitsWithPayers } from './budget-consequences.js';
 import { knownUsers, naming } from './known-users.js';
 import { unmatchedModels } from './unmatched-models.js';
 
@@ -31,11 +32,6 @@ export async function teamConsequences(
     const [payer = name] = willBe.get(user) ?? [];
     return payer === name ? [] : `${user} (${payer})`;
   });
-  const payers = [...willBe].map(([user, [payer]]) => [user, payer] as const);
-  const newPayers = new Map(payers.filter(([user, payer]) => were.get(user)?.[0] !== payer));
-  const moved = [...newPayers].flatMap(([user, payer]) =>
-    payer && were.get(user)?.length ? `${user} (${payer})` : [],
-  );
   const isKilled = (await ask(killList).firstOf([{ kind: 'team', id: name }])) !== null;
   const afterKill = next
     ? 'Leaving the killed team, and no longer stopped by it'
@@ -45,8 +41,6 @@ export async function teamConsequences(
     ...naming(isKilled ? 'The team is killed, so this stops' : 'Joining the team', joining),
     ...naming(isKilled ? afterKill : 'Leaving the team, with its rules and budgets', leaving),
     ...naming('An earlier team pays for these members, and sets their limits', paidElsewhere),
-    ...naming('Another team will pay for these users, and set their limits', moved),
-    ...(await limitsWithPayers(context, newPayers)),
     ...naming(
       'Halos knows no members of these groups',
       added([...known, ...(old?.groups ?? [])], next?.groups),
@@ -64,11 +58,12 @@ async function modelConsequences(
   old: Team['models'],
   next: Team['models'],
 ): Promise<string[]> {
-  if (next === undefined) return old ? ['The team no longer limits its members’ models.'] : [];
-  if (old?.join() === next.join()) return [];
+  if (next === undefined || old?.join() === next.join()) return [];
   return [
-    ...naming('Its members can call only these models', next),
     ...(await unmatchedModels(ask, next)),
+    ...(allowsNoServedModel([{ models: next }], await ask(catalogs).list())
+      ? ['The team’s list allows none of the models that gateways serve.']
+      : []),
   ];
 }
 

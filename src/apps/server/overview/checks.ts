@@ -28,6 +28,7 @@ import { checkHookMode } from './hook-mode-check.js';
 import { checkHooks } from './hooks-check.js';
 import { onHosts } from './host-list.js';
 import { checkKeys } from './keys-check.js';
+import { checkLimits } from './limits-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
 import { policySpreadProblems } from './policy-spread-check.js';
@@ -317,6 +318,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'budgets', role: 'viewer', run: checkBudgets },
   { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
   { name: 'API keys', role: 'viewer', run: checkKeys },
+  { name: 'limits', role: 'viewer', run: checkLimits },
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },

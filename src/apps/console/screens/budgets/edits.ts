@@ -1,4 +1,6 @@
 /** The forms that change `budgets.yaml`. */
+import { usualLengthMs } from '#actors/budgets/period-lengths.js';
+import { DAY_MS } from '#runtime/time/units.js';
 import type { Budget } from '../../api/types.js';
 import type { Field } from '../../components/action.js';
 import { listIn, modelsField } from '../../components/list-field.js';
@@ -129,7 +131,30 @@ export function changeTeamLimit({ name, unit, teamLimits }: Budget, team: string
   });
 }
 
-export function createTeamBudget(team: string): Edit {
+/** The size of team whose members can all use their own budgets within the proposed default. */
+const LARGE_TEAM = 30;
+/** The proposal for a setup without a money budget per user, in microusd per month. */
+const TEAM_LIMIT_FALLBACK = 10_000_000_000;
+
+/** Proposes a default for the other teams that hardly stops any of them, and explains it. */
+function otherTeamsField(budgets: readonly Budget[]): Field {
+  const personal = budgets.find(
+    ({ per, unit, models }) => per === 'user' && unit === 'microusd' && !models,
+  );
+  const lengthMs = personal && usualLengthMs(personal.period);
+  const monthly = personal && lengthMs ? (personal.limit * 30 * DAY_MS) / lengthMs : undefined;
+  const proposed = monthly === undefined ? TEAM_LIMIT_FALLBACK : Math.round(monthly * LARGE_TEAM);
+  const basis =
+    monthly === undefined
+      ? ''
+      : ` The proposal is what ${LARGE_TEAM} users can spend in a month under the budget ${personal?.name}.`;
+  return {
+    ...limitField('limit', 'Each other team’s limit', 'microusd', proposed),
+    hint: `A team that reaches it is stopped.${basis}`,
+  };
+}
+
+export function createTeamBudget(team: string, budgets: readonly Budget[]): Edit {
   const unit = 'microusd';
   return edit({
     title: 'Add a team budget',
@@ -137,7 +162,7 @@ export function createTeamBudget(team: string): Edit {
     effect: 'This budget counts every team separately, so the other teams need a limit too.',
     fields: [
       limitField('own', 'This team’s limit', unit),
-      limitField('limit', 'Each other team’s limit', unit),
+      otherTeamsField(budgets),
       ...periodFields(),
       { name: 'name', label: 'Name of the budget', initial: 'team' },
     ],

@@ -3,11 +3,13 @@
 import type { VNode } from 'preact';
 import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
 import { useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
 import type { Catalog } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Notice, Page } from '../../components/layout.js';
 import { List, type Sorts } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
+import { LimitsCard } from '../budgets/limits-card.js';
 import { Snippets } from './snippets.js';
 
 type Model = Catalog['models'][number];
@@ -151,6 +153,7 @@ function NoGateway(): VNode {
 }
 
 export function Models(): VNode {
+  const { user } = useSession();
   return (
     <Page
       title="Models"
@@ -161,6 +164,7 @@ export function Models(): VNode {
         </>
       }
     >
+      {user !== undefined && <LimitsCard />}
       <View of={useResource<Listed<Catalog>>('/catalog', POLL_MS)}>
         {({ items }) =>
           items.length === 0 ? (

@@ -13,6 +13,7 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import { lazyCard } from '../../lazy-card.js';
 import { counted } from '../../text/format.js';
+import { LimitsCard } from '../budgets/limits-card.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { OwnFindings } from '../findings/index.js';
@@ -102,6 +103,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
         <Catalog me={me} />
         <OwnBudgets me={me} />
       </div>
+      <LimitsCard />
       <Usage scope={{ filter: {}, isOwn: true }} by="model" />
       <OwnRequests user={user} />
       {!isNew && deviceCard}

@@ -1,11 +1,12 @@
-/** The dialogs that create, rotate and revoke an API key. */
+/** The dialogs that create, change, rotate and revoke an API key. */
 
+import { ENDS_OLD_SECRET, modelWarnings } from '#actors/api-keys/warnings.js';
 import { readAmount } from '#runtime/text/amount.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { path } from '../../api/client.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
 import type { Action, Field } from '../../components/action.js';
-import { Facts } from '../../components/layout.js';
+import { Facts, Notice } from '../../components/layout.js';
 import { listIn, modelsField } from '../../components/list-field.js';
 import { Secret } from '../../components/secret.js';
 import { Time } from '../../components/time.js';
@@ -66,6 +67,14 @@ function audienceFields(catalogs: readonly Catalog[]): Field[] {
   return [{ name: 'audience', label: 'For', choices: [['', 'Models'], ...choices] }];
 }
 
+/** Warns, before the dialog is confirmed, of a list that would leave the key without a model. */
+function listWarning(catalogs: readonly Catalog[]): NonNullable<Action['preview']> {
+  return ({ models }) =>
+    modelWarnings(models ? listIn(models) : undefined, catalogs).map((warning) => (
+      <Notice key={warning} tone="warning" title={warning} />
+    ));
+}
+
 /** Without `user`, the dialog asks for one. */
 export const create = (
   user: string | undefined,
@@ -84,6 +93,7 @@ export const create = (
     ...audienceFields(catalogs),
     ...(isAdmin ? [POSTURE] : []),
   ],
+  preview: listWarning(catalogs),
   request: ({ name, days, posture, audience, limit, models, owner = user }) => ({
     method: 'POST',
     url: '/api-keys',
@@ -133,17 +143,21 @@ const ROTATION: readonly Field[] = [
   },
 ];
 
-export const rotate = (key: ApiKey): Action<ApiKey & { key: string }> => ({
+export const rotate = (
+  key: ApiKey,
+  catalogs: readonly Catalog[],
+): Action<ApiKey & { key: string }> => ({
   title: 'Rotate this API key',
   verb: 'Rotate',
   target: [key.name, `${key.user} · ${key.id}`],
   effect: (
     <>
       It gets a new secret. Its name, limit and usage continue.
-      {key.oldSecret && <strong> The secret from before its last rotation stops now.</strong>}
+      {key.oldSecret && <strong> {ENDS_OLD_SECRET}</strong>}
     </>
   ),
   fields: [...ROTATION, modelsField(key.models)],
+  preview: listWarning(catalogs),
   request: ({ overlapDays, days, models }) => ({
     method: 'POST',
     url: path`/api-keys/${key.id}/rotate`,
@@ -165,6 +179,33 @@ export const rotate = (key: ApiKey): Action<ApiKey & { key: string }> => ({
       />
     </>
   ),
+});
+
+export const change = (key: ApiKey, catalogs: readonly Catalog[]): Action => ({
+  title: 'Change this API key',
+  verb: 'Change',
+  target: [key.name, `${key.user} · ${key.id}`],
+  effect: 'Its secret stays. Only an administrator can add models or extend it.',
+  fields: [
+    { name: 'name', label: 'Name', initial: key.name },
+    modelsField(key.models),
+    { name: 'days', label: 'Expires', choices: [['', 'As before'], ...LIFETIMES] },
+  ],
+  preview: listWarning(catalogs),
+  request: ({ name, days, models }) => ({
+    method: 'POST',
+    url: path`/api-keys/${key.id}/change`,
+    body: {
+      name,
+      ...(days && {
+        expiresAt: new Date(Date.now() + Number(days) * DAY_SECONDS * 1_000).toISOString(),
+      }),
+      ...((models ?? '') !== (modelsField(key.models).initial ?? '') && {
+        models: listIn(models || '*'),
+      }),
+    },
+  }),
+  done: `Changed ${key.name}`,
 });
 
 export const revoke = ({ id, name, user }: ApiKey): Action => ({

@@ -17,7 +17,7 @@ import { period } from '../../text/format.js';
 import { budgetHref } from '../budgets/feature.js';
 import { UserLink } from '../links.js';
 import { REPORT_POLL_MS } from '../spend/report.js';
-import { create, dollars, revoke, rotate } from './api-key-actions.js';
+import { change, create, dollars, revoke, rotate } from './api-key-actions.js';
 
 const CURSOR = 'keys-cursor';
 const EXPIRES_SOON_MS = 14 * DAY_SECONDS * 1000;
@@ -94,7 +94,7 @@ function useKeys(user: string | undefined, name: CursorName): Resource<Listed<Ap
 
 const EMPTY = <Empty title="No API keys">A key lets a script or an application call models.</Empty>;
 
-function columns(whose: 'all' | 'user' | 'own'): Column<ApiKey>[] {
+function columns(whose: 'all' | 'user' | 'own', catalogs: readonly Catalog[]): Column<ApiKey>[] {
   const needs = whose === 'own' ? undefined : 'admin';
   return [
     [
@@ -131,7 +131,8 @@ function columns(whose: 'all' | 'user' | 'own'): Column<ApiKey>[] {
       'Actions',
       (key) => (
         <>
-          <ActionButton needs={needs} action={rotate(key)} />
+          <ActionButton needs={needs} action={change(key, catalogs)} />
+          <ActionButton needs={needs} action={rotate(key, catalogs)} />
           <ActionButton needs={needs} action={revoke(key)} />
         </>
       ),
@@ -162,7 +163,7 @@ export function ApiKeys({ user, title }: { readonly user: string; readonly title
         sorts={{ ...SORTS, Created: ({ createdAt }) => timeOf(createdAt) }}
         label="API keys"
         cursor={CURSOR}
-        columns={columns(isOwn ? 'own' : 'user')}
+        columns={columns(isOwn ? 'own' : 'user', catalogs)}
         keyOf={({ id }) => id}
         empty={EMPTY}
       />
@@ -192,7 +193,7 @@ export function AllApiKeys(): VNode {
             isOnServer: true,
           }}
           label="API keys"
-          columns={columns('all')}
+          columns={columns('all', catalogs)}
           keyOf={({ id }) => id}
           empty={EMPTY}
         />

@@ -23,6 +23,7 @@ import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
 import { Activity } from '../audit/activity.js';
+import { LimitsCard } from '../budgets/limits-card.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { enroll } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
@@ -115,6 +116,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
   );
   return (
     <>
+      <LimitsCard user={user} />
       <SubjectSpend subject={user} kind="user" />
       <Usage scope={{ filter: { user } }} by="model" />
       <Card

@@ -29,7 +29,7 @@ export function Limits({ team }: { readonly team: string }): VNode | null {
   const all = useResource<Listed<Budget>>('/budgets').data?.items;
   if (all === undefined) return null;
   const add = !all.some(({ per, unit }) => per === 'team' && unit === 'microusd') && (
-    <ActionButton needs="admin" action={createTeamBudget(team)}>
+    <ActionButton needs="admin" action={createTeamBudget(team, all)}>
       Add a team budget
     </ActionButton>
   );

@@ -1,0 +1,77 @@
+/** Changes an API key's name, models or expiry. Its secret, limit and usage stay. */
+
+import { httpProblems } from '#http/problems/problems.js';
+import type { StoredKey } from '#identity/api-keys.js';
+import { problemError } from '#runtime/problem.js';
+import { SECOND_MS } from '#runtime/time/units.js';
+import { eventTime } from '#storage/writes/audit-event-kinds.js';
+import type { ApiKey, ChangeKey } from './contract.js';
+import { endingBy, isWithin, requireKey, requireNoWider, restrictionOf } from './decide.js';
+import type { KeysDraft } from './draft.js';
+import { TTL_SECONDS_MAX } from './schemas.js';
+import { keyInfo } from './state.js';
+
+type Terms = Pick<StoredKey, 'models' | 'expiresAtMs'>;
+
+export function change(draft: KeysDraft, input: ChangeKey): ApiKey {
+  const { nowMs, evidence } = draft.unit;
+  const key = requireKey(draft, input);
+  const terms = input.onlyRestricts ? stricterTerms(key, input) : checkedTerms(key, input, nowMs);
+  const name = input.name === undefined ? key.name : evidence.mask('name', input.name);
+  // The event has the requested values, so that a second redo recognizes a repeated change.
+  const data = {
+    key: key.id,
+    user: key.user,
+    name: input.name ?? key.name,
+    formerName: name === key.name ? null : key.name,
+    models: input.models ? [...input.models] : null,
+    expiresAt: eventTime(input.expiresAtMs),
+  };
+  evidence.record({ kind: 'api-key.changed', by: input.by, data });
+  const isByOwner = input.by.type === 'user' && input.by.id === key.user;
+  const setsTerms = input.models !== undefined || input.expiresAtMs !== undefined;
+  const changed: StoredKey = {
+    ...key,
+    ...terms,
+    name,
+    oldSecret: key.oldSecret && endingBy(key.oldSecret, terms.expiresAtMs),
+    ...(setsTerms && !isByOwner && { isManaged: true }),
+  };
+  draft.put(changed);
+  return keyInfo(changed, nowMs);
+}
+
+/** Throws if the caller may not set these terms. */
+function checkedTerms(key: StoredKey, input: ChangeKey, nowMs: number): Terms {
+  const { models, expiresAtMs = key.expiresAtMs, ofUser } = input;
+  const invalid = (detail: string) => problemError(httpProblems.validation_failed, detail);
+  if (nowMs >= key.expiresAtMs && (models !== undefined || input.expiresAtMs !== undefined)) {
+    throw invalid('The key has expired, so only a rotation can give it new terms.');
+  }
+  if (input.expiresAtMs !== undefined && expiresAtMs <= nowMs) {
+    throw invalid('The expiry must be in the future. To end the key now, revoke it.');
+  }
+  if (expiresAtMs > nowMs + TTL_SECONDS_MAX * SECOND_MS) {
+    throw invalid('The expiry must be within 366 days.');
+  }
+  if (ofUser !== undefined) {
+    requireNoWider(key, models ?? []);
+    if (expiresAtMs > key.expiresAtMs) {
+      throw problemError(httpProblems.role_missing, 'Only an administrator can extend a key.');
+    }
+  }
+  return { expiresAtMs, models: restrictionOf(models ?? key.models) };
+}
+
+/** Takes from a change that a restore has lost only what restricts the key. */
+function stricterTerms(key: StoredKey, lost: ChangeKey): Terms {
+  const expiresAtMs = Math.min(key.expiresAtMs, lost.expiresAtMs ?? Infinity);
+  const [current, wanted] = [key.models, restrictionOf(lost.models)];
+  if (current === undefined || wanted === undefined)
+    return { expiresAtMs, models: current ?? wanted };
+  const within = (list: readonly string[], other: readonly string[]): string[] =>
+    list.filter((one) => other.some((allowed) => isWithin(one, allowed)));
+  const common = [...new Set([...within(wanted, current), ...within(current, wanted)])];
+  // A list cannot be empty, and the models that the change took away must not return.
+  return { expiresAtMs, models: common.length > 0 ? common : wanted };
+}

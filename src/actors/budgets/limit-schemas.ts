@@ -1,0 +1,34 @@
+/** The schemas of a caller's effective limits, for HTTP and for messages between threads. */
+import { array, optional } from 'superstruct';
+import { count, fields, name, opaque, time, word } from '#http/schema/schema.js';
+import { budget, outdatedLimit } from './schemas.js';
+
+const { unit, period, per, models } = budget.schema;
+
+export const effectiveLimits = fields({
+  teams: array(name('One of the caller’s teams.')),
+  payingTeam: optional(name('The first of them, which pays and sets the limits.')),
+  budgets: array(
+    fields({
+      name: budget.schema.name,
+      per,
+      unit,
+      period,
+      models,
+      subject: optional(name('Who is charged. Absent if each device, agent or token has its own.')),
+      limit: count('In the budget’s unit.'),
+      used: count('Current usage, including holds.'),
+      origin: word(['default', 'team', 'own'], 'Where the limit was set.'),
+      until: optional(time('When an own limit ends.')),
+      setFor: optional(outdatedLimit),
+    }),
+  ),
+  modelLists: array(
+    fields({
+      of: word(['team', 'key'], 'What has the list.'),
+      name: opaque(1_024, 'The name of that team or key.'),
+      models: array(name('A pattern. A model must match one in every list.')),
+    }),
+  ),
+  denial: optional(opaque(1_024, 'Why every paid model call of this caller is denied.')),
+});

@@ -1,0 +1,46 @@
+/** What a user may use. A person's page, My access and the Models screen show this one card. */
+
+import type { VNode } from 'preact';
+import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
+import { limitText, modelsText, RESTRICTED_FURTHER } from '#actors/budgets/limit-text.js';
+import { withQuery } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import { Card, Facts, Notice, Tags } from '../../components/layout.js';
+import { View } from '../../components/view.js';
+
+type Limits = typeof effectiveLimits.TYPE;
+
+/** Without `user`, the card shows the limits of the signed-in user. */
+export function LimitsCard({ user }: { readonly user?: string }): VNode {
+  const limits = useResource<Limits>(
+    user === undefined ? '/me/limits' : withQuery('/limits', { user }),
+  );
+  return (
+    <Card
+      title={user === undefined ? 'What I may use' : 'Limits and models'}
+      note={RESTRICTED_FURTHER}
+    >
+      <View of={limits}>
+        {(data) => (
+          <div class="pad">
+            {data.denial && (
+              <Notice tone="danger" title="Paid model calls are denied">
+                {data.denial}
+              </Notice>
+            )}
+            <Facts
+              of={{
+                Teams: <Tags names={data.teams} />,
+                'Paying team': data.payingTeam,
+                Models: data.modelLists.length === 0 ? 'Any model' : modelsText(data.modelLists),
+                ...Object.fromEntries(
+                  data.budgets.map((one) => [`Budget “${one.name}”`, limitText(one, data)]),
+                ),
+              }}
+            />
+          </div>
+        )}
+      </View>
+    </Card>
+  );
+}

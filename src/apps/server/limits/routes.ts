@@ -1,0 +1,64 @@
+/** What a caller may use: for oneself, and for administrators about any user, agent or API key. */
+import { optional } from 'superstruct';
+import { apiKeys } from '#actors/api-keys/contract.js';
+import { apiKeyProblems } from '#actors/api-keys/problems.js';
+import { budgets, type EffectiveLimits, type LimitedCaller } from '#actors/budgets/contract.js';
+import { effectiveLimits } from '#actors/budgets/limit-schemas.js';
+import { RESTRICTED_FURTHER } from '#actors/budgets/limit-text.js';
+import { budgetProblems } from '#actors/budgets/problems.js';
+import { resolveRequester } from '#actors/requests/routes.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, name, userName } from '#http/schema/schema.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+
+const answers = [{ status: 200, description: RESTRICTED_FURTHER, body: effectiveLimits }] as const;
+
+async function limitsOf(ask: Ask, caller: LimitedCaller): Promise<EffectiveLimits> {
+  const [limits] = await ask(budgets).limitsOf({ callers: [caller] });
+  return limits as EffectiveLimits;
+}
+
+const getOwnLimits = defineRoute({
+  operationId: 'getOwnLimits',
+  summary: 'Get the caller’s teams, limits and allowed models',
+  method: 'GET',
+  path: '/api/v1/me/limits',
+  callers: ['session', 'device'],
+  answers,
+  problems: [budgetProblems.budgets_awaited],
+  handle: async (call, { ask }) => {
+    const { as, user = '' } = resolveRequester(call);
+    const caller = as.by.type === 'device' ? { user, device: as.by.id } : { user };
+    return { status: 200, info: await limitsOf(ask, caller) };
+  },
+});
+
+const getLimits = defineRoute({
+  operationId: 'getLimits',
+  summary: 'Get the teams, limits and allowed models of a user, an agent or an API key',
+  method: 'GET',
+  path: '/api/v1/limits',
+  callers: ['viewer'],
+  query: fields({
+    user: optional(userName()),
+    agent: optional(name('An agent. Without `user`, it acts for no user.')),
+    key: optional(name('The ID of an API key. It excludes `user` and `agent`.')),
+  }),
+  answers,
+  problems: [apiKeyProblems.api_key_not_found, budgetProblems.budgets_awaited],
+  handle: async ({ query: { user, agent, key } }, { ask }) => {
+    if ((key === undefined) === (user === undefined && agent === undefined)) {
+      throw problemError(httpProblems.validation_failed, 'Name a user or an agent, or else a key.');
+    }
+    const caller =
+      key === undefined
+        ? { ...(user && { user: canonicalUser(user) }), ...(agent && { agent }) }
+        : { key: (await ask(apiKeys).get(key)).id };
+    return { status: 200, info: await limitsOf(ask, caller) };
+  },
+});
+
+export const limitRoutes: readonly Route[] = [getOwnLimits, getLimits];

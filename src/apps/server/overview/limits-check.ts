@@ -1,0 +1,47 @@
+/** The overview's problems about limits and lists of models that no longer do what they were for. */
+import { budgets } from '#actors/budgets/contract.js';
+import { catalogs } from '#actors/catalog/contract.js';
+import { allowsNoServedModel } from '#client/admissions/model-lists.js';
+import type { Info } from '#http/schema/info.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import type { OverviewContext } from './context.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = Info<typeof overviewProblem>;
+
+const NAMED_MAX = 10;
+
+export async function checkLimits({
+  ask,
+  settings,
+}: Pick<OverviewContext, 'ask' | 'settings'>): Promise<{ problems: Problem[] }> {
+  if (settings.isAwaited) return { problems: [] };
+  const problems = (await ask(budgets).outdatedLimits()).map(
+    ({ budget, names }): Problem => ({
+      code: 'limit_needs_amount',
+      severity: 'warning',
+      title: `Own limits in the budget ${budget} need a new amount`,
+      detail: `They were set for another period or unit, and allow at most the default: ${listed(names)}.`,
+      nextStep: 'Set each limit again with `halo budget limit`, or remove it with `--remove`.',
+    }),
+  );
+  const served = await ask(catalogs).list();
+  const stranded = settings
+    .of(teamsFile)
+    .all.filter(({ models }) => models && allowsNoServedModel([{ models }], served));
+  if (stranded.length > 0) {
+    problems.push({
+      code: 'team_without_models',
+      severity: 'warning',
+      title: 'A team may use none of the models that gateways serve',
+      detail: `Every model call of these teams is denied: ${listed(stranded.map(({ name }) => name))}.`,
+      nextStep: 'Compare their `models` in teams.yaml with the Models screen.',
+    });
+  }
+  return { problems };
+}
+
+function listed(names: readonly string[]): string {
+  const others = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  return `${names.slice(0, NAMED_MAX).join(', ')}${others}`;
+}
