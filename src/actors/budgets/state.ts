@@ -1,7 +1,9 @@
 /**
  * The stored row of one subject, such as a user, in one budget: its usage, and any limit of its
- * own. A row can have two counts of usage, because replicas can briefly disagree about the budget’s
- * period.
+ * own.
+ *
+ * A count (`count.ts`) is the usage under one unit and period, divided into slots of time. A row
+ * can have two counts, because replicas can briefly disagree about the budget’s period.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { fromJson } from '#runtime/json.js';
@@ -22,8 +24,8 @@ import { PromptUsage } from './prompt-usage.js';
 import type { Budget } from './settings.js';
 
 /**
- * How long a row is kept after its last use. This exceeds the longest period that resets, so it is
- * safe under any replica’s version of `budgets.yaml`.
+ * How long the count of a period that resets is kept after its last use. This exceeds the longest
+ * such period, so it is safe under any replica’s version of `budgets.yaml`.
  */
 const KEPT_DAYS = 95;
 /** How long a hold can be settled. */

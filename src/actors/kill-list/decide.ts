@@ -156,6 +156,8 @@ function followTeams(draft: KillListDraft): Lifted {
   for (const stored of members.outdatedKills(state)) {
     const entry = entries.get(targetKey(stored));
     if (entry === undefined || !isKillActive(entry, unit.nowMs)) continue;
+    // An earlier write of this batch may have stored the members already.
+    if (draft.teams.some(({ name }) => name === entry.id)) continue;
     unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, entry));
     draft.kill(entry);
   }

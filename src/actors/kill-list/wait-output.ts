@@ -1,7 +1,10 @@
-/** The lines that `halo kill --wait` adds to its output. */
+/**
+ * Says for `halo kill --wait` which gateways and processes have confirmed a kill, and which have
+ * not. Each value continues its label, as in `known  by every connected gateway`.
+ */
 import { type AckStatus, sharedTokenWarning, shortId } from './ack-status.js';
 
-/** How many processes or gateways the text names. `--json` lists all of them. */
+/** The most items that a shortened list names. `--json` lists all of them. */
 const NAMED_MAX = 10;
 
 type Fact = readonly [label: string, text: string];

@@ -176,7 +176,9 @@ function readProvider(given: Given, publicUrl: URL | undefined): ProviderOptions
   const origin = given.origin('oidc-issuer');
   const { href, search, hash } = parseHttpsUrl(origin, issuer, 'https://login.example.com');
   if (search !== '' || hash !== '' || href.includes('/.well-known/')) {
-    throw new UsageError(`${origin} must not include /.well-known/openid-configuration`);
+    throw new UsageError(
+      `${origin} must not include /.well-known/openid-configuration, a query or a fragment`,
+    );
   }
   if (publicUrl === undefined) {
     throw new UsageError(

@@ -1,5 +1,6 @@
 /**
- * The shadow-budget actor: the spending limit for candidate calls, shared by all workers.
+ * `halo-shadow` repeats real calls with a candidate model, to compare the responses. This actor
+ * runs in that program, and limits what the extra calls of all its processes cost together.
  *
  * Owns no stream. A reservation is a hold on a budget that never resets (`../budgets/holds.ts`). A
  * batch of jobs is reserved in one commit before any of its calls is made. A call's cost and its

@@ -1,5 +1,8 @@
 /**
- * An HTTP thread's cache of authenticated credentials. Instead of a lookup per request, the actor
+ * Caches successful authentications in each HTTP thread, so that most requests need no lookup, and
+ * a revoked credential is still rejected at once.
+ *
+ * An entry is used only while the cache is known to be current. For that, the authenticating actor
  * gets one call per event-loop iteration, `stillAllowed`, which checks after a catch-up read that
  * its view is unchanged. Even that call is skipped while the result is certain: with the file
  * backend, while a counter in shared memory shows no new write; with PostgreSQL, for the few

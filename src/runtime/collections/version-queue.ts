@@ -1,4 +1,8 @@
-/** Delivers each new version of something in order, in the background, until it is accepted. */
+/**
+ * Reports each new version of a process's settings to the audit log, in order, without making the
+ * process wait. A version is a complete snapshot. Each `flush` passes the waiting ones to `send`,
+ * and a failed one is tried again by a later `flush`.
+ */
 import type { Clock } from '../time/clock.js';
 
 /**

@@ -6,5 +6,5 @@ t.test('a promotion removes its experiment with the comments inside it', async (
   const experiment =
     '    experiment:\n      name: try-c\n      # Cheaper.\n      candidate: c\n      share: 0.1\n';
   const edit = currentEdit({ release: 'ranker', from: 'a', to: 'c', experiment: 'try-c' });
-  t.equal(await edit.apply(`${kept}a\n${experiment}`), `${kept}c\n`);
+  t.equal(await edit.apply(`${kept}a\n${experiment}`, async () => ''), `${kept}c\n`);
 });

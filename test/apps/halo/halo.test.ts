@@ -280,8 +280,8 @@ t.test('an error response prints its code and request ID, and exits with code 1'
   const { halo } = await mockServer(t, [
     [404, problem],
     [
-      503,
-      { ...problem, title: 'Busy.', detail: 'Try later.', code: 'overloaded', retryable: true },
+      409,
+      { ...problem, title: 'Busy.', detail: 'Try later.', code: 'replica_busy', retryable: true },
     ],
     [502, '<html>'],
     [200, '<html>'],
@@ -294,7 +294,7 @@ t.test('an error response prints its code and request ID, and exits with code 1'
   });
   t.equal(
     (await halo('status')).err,
-    'halo: Busy.: Try later. (overloaded, request r-17); retrying may help\n',
+    'halo: Busy.: Try later. (replica_busy, request r-17); retrying may help\n',
   );
   matches(t, await halo('status'), {
     exitCode: 1,

@@ -2,6 +2,7 @@
  * Kill list state: the stream's records and their pure transitions. Each record carries the version
  * it produces, assigned under the stream's lock, so that all replicas agree.
  *
+ * Storage keeps only the latest record of each key, and a slot is such a key.
  * A kill occupies a slot, and its lift replaces it there; the slot is later reused. The stream thus
  * holds active and recently lifted kills, not the full history. Records from before slots existed
  * have no key and are retained, as are later records of the same kill, because a lift must not be
@@ -48,7 +49,7 @@ export class KillListState {
   readonly pendingBroadcast: KillListRecord[] = [];
   readonly entries = new Map<string, KillEntry>();
   readonly slots = new KillSlots();
-  /** By name: each killed team as `teams.yaml` last defined it, as the only one of its `Teams`. */
+  /** Maps each killed team's name to an index of only that team, with its last known members. */
   readonly killedTeams = new Map<string, Teams>();
 
   /** Advances another module's copy of the list, which is otherwise read-only. */
