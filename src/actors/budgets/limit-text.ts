@@ -1,12 +1,22 @@
 /** Puts a caller's effective limits into words, for `halo`, `halod`, the console and previews. */
+import type { Received } from '#cli/api/read-response.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { effectiveLimits } from './limit-schemas.js';
 
-type Limits = typeof effectiveLimits.TYPE;
+type Limits = Received<typeof effectiveLimits>;
 type Amount = Pick<Limits['budgets'][number], 'limit' | 'unit' | 'period'>;
 type Fact = readonly [label: string, text: string];
 
 export const RESTRICTED_FURTHER = 'Policy rules and gateways can restrict calls further.';
+
+/** Who shares a limit, for the budgets in which that is not the caller alone. */
+const SCOPES: Readonly<Record<string, string>> = {
+  team: ' for the whole team',
+  all: ' for all callers',
+  device: ' for each device',
+  agent: ' for each agent',
+  root: ' for each root token',
+};
 
 /** Such as `$50.00 per month`. */
 export function amountText({
@@ -28,22 +38,13 @@ export function modelsText(
 /** A budget's limit with its origin, such as `$50.00 per day, set for the team payments`. */
 export function limitText(budget: Limits['budgets'][number], { payingTeam }: Limits): string {
   const { per, models, origin, until, setFor } = budget;
-  const whose = {
-    team: ' for the whole team',
-    all: ' for all callers',
-    device: ' for each device',
-    agent: ' for each agent',
-    root: ' for each root token',
-  };
-  const scope = per !== undefined && per in whose ? whose[per as keyof typeof whose] : '';
-  const origins = {
-    default: 'the default',
+  const origins: Readonly<Record<string, string>> = {
     team: `set for the team ${payingTeam}`,
     own: 'set individually',
   };
   return [
-    `${amountText(budget)}${scope}${models ? ` on ${models.join(', ')}` : ''}`,
-    `${origins[origin]}${until ? ` until ${until.slice(0, 16).replace('T', ' ')} UTC` : ''}`,
+    `${amountText(budget)}${SCOPES[per ?? ''] ?? ''}${models ? ` on ${models.join(', ')}` : ''}`,
+    `${origins[origin] ?? 'the default'}${until ? ` until ${until.slice(0, 16).replace('T', ' ')} UTC` : ''}`,
     ...(setFor ? [`replacing ${amountText(setFor)}, which needs a new amount`] : []),
   ].join(', ');
 }

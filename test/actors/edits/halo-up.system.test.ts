@@ -98,7 +98,7 @@ t.test('a preview names the consequences', async (t) => {
   matches(
     t,
     await consequences(team('update', 'engineering', { users: ['ann', 'cy'] })),
-    /their new limit in spend: cy/,
+    /over the new limit in spend.*: cy/,
   );
   await setup.admin('PUT', '/kill-list/team/outside', { reason: 'A test.' });
   matches(
@@ -119,7 +119,11 @@ t.test('a budget’s preview names misspelled models and the new limits of teams
   const text = await consequences({
     budget: { action: 'update', name: 'spend', teamLimits, models },
   });
-  matches(t, text, containing('engineering ($100.00), outside ($5.00).'));
+  matches(
+    t,
+    text,
+    /spend changes from .* to \$5.00 per day on Opus, claude-haiku-\*: cy, the key job of cy\./,
+  );
   matches(t, text, containing('No gateway lists a model that matches: Opus.'));
 });
 

@@ -113,10 +113,28 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
   t.equal(provider.calls.length, calls, 'nothing more reaches the provider');
 }
 
+async function testRestrictedTeam(t: Test, name: string, agent: Agent): Promise<void> {
+  const setup = await NewSetup.init(t, [agent.provider]);
+  mkdirSync(join(setup.home, '.codex'));
+  writeFileSync(join(setup.home, '.codex/config.toml'), CODEX_OFFLINE);
+  const team = '{name: engineering, users: [ann], models: [claude-sonnet-*, gpt-5*]}';
+  setup.edit('halos/policy/teams.yaml', () => `teams: [${team}]`);
+  await setup.up([]);
+  await setup.must('halod', 'setup', name);
+  const args = name === 'codex' ? ['exec', '--skip-git-repo-check', 'Hi.'] : ['--print', 'Hi.'];
+  const { code, out, err } = await setup.spawn(agent.program ?? '', args, agent.environment);
+  matches(t, { code, output: out + err }, { code: 0, output: containing(TEXT) });
+  const { model } = setup.provider.last.json;
+  matches(t, model, /^(claude-sonnet|gpt-5)/, `the first prompt used ${model}`);
+}
+
 if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'isolated') {
   for (const [name, agent] of Object.entries(AGENTS)) {
     await t.test(`${name} completes a tool loop, is charged, and is killed`, (t) =>
       testAgent(t, name, agent),
+    );
+    await t.test(`${name} starts on a model of a restricted team`, (t) =>
+      testRestrictedTeam(t, name, agent),
     );
   }
 } else if (

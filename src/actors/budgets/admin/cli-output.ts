@@ -1,4 +1,5 @@
 /** The requests behind the `halo budget` commands, and the tables that they print. */
+
 import { type Api, ApiError } from '#cli/api/api.js';
 import { resolveDevice } from '#cli/api/device-name.js';
 import { fetchItems } from '#cli/api/pages.js';
@@ -6,6 +7,7 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
 import { type Column, factsText, minor, tableText } from '#cli/program/console.js';
 import { dollarsText } from '#runtime/text/dollars.js';
+import { amountText as limitInWords } from '../limit-text.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
 
 type Row = Readonly<Record<string, unknown>>;
@@ -144,7 +146,7 @@ export async function adjustBudget(
 
 function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
   const status = readAs(explainedSubject, value);
-  const { subject, limit, used, held, remaining, resetAt, ownLimit, slots } = status;
+  const { subject, limit, used, held, remaining, resetAt, ownLimit, setFor, slots } = status;
   const { budget } = readAs(withBudget, value);
   const unit = budget?.unit ?? knownUnit;
   const usual = limit === (budget?.limit ?? limit) ? 'budget default' : 'team limit';
@@ -156,6 +158,9 @@ function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
     ['subject', subject],
     ...(status.label === undefined ? [] : [['API key', status.label] as const]),
     ['limit', `${text(limit)}${unitName}, ${ownLimit ? overrideText(ownLimit) : usual}`],
+    ...(setFor
+      ? [['note', `Its own limit of ${limitInWords(setFor)} needs a new amount.`] as const]
+      : []),
     ...(next === undefined ? [] : [['reverts to', text(next.limit) + nextEnd] as const]),
     ['used', `${text(used)}, of which ${text(held)} is held and not yet settled`],
     ['remaining', text(remaining)],

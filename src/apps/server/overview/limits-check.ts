@@ -1,4 +1,6 @@
-/** The overview's problems about limits and lists of models that no longer do what they were for. */
+/**
+ * The overview's problems about limits and lists of models that no longer do what they were for.
+ */
 import { budgets } from '#actors/budgets/contract.js';
 import { catalogs } from '#actors/catalog/contract.js';
 import { allowsNoServedModel } from '#client/admissions/model-lists.js';
@@ -23,6 +25,7 @@ export async function checkLimits({
       title: `Own limits in the budget ${budget} need a new amount`,
       detail: `They were set for another period or unit, and allow at most the default: ${listed(names)}.`,
       nextStep: 'Set each limit again with `halo budget limit`, or remove it with `--remove`.',
+      subject: { kind: 'budget', id: budget },
     }),
   );
   const served = await ask(catalogs).list();

@@ -20,5 +20,5 @@ export const budgets: Feature = {
     '/console/budgets/:name/:subject': screen('OneSubject'),
   },
   results: { budget: (name) => budgetHref(name), subject: (id) => budgetHref(...splitId(id)) },
-  problems: { budget_nearly_exhausted: open, budget_exhausted: open },
+  problems: { budget_nearly_exhausted: open, budget_exhausted: open, limit_needs_amount: open },
 };

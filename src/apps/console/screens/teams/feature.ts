@@ -11,4 +11,5 @@ export const teams: Feature = {
   needs: 'viewer',
   screens: { '/console/teams': screen('TeamList'), '/console/teams/:name': screen('OneTeam') },
   results: { team: (name) => path`/console/teams/${name}` },
+  problems: { team_without_models: () => ['Open teams', '/console/teams'] },
 };

@@ -1,0 +1,74 @@
+/** An own limit keeps its meaning when the budget's period or unit changes. */
+import t from 'tap';
+import { apiKeys } from '#actors/api-keys/contract.js';
+import { applyLimit } from '#actors/api-keys/key-limit.js';
+import { budgets } from '#actors/budgets/contract.js';
+import { budgetsFile } from '#actors/budgets/settings.js';
+import { UsageRow } from '#actors/budgets/state.js';
+import { readSettings } from '#policy/files/settings-file.js';
+import { DAY_SECONDS } from '#runtime/time/units.js';
+import { matches } from '#test/fixtures/match.js';
+import { onEachBackend } from '#test/fixtures/replicas/each-backend.js';
+
+const by = { type: 'admin', id: 'root' } as const;
+const reason = 'A test.';
+
+const policyWith = (period: string, limit: number, unit = 'microusd') => ({
+  'budgets.yaml': JSON.stringify({
+    budgets: ['user', 'key'].map((per) => ({ name: per, per, unit, period, limit })),
+  }),
+});
+
+onEachBackend(
+  'a limit allows no more per day, and is named until it has a new amount',
+  { actors: ['api-keys', 'budgets'], policy: policyWith('month', 600) },
+  async (one, _two, t) => {
+    const terms = { audiences: ['halo:gateway'], postureExempt: false, ttlSeconds: DAY_SECONDS };
+    const { id } = await one.ask(apiKeys).create({ user: 'svc', name: 'job', by, ...terms });
+    await applyLimit(one.ask, id, { budget: 'key', limit: 60, onlyLowers: false }, by);
+    const key = { budget: 'key', subject: id };
+    const bob = { budget: 'user', subject: 'bob' };
+    await one.ask(budgets).setLimit({ limit: 6_000, reason, by, ...bob });
+    await one.ask(budgets).setLimit({ budget: 'user', subject: 'cy', limit: 0, reason, by });
+    const under = async (...definition: Parameters<typeof policyWith>) => {
+      const { ask } = await one.another(policyWith(...definition));
+      const limits = [await ask(budgets).explain(key), await ask(budgets).explain(bob)];
+      const named = (await ask(budgets).outdatedLimits()).flatMap(({ names }) => names);
+      return { ask, found: [...limits.map(({ limit }) => limit), ...named] };
+    };
+
+    t.strictSame((await under('30d', 600)).found, [60, 6_000], 'a period of the same length');
+    t.strictSame((await under('month', 9, 'tokens')).found, [9, 9, 'bob', 'job of svc']);
+    t.strictSame((await under('90d', 1_800)).found, [180, 1_800, 'bob', 'job of svc']);
+    const daily = await under('day', 100);
+    t.strictSame(daily.found, [2, 100, 'bob', 'job of svc']);
+    const items = [{ amount: 3, ...key }];
+    const hold = { gateway: 'edge', id: 'call', items, ttlMs: 1_000 };
+    matches(t, await daily.ask(budgets).hold(hold), { allowed: false });
+
+    await daily.ask(apiKeys).setLimit({ limit: 5, reason, by, ...key });
+    await daily.ask(budgets).removeLimit({ by, ...bob });
+    t.strictSame((await under('day', 100)).found, [5, 100]);
+    matches(t, await daily.ask(apiKeys).removeLimit({ by, ...key }), {
+      limit: 2,
+      setFor: { limit: 60, period: 'month' },
+    });
+  },
+);
+
+t.test('a limit that release 1.5 stored belongs to the period of its last use', async (t) => {
+  const budgetWith = (period: string) => {
+    const files = [{ name: 'budgets.yaml', text: policyWith(period, 600)['budgets.yaml'] }];
+    const all = readSettings(files, [budgetsFile], [])['budgets.yaml'] as Map<string, any>;
+    return all.get('user');
+  };
+  const stored = JSON.stringify({
+    counts: [{ of: 'microusd month UTC', slots: {}, told: {} }],
+    own: { limit: 60, untilMs: null, reason, by: 'root', atMs: 1, unit: 'microusd' },
+  });
+  const rowOf = (body: string) => new UsageRow('bob', body, Date.now());
+  t.equal(rowOf(stored).of(budgetWith('month')).limit, 60);
+  const used = rowOf(stored);
+  used.of(budgetWith('day')).add(1, Date.now());
+  t.equal(rowOf(used.stored().body).of(budgetWith('day')).limit, 2, 'also after further use');
+});

@@ -1,0 +1,76 @@
+/**
+ * A member of a team with a list of models starts on an allowed one, and status tells the truth.
+ */
+import t from 'tap';
+import { WITHIN_MS } from '#test/fixtures/gateway/site.js';
+import { containing, matches } from '#test/fixtures/match.js';
+import { eventually } from '#test/fixtures/programs/halo-server.js';
+import { NewSetup } from '#test/fixtures/programs/new-setup.js';
+
+const SETTINGS = '.claude/settings.json';
+const setup = await NewSetup.init(t, ['anthropic']);
+const listModels = (models: string) =>
+  setup.edit(
+    'halos/policy/teams.yaml',
+    () => `teams: [{name: engineering, users: [ann]${models}}]`,
+  );
+listModels(', models: [claude-sonnet-*, claude-haiku-*]');
+await setup.up();
+
+const selected = () => JSON.parse(setup.read(SETTINGS)).model;
+const select = (model: string | undefined) =>
+  setup.edit(SETTINGS, (text) => JSON.stringify({ ...JSON.parse(text), model }));
+
+t.test('only a client whose calls use the gateway gets another model', async (t) => {
+  await setup.must('halod', 'setup', 'claude-code', '--hooks-only');
+  t.equal(selected(), undefined);
+  await setup.must('halod', 'setup', 'claude-code');
+  matches(t, selected(), /^claude-sonnet-[\d-]+$/);
+});
+
+t.test('status and halo limits give the same answer', async (t) => {
+  const status = await setup.run('halod', 'status');
+  t.equal(status.code, 0, status.out);
+  const lines = (await setup.must('halo', 'limits', 'ann')).trim().split('\n');
+  matches(
+    t,
+    lines.at(-1),
+    containing('claude-sonnet-*, claude-haiku-* (team engineering). Policy'),
+  );
+  for (const line of lines) matches(t, status.out, containing(line.replace(/^\w+ +/, '')));
+});
+
+t.test('a user’s own choice stays, and status says if it is denied', async (t) => {
+  select('opus');
+  await setup.must('halod', 'profile');
+  t.equal(selected(), 'opus');
+  const denied = /starts with opus, which the team engineering may not use.*\nfix .*\/model/;
+  matches(t, await setup.run('halod', 'status'), { code: 1, out: denied });
+  select('haiku');
+  matches(t, await setup.run('halod', 'status'), { code: 0 });
+});
+
+t.test('a new setup limits its first key, which changes without a new secret', async (t) => {
+  const words = ['key', 'create', 'ann', '--name', 'job', '--limit', '$5', '--json'];
+  const { id } = JSON.parse(await setup.must('halo', ...words));
+  const changed = await setup.run('halo', 'key', 'change', id, '--model', 'claude-sonet-*');
+  matches(t, changed, { code: 0, err: /warning: .*allows none of the models/ });
+  matches(t, await setup.must('halo', 'limits', id), /keys: \$5.00 per month, set individually/);
+  t.equal((await setup.run('halo', 'key', 'rotate', id)).err.includes('warning'), false);
+  matches(t, await setup.run('halo', 'key', 'rotate', id), {
+    code: 0,
+    err: /warning: .*ends the secret/,
+  });
+});
+
+t.test('the model leaves with the list', async (t) => {
+  select(undefined);
+  await setup.must('halod', 'profile');
+  matches(t, selected(), /^claude-sonnet/);
+  listModels('');
+  const isLoaded = async () =>
+    (await setup.admin('GET', '/limits?user=ann')).modelLists.length === 0;
+  await eventually(isLoaded, WITHIN_MS, 'the policy');
+  await setup.must('halod', 'profile');
+  t.equal(selected(), undefined);
+});
