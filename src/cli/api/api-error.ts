@@ -34,7 +34,8 @@ const CODES_IN_DOUBT = ['outcome_unknown', 'idempotency_in_progress', 'stale'];
 const UNSENT_REASONS =
   /\b(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)\b/;
 /** The connection broke or fell silent, possibly after the request was sent. */
-const BROKEN_REASONS = /\b(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_SOCKET)\b|^timed out/;
+const BROKEN_REASONS =
+  /\b(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_SOCKET|UND_ERR_RES_CONTENT_LENGTH_MISMATCH)\b|^timed out/;
 
 /** `problem` is the response's body. Only Halos' own has the field `retryable`. */
 export function outageOfResponse(

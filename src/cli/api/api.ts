@@ -210,8 +210,10 @@ export class Api {
 function parseResponse(response: Response, text: string, from: Api): unknown {
   const value = parseJson(text);
   if (response.ok) {
-    if (value === undefined) throw notHalos(from, 'a non-JSON response');
-    return value;
+    if (value !== undefined) return value;
+    // A proxy can end a response early without an error. A web page does not begin like JSON.
+    if (!text.startsWith('{')) throw notHalos(from, 'a non-JSON response');
+    throw new ApiError(`the response from ${from.url} was truncated`, { outage: 'in doubt' });
   }
   const problem = isRecord(value) ? value : {};
   const title = textOf(problem['title'] ?? problem['error_description']);

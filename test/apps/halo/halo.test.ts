@@ -304,6 +304,14 @@ t.test('an error response prints its code and request ID, and exits with code 1'
   matches(t, await halo('devices'), { exitCode: 1, err: /unexpected response format/ });
 });
 
+t.test('a truncated response is requested again', async (t) => {
+  const { halo } = await mockServer(t, [
+    [200, '{"items":[{"id":'],
+    [200, { items: [device(1)] }],
+  ]);
+  matches(t, await halo('devices'), { exitCode: 0, err: '' });
+});
+
 t.test('a server cannot send control characters to the terminal', async (t) => {
   const evil = '\u001b]0;owned\u0007\u202e';
   const { halo } = await mockServer(t, [
