@@ -7,6 +7,7 @@ import { containing, matches } from '#test/fixtures/match.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { NewSetup } from '#test/fixtures/programs/new-setup.js';
 
+const LIST = ', models: [claude-sonnet-*, claude-haiku-*]';
 const SETTINGS = '.claude/settings.json';
 const setup = await NewSetup.init(t, ['anthropic']);
 const listModels = (models: string) =>
@@ -14,16 +15,22 @@ const listModels = (models: string) =>
     'halos/policy/teams.yaml',
     () => `teams: [{name: engineering, users: [ann]${models}}]`,
   );
-listModels(', models: [claude-sonnet-*, claude-haiku-*]');
+listModels(LIST);
 await setup.up();
 
 const selected = () => JSON.parse(setup.read(SETTINGS)).model;
 const select = (model: string | undefined) =>
   setup.edit(SETTINGS, (text) => JSON.stringify({ ...JSON.parse(text), model }));
 
-t.test('only a client whose calls use the gateway gets another model', async (t) => {
-  await setup.must('halod', 'setup', 'claude-code', '--hooks-only');
-  t.equal(selected(), undefined);
+async function loadList(models: string): Promise<void> {
+  listModels(models);
+  const isLoaded = async () =>
+    (await setup.admin('GET', '/limits?user=ann')).modelLists.length === (models ? 1 : 0);
+  await eventually(isLoaded, WITHIN_MS, 'the policy');
+}
+
+// A device can fetch its profile only six times a minute, so these tests share their steps.
+t.test('setup selects a model of the first entry', async (t) => {
   await setup.must('halod', 'setup', 'claude-code');
   matches(t, selected(), /^claude-sonnet-[\d-]+$/);
 });
@@ -40,7 +47,14 @@ t.test('status and halo limits give the same answer', async (t) => {
   for (const line of lines) matches(t, status.out, containing(line.replace(/^\w+ +/, '')));
 });
 
+t.test('the model leaves with the list', async (t) => {
+  await loadList('');
+  await setup.must('halod', 'profile');
+  t.equal(selected(), undefined);
+});
+
 t.test('a user’s own choice stays, and status says if it is denied', async (t) => {
+  await loadList(LIST);
   select('opus');
   await setup.must('halod', 'profile');
   t.equal(selected(), 'opus');
@@ -48,6 +62,12 @@ t.test('a user’s own choice stays, and status says if it is denied', async (t)
   matches(t, await setup.run('halod', 'status'), { code: 1, out: denied });
   select('haiku');
   matches(t, await setup.run('halod', 'status'), { code: 0 });
+});
+
+t.test('a client whose calls do not use the gateway keeps its default', async (t) => {
+  select(undefined);
+  await setup.must('halod', 'setup', 'claude-code', '--hooks-only');
+  t.equal(selected(), undefined);
 });
 
 t.test('a new setup limits its first key, which changes without a new secret', async (t) => {
@@ -61,16 +81,4 @@ t.test('a new setup limits its first key, which changes without a new secret', a
     code: 0,
     err: /warning: .*ends the secret/,
   });
-});
-
-t.test('the model leaves with the list', async (t) => {
-  select(undefined);
-  await setup.must('halod', 'profile');
-  matches(t, selected(), /^claude-sonnet/);
-  listModels('');
-  const isLoaded = async () =>
-    (await setup.admin('GET', '/limits?user=ann')).modelLists.length === 0;
-  await eventually(isLoaded, WITHIN_MS, 'the policy');
-  await setup.must('halod', 'profile');
-  t.equal(selected(), undefined);
 });

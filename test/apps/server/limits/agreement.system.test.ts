@@ -148,7 +148,7 @@ t.test('limits agree with admissions, and change only as previewed', async (t) =
       const [limits, admission] = [await caller.limits(), await admitted(caller)];
       const rows = (all: any[]) =>
         all.map(({ budget, name = budget, subject, limit }) => [name, subject, limit]).sort();
-      const message = JSON.stringify({ limits, admission });
+      const message = JSON.stringify(admission);
       assert.deepEqual(rows(limits.budgets), rows(admission.refusedBy ?? []), message);
       assert.deepEqual(limits.teams, admission.caller.teams, message);
       assert.deepEqual(limits.modelLists, admission.modelLists ?? [], message);
