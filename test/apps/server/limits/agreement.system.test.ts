@@ -90,13 +90,12 @@ let calls = 0;
 async function admitted({ credential }: Caller) {
   calls += 1;
   const hold = {
-    id: `call-${calls}`,
     model: 'claude-x',
     ttlSeconds: 60,
     amounts: { microusd: 1e12 },
   };
   const one = {
-    id: 'a',
+    id: `call-${calls}`,
     credential,
     audience: 'halo:gateway',
     clientAddress: '::1',
