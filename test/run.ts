@@ -17,15 +17,18 @@ import { type Job, planJobs, processesOf } from './runner/jobs.js';
 import { type RunJob, readConditions, resuming } from './runner/passed-jobs.js';
 import { plainReport, tapReport } from './runner/report.js';
 import { countFinishedFiles, hasPassed, type JobResult, runJob } from './runner/run-job.js';
-import { isBasic, readSelection, suiteOf } from './runner/selection.js';
+import { isBasic, listTestFiles, readSelection, suiteOf } from './runner/selection.js';
 
 const folder = fileURLToPath(new URL('./', import.meta.url));
 const selection = readSelection(process.argv.slice(2));
 checkFront(process.env['EXPECTED_FRONT']);
 const jobs = planJobs(selection);
 const names = [...new Set(jobs.flatMap((job) => job.files))];
-if (names.length === 0) {
-  console.error(`No test file matches ${process.argv.slice(2).join(' ')}.`);
+// A mistyped word must not pass because another word has selected files.
+const everyFile = listTestFiles();
+const mistyped = selection.words.find((word) => !everyFile.some((name) => name.includes(word)));
+if (names.length === 0 || mistyped !== undefined) {
+  console.error(`No test file matches ${mistyped ?? process.argv.slice(2).join(' ')}.`);
   process.exit(1);
 }
 // `npm test` does not build the other suites' files unless it has linked their packages.
@@ -36,6 +39,7 @@ if (names.some((name) => !isBasic(name) && !isBuilt(name))) runScript('build:all
 else if (selection.resumeFolder !== undefined) runScript('build');
 
 function runScript(name: string): void {
+  console.error(`Running npm run ${name} first.`);
   execFileSync('npm', ['run', '--silent', name], { stdio: ['ignore', 2, 2] });
 }
 

@@ -14,14 +14,17 @@ const catalog = allProblems();
 const all = [...catalog.values()];
 const actorFiles = readdirSync('src/actors', { recursive: true, encoding: 'utf8' });
 
-t.test('docs/reference/errors.md has every problem; `npm run errors-page` writes it', async (t) => {
-  const { errorsPage } = await import(
-    new URL('../../../scripts/errors-page.mjs', import.meta.url).href
-  );
-  const page = readFileSync('docs/reference/errors.md', 'utf8');
-  t.equal(page, errorsPage(page));
-  for (const { code } of all) matches(t, page, containing(`\n### ${code}\n`));
-});
+t.test(
+  'docs/reference/errors.md has every problem; `npm run docs:generate` writes it',
+  async (t) => {
+    const { errorsPage } = await import(
+      new URL('../../../scripts/errors-page.mjs', import.meta.url).href
+    );
+    const page = readFileSync('docs/reference/errors.md', 'utf8');
+    t.equal(page, errorsPage(page));
+    for (const { code } of all) matches(t, page, containing(`\n### ${code}\n`));
+  },
+);
 
 t.test('every problem that a module declares is listed by a route', async (t) => {
   const files = actorFiles.filter((file) => file.endsWith('problems.ts'));

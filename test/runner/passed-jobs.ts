@@ -1,6 +1,6 @@
 /** The record with which `--resume` continues a run: one file for each job that has passed. */
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { TESTED_FRONT } from '../fixtures/http/tested-front.js';
 import { listFiles } from '../fixtures/project-files.js';
@@ -42,6 +42,16 @@ export function readConditions(root: string, environment = process.env): Conditi
   };
 }
 
+/** A missing or damaged record has the job run again. */
+function readRecord(path: string): JobResult | undefined {
+  try {
+    const result = JSON.parse(readFileSync(path, 'utf8'));
+    return result.job !== undefined && hasPassed(result) ? result : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 export type RunJob = (job: Job) => Promise<JobResult>;
 
 /**
@@ -55,7 +65,8 @@ export function resuming(folder: string, currentConditions: () => Conditions, ru
   return async (job) => {
     const key = createHash('sha256').update(conditions).update(JSON.stringify(job)).digest('hex');
     const path = join(folder, `${key}.json`);
-    if (existsSync(path)) return { ...JSON.parse(readFileSync(path, 'utf8')), isResumed: true };
+    const recorded = readRecord(path);
+    if (recorded !== undefined) return { ...recorded, isResumed: true };
     const result = await run(job);
     // After an edit during the run, it is unknown which tree the job has tested.
     if (hasPassed(result) && JSON.stringify(currentConditions()) === conditions) {

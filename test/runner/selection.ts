@@ -42,9 +42,9 @@ export interface Selection {
   readonly isTap: boolean;
 }
 
-export function readSelection(args: string[]): Selection {
+function parse(args: string[]) {
   const flag = { type: 'boolean' } as const;
-  const { values, positionals } = parseArgs({
+  return parseArgs({
     args,
     allowPositionals: true,
     options: {
@@ -63,6 +63,22 @@ export function readSelection(args: string[]): Selection {
       help: flag,
     },
   });
+}
+
+function exitWithUsage(message: string): never {
+  console.error(`${message}\n\n${USAGE}`);
+  process.exit(2);
+}
+
+export function readSelection(args: string[]): Selection {
+  let parsed: ReturnType<typeof parse>;
+  try {
+    parsed = parse(args);
+  } catch (error) {
+    exitWithUsage((error as Error).message);
+  }
+  const { values, positionals } = parsed;
+  if (values.resume === '') exitWithUsage('--resume needs a folder.');
   const [, part = 0, parts = 0] = (/^(\d+)\/(\d+)$/.exec(values.shard) ?? []).map(Number);
   const [tier, secondTier] = TIERS.filter((one) => values[one]);
   if (values.help || part < 1 || part > parts || secondTier !== undefined) {
