@@ -43,7 +43,7 @@ export interface Rotation {
   readonly isManaged: boolean;
   /** A restore has repeated this rotation, so no one has the key's current secret. */
   readonly isSecretLost?: true;
-  /** The last secrets that rotations have ended, kept to notice applications that still use them. */
+  /** The secrets that rotations last ended, kept to notice applications that still use them. */
   readonly endedDigests?: readonly string[];
 }
 

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
 import { parseModelName } from '#policy/names/aliases.js';
+import { ModelFamilies } from '#policy/names/model-family.js';
 import type { CatalogData } from './catalog-data.js';
-import { ModelFamilies } from './model-family.js';
 import { PriceCatalog } from './published-prices.js';
 
 /** A price that would change. */

@@ -4,12 +4,12 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
+import { ModelFamilies } from '#policy/names/model-family.js';
 import { lostSuccessors, undoneChange } from './catalog-age.js';
 import { broadRules } from './catalog-changes.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
 import type { CatalogFile } from './catalog-file.js';
 import { CATALOG_PROVIDERS, REQUIRED_PROVIDERS } from './catalog-providers.js';
-import { ModelFamilies } from './model-family.js';
 import { type PriceChange, priceDoubts } from './price-doubts.js';
 import { sampleTimes } from './price-periods.js';
 import { PriceCatalog } from './published-prices.js';

@@ -148,6 +148,9 @@ const importDirection: UnitRule = {
 /** The console runs in a browser, so it may import only response types and these modules. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
+    'src/actors/api-keys/warnings.ts',
+    'src/actors/budgets/limit-text.ts',
+    'src/actors/budgets/period-lengths.ts',
     'src/actors/decisions/approval-lines.ts',
     'src/actors/devices/windows-enrollment.ts',
     'src/actors/kill-list/ack-status.ts',

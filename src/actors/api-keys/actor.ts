@@ -13,6 +13,7 @@ import type { Random } from '#runtime/random.js';
 import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
 import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { FirstPeriods } from '../budgets/first-periods.js';
 import { budgetsFile } from '../budgets/settings.js';
 import { change } from './change.js';
 import { apiKeys } from './contract.js';
@@ -35,7 +36,8 @@ export function apiKeysActor(
   const { random, settings, store } = environment;
   const budgets = () => (settings.isAwaited ? undefined : settings.of(budgetsFile));
   return streamActor(apiKeys, environment, ({ clock }: ActorContext) => {
-    const scan = new LimitScan(store);
+    const firstPeriods = new FirstPeriods(store);
+    const scan = new LimitScan(store, firstPeriods);
     return {
       appendsTo: [API_KEYS_STREAM],
       shares: ApiKeysState.views,
@@ -46,7 +48,7 @@ export function apiKeysActor(
           keys.userIndex.find(page, clock, (user) => keys.countByUser.get(user) !== 0),
       },
       draft: (state: ApiKeysState, unit: OpenUnitOfWork) =>
-        new KeysDraft(state, unit, random, budgets()),
+        new KeysDraft(state, unit, random, budgets(), firstPeriods),
       writes: { create, change, rotate, repeatRotation, revoke, noteUse, ...LIMIT_WRITES },
       background: (state) => scan.advance(state, budgets()),
       due: ({ unsavedUses }, nowMs) => {

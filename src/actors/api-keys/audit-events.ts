@@ -33,7 +33,9 @@ const rotateAgain: RedoEvent = ({ text, data, nowMs, ageMs }) => {
   ];
 };
 
-/** A shorter life and fewer models must return after a restore. A new name or a grant is lost. */
+/**
+ * An earlier expiry and fewer models must return after a restore. A new name or a grant is lost.
+ */
 const restrictAgain: RedoEvent = ({ text, data }) =>
   (['models', 'expiresAt'] as const).flatMap((field) => {
     const value = data[field];

@@ -3,7 +3,7 @@
 import { httpProblems } from '#http/problems/problems.js';
 import type { StoredKey } from '#identity/api-keys.js';
 import { problemError } from '#runtime/problem.js';
-import { SECOND_MS } from '#runtime/time/units.js';
+import { HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { ApiKey, ChangeKey } from './contract.js';
 import { endingBy, isWithin, requireKey, requireNoWider, restrictionOf } from './decide.js';
@@ -30,11 +30,17 @@ export function change(draft: KeysDraft, input: ChangeKey): ApiKey {
   evidence.record({ kind: 'api-key.changed', by: input.by, data });
   const isByOwner = input.by.type === 'user' && input.by.id === key.user;
   const setsTerms = input.models !== undefined || input.expiresAtMs !== undefined;
+  const { rotation } = key;
   const changed: StoredKey = {
     ...key,
     ...terms,
     name,
     oldSecret: key.oldSecret && endingBy(key.oldSecret, terms.expiresAtMs),
+    // The next rotation and the warning of an expiry go by the new lifetime.
+    ...(rotation &&
+      terms.expiresAtMs > Math.max(key.expiresAtMs, rotation.atMs) && {
+        rotation: { ...rotation, ttlMs: terms.expiresAtMs - rotation.atMs },
+      }),
     ...(setsTerms && !isByOwner && { isManaged: true }),
   };
   draft.put(changed);
@@ -51,7 +57,8 @@ function checkedTerms(key: StoredKey, input: ChangeKey, nowMs: number): Terms {
   if (input.expiresAtMs !== undefined && expiresAtMs <= nowMs) {
     throw invalid('The expiry must be in the future. To end the key now, revoke it.');
   }
-  if (expiresAtMs > nowMs + TTL_SECONDS_MAX * SECOND_MS) {
+  // The hour allows for a client whose clock is ahead.
+  if (expiresAtMs > nowMs + TTL_SECONDS_MAX * SECOND_MS + HOUR_MS) {
     throw invalid('The expiry must be within 366 days.');
   }
   if (ofUser !== undefined) {
@@ -66,7 +73,8 @@ function checkedTerms(key: StoredKey, input: ChangeKey, nowMs: number): Terms {
 /** Takes from a change that a restore has lost only what restricts the key. */
 function stricterTerms(key: StoredKey, lost: ChangeKey): Terms {
   const expiresAtMs = Math.min(key.expiresAtMs, lost.expiresAtMs ?? Infinity);
-  const [current, wanted] = [key.models, restrictionOf(lost.models)];
+  const current = key.models;
+  const wanted = restrictionOf(lost.models);
   if (current === undefined || wanted === undefined)
     return { expiresAtMs, models: current ?? wanted };
   const within = (list: readonly string[], other: readonly string[]): string[] =>

@@ -2,9 +2,11 @@
  * Several writes to API keys share one commit, and each must see the ones before it. This draft
  * gives them the stored keys together with the batch's uncommitted changes.
  */
+
 import { keyRecord, type StoredKey } from '#identity/api-keys.js';
 import type { Random } from '#runtime/random.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { FirstPeriods } from '../budgets/first-periods.js';
 import type { KnownBudgets } from '../budgets/subjects.js';
 import type { ApiKeysState } from './state.js';
 
@@ -17,6 +19,7 @@ export class KeysDraft {
     readonly unit: OpenUnitOfWork,
     readonly random: Random,
     readonly budgets: KnownBudgets | undefined,
+    readonly firstPeriods: FirstPeriods,
   ) {}
 
   /** Returns the key in a slot, which is a reusable record key of the stream. */

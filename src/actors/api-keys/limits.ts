@@ -3,6 +3,7 @@
  * enforce it. The key’s record has a copy, so that the limit survives a renamed budget, and one
  * commit changes both.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { KeyLimits, StoredKey } from '#identity/api-keys.js';
 import { problemError } from '#runtime/problem.js';
@@ -10,6 +11,7 @@ import { MINUTE_MS } from '#runtime/time/units.js';
 import type { Store } from '#storage/store.js';
 import { removeLimit, setLimit } from '../budgets/admin/limits.js';
 import type { AdminBudgetChange, BudgetSubject, SetLimit } from '../budgets/contract.js';
+import type { FirstPeriods } from '../budgets/first-periods.js';
 import { budgetOfKey, unexpired, withKeys } from '../budgets/key-subjects.js';
 import { budgetProblems } from '../budgets/problems.js';
 import type { Budget } from '../budgets/settings.js';
@@ -54,10 +56,14 @@ function changeLimit<Result>(
   if (defined === undefined) throw problemError(budgetProblems.budgets_awaited);
   const stored = draft.findListed(request.subject.trim());
   let key = stored;
-  const known = withKeys(defined, {
-    find: (id) => key ?? draft.find(id),
-    isWorking: (one, nowMs) => draft.state.isWorking(one, nowMs),
-  });
+  const known = withKeys(
+    defined,
+    {
+      find: (id) => key ?? draft.find(id),
+      isWorking: (one, nowMs) => draft.state.isWorking(one, nowMs),
+    },
+    draft.firstPeriods,
+  );
   const budgets = new BudgetWriter(unit, known);
   const budget = budgetOfKey(known.values(), key?.limits);
   const copyRowToKey = ({ adoptsOwn }: { readonly adoptsOwn: boolean }): void => {
@@ -108,18 +114,22 @@ export class LimitScan {
   private nextAtMs = 0;
   private scanned: KnownBudgets | undefined;
 
-  constructor(private readonly store: Pick<Store, 'documents'>) {}
+  constructor(
+    private readonly store: Pick<Store, 'documents'>,
+    private readonly firstPeriods: FirstPeriods,
+  ) {}
 
   async advance(state: ApiKeysState, defined: KnownBudgets | undefined): Promise<void> {
     const { nowMs } = this;
     if (defined === undefined || budgetOfKey(defined.values()) === undefined) return;
+    await this.firstPeriods.load();
     if (this.waiting.length === 0) {
       if (nowMs === 0 || (nowMs < this.nextAtMs && defined === this.scanned)) return;
       this.scanned = defined;
       this.waiting = state.listed(nowMs).map(({ id }) => id);
     }
     this.nextAtMs = nowMs + SCAN_PAUSE_MS;
-    const known = withKeys(defined, state);
+    const known = withKeys(defined, state, this.firstPeriods);
     const page = this.waiting.splice(0, SCANNED_MAX).flatMap((id) => {
       const key = state.find(id);
       const budget = budgetOfKey(known.values(), key?.limits);

@@ -5,8 +5,8 @@
 import { allowsNoServedModel, type ServedModels } from '#client/admissions/model-lists.js';
 
 export const ENDS_OLD_SECRET =
-  'This rotation ends the secret from before the last rotation at once. An application that ' +
-  'still uses it will fail.';
+  'This rotation ends the secret from before the last rotation immediately. An application ' +
+  'that still uses it will fail.';
 
 export function modelWarnings(
   models: readonly string[] | undefined,

@@ -42,6 +42,7 @@ import {
 } from './contract.js';
 import { effectiveLimitsOf } from './effective-limits.js';
 import { bitmapRows } from './finished-ids.js';
+import { FIRST_PERIODS, FirstPeriods, noteFirstPeriods } from './first-periods.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
 import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
 import { KeyStanding } from './key-standing.js';
@@ -56,6 +57,8 @@ import { BudgetWriter } from './writer.js';
 
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;
+
+const NOTE_FIRST_PERIODS = { kind: 'noteFirstPeriods', payload: undefined } as const;
 
 interface Draft {
   readonly gateways: Followed<GatewaysState>;
@@ -74,6 +77,10 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
   addUsage: { rows: usageRows, decide: forGateway(addUsage) },
   releaseAsAdmin: { rows: releaseRows, decide: withWriter(releaseAsAdmin) },
   purge: { rows: purgedRows, decide: withWriter(purgeCounters) },
+  noteFirstPeriods: {
+    rows: () => [FIRST_PERIODS],
+    decide: ({ writer }) => noteFirstPeriods(writer.unit, writer.known),
+  },
   setLimit: { rows: subjectRow, decide: withWriter(setLimit) },
   removeLimit: { rows: subjectRow, decide: withWriter(removeLimit) },
   adjust: { rows: subjectRow, decide: withWriter(adjustUse) },
@@ -82,14 +89,20 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
 export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
   const { store, settings } = environment;
   let standing = new KeyStanding();
-  const teamBudgets = new TeamBudgets(settings, {
-    find: (id) => standing.find(id),
-    isWorking: (key, nowMs) => standing.isWorking(key, nowMs),
-  });
+  const firstPeriods = new FirstPeriods(store);
+  const teamBudgets = new TeamBudgets(
+    settings,
+    {
+      find: (id) => standing.find(id),
+      isWorking: (key, nowMs) => standing.isWorking(key, nowMs),
+    },
+    firstPeriods,
+  );
   const known = (): KnownBudgets => {
     if (settings.isAwaited) throw problemError(budgetProblems.budgets_awaited);
     return teamBudgets.known;
   };
+  const hasBudgets = (): boolean => !settings.isAwaited && settings.of(budgetsFile).size > 0;
   return streamActor(
     budgets,
     environment,
@@ -149,6 +162,10 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
         }),
         writes: WRITES,
         decided: ({ writer }) => writer.finish(),
+        background: async () => {
+          if (hasBudgets()) await firstPeriods.load();
+        },
+        due: () => (firstPeriods.isMissing && hasBudgets() ? [NOTE_FIRST_PERIODS] : []),
         problem: () => (settings.isAwaited ? 'is waiting for the policy' : undefined),
         inspect: () => ({ budgets: settings.of(budgetsFile).size }),
       };

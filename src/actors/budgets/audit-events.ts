@@ -44,7 +44,7 @@ const setAgain: RedoEvent = (event) => {
   // Without an earlier override, the event does not show whether it raised the limit.
   const grants = limit > (limitIn(data['replaced']) ?? 0);
   if (until === undefined || Date.parse(until) > nowMs) {
-    const calls = [apiCall('put', path, { limit, until, reason })];
+    const calls = [apiCall('put', path, { limit, until, reason, period: text('period') || null })];
     return [{ target, what: `set ${target} to ${limit}`, calls, grants }];
   }
   // It has expired, but the longer raise that it replaced has not.
@@ -97,6 +97,7 @@ export const budgetAuditEvents = {
       subject: SUBJECT,
       label: LABEL,
       limit: 'in the budget’s unit',
+      period: 'the period that the limit is for; null if a restore repeated an event without one',
       until: 'expiration time, or null',
       reason: 'stated reason',
       replaced: 'the previous override (`limit`, `until`), or null',

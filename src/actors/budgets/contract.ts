@@ -12,6 +12,7 @@ import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { effectiveLimits } from './limit-schemas.js';
+import type { LimitOverride, OutdatedLimit } from './overrides.js';
 import type {
   budget,
   budgetAmount,
@@ -19,7 +20,6 @@ import type {
   budgetHistory,
   budgetSpend,
   openHold,
-  outdatedLimit,
   usageRecord,
 } from './schemas.js';
 import type { Budget } from './settings.js';
@@ -213,6 +213,8 @@ export interface SetLimit extends AdminBudgetChange {
    * whenever it is lower.
    */
   readonly onlyLowers?: boolean;
+  /** The period that the amount is for, if not the budget’s. Null: an audit event has none. */
+  readonly period?: string | null | undefined;
 }
 
 /**
@@ -222,9 +224,6 @@ export interface LimitWriter {
   setLimit(request: SetLimit): Promise<SubjectInfo>;
   removeLimit(request: AdminBudgetChange): Promise<SubjectInfo>;
 }
-
-/** An override as it was set, before the budget’s unit or period changed. */
-export type OutdatedLimit = Info<typeof outdatedLimit>;
 
 export type EffectiveLimits = Info<typeof effectiveLimits>;
 
@@ -240,18 +239,6 @@ export interface ReadLimits {
   readonly callers: readonly LimitedCaller[];
   /** The settings to evaluate, as for a preview. Default: the active ones. */
   readonly under?: { readonly teams: Teams; readonly budgets: ReadonlyMap<string, Budget> };
-}
-
-export interface LimitOverride {
-  /** See `SetLimit`. */
-  readonly onlyLowers?: true;
-  readonly limit: number;
-  readonly untilMs: number | null;
-  readonly reason: string;
-  readonly by: string;
-  readonly atMs: number;
-  /** The override that applies when this one expires. */
-  readonly revertsTo?: Pick<LimitOverride, 'limit' | 'untilMs'>;
 }
 
 /**
@@ -366,6 +353,8 @@ export const budgets = actor(
     releaseAsAdmin: write<ReleaseAsAdmin, OpenHold['items']>(),
     /** Lists the subjects that have a row, also in a budget that the policy no longer has. */
     subjectNames: read<ListSubjects, readonly string[]>(),
+    /** Stores the budgets’ periods, unless that has been done: see `first-periods.ts`. */
+    noteFirstPeriods: write<void, void>(),
     purge: write<PurgeCounters, PurgedCounters>(),
     setLimit: write<SetLimit, SubjectInfo>({ operator: true }),
     removeLimit: write<AdminBudgetChange, SubjectInfo>({ operator: true }),

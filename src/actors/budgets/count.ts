@@ -3,7 +3,7 @@
  * split into slots, which are spans of time that expire as a whole. `Count` is all of it, under one
  * unit and period.
  */
-import type { LimitOverride, OutdatedLimit } from './contract.js';
+import type { LimitOverride, OutdatedLimit } from './overrides.js';
 import type { Budget } from './settings.js';
 
 /**

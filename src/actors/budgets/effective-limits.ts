@@ -1,7 +1,8 @@
 /**
- * Answers what a caller may use: its teams, the limit in each budget that charges it, and its lists
- * of models. Every screen, command and preview shows this answer. It is built from the functions
- * that admissions use, so that the two agree. Rules and gateways can restrict a caller further.
+ * Computes what a caller may use: its teams, the limit in each budget that charges it, and its
+ * lists of models. Every screen, command and preview shows this result. It is built from the
+ * functions that admissions use, so that the two agree. Rules and gateways can restrict a caller
+ * further.
  */
 import type { Caller, CallerBudget } from '#client/admissions/admission-types.js';
 import { planHold } from '#client/admissions/hold-plan.js';

@@ -3,7 +3,9 @@
  * usage row, where release 1.4 enforces it, and in the key's own record, so that it still applies
  * after the budget is renamed. This file decides which copy is current.
  */
+
 import { type KeyLimit, type KeyLimits, keyLabel, type StoredKey } from '#identity/api-keys.js';
+import type { FirstPeriods } from './first-periods.js';
 import type { StoredLimit } from './overrides.js';
 
 /** The fields of a budget that decide whether it can limit API keys. */
@@ -45,6 +47,7 @@ export class KeySubjects {
     private readonly budget: string,
     private readonly budgets: ReadonlyMap<string, Definition>,
     private readonly keys: KeySource,
+    private readonly firstPeriods: FirstPeriods | undefined,
   ) {}
 
   labelOf(id: string): string | undefined {
@@ -59,6 +62,11 @@ export class KeySubjects {
   hasEnded(id: string, nowMs: number): boolean {
     const key = this.keys.find(id);
     return key === undefined ? id.startsWith('key_') : !this.keys.isWorking(key, nowMs);
+  }
+
+  /** The period under which the key's limits were last copied to its record. */
+  periodOf(id: string): string | undefined {
+    return this.keys.find(id)?.limits?.period;
   }
 
   /** Returns the limit with which the key was created, if it has one. */
@@ -84,12 +92,11 @@ export class KeySubjects {
     const budget = limits && budgetOfKey(this.budgets.values(), limits);
     if (limits === undefined || budget?.name !== this.budget) return undefined;
     const isMoved = budget.name !== limits.budget && budget.period !== limits.period;
-    // Release 1.5 knows no `period`. It relies on `onlyLowers` for limits from another budget.
-    const completed = (one: KeyLimit): KeyLimit => ({
-      period: limits.period,
-      ...one,
-      ...(isMoved && { onlyLowers: true }),
-    });
+    const completed = (one: KeyLimit): KeyLimit => {
+      const dated = this.firstPeriods?.completed(one, limits.budget, limits.period) ?? one;
+      // Release 1.5 ignores `period`, and relies on `onlyLowers` for limits from another budget.
+      return isMoved ? { period: limits.period, ...dated, onlyLowers: true } : dated;
+    };
     const { overrides, own, atMs } = limits;
     return {
       ...limits,
@@ -104,14 +111,18 @@ export function unexpired(all: readonly StoredLimit[], nowMs: number): StoredLim
   return all.filter(({ untilMs }) => untilMs === null || untilMs > nowMs);
 }
 
-/** Gives each budget with `per: key` its `keys`. */
+/** Gives each budget its `firstPeriods`, and each with `per: key` its `keys`. */
 export function withKeys<One extends Definition>(
   budgets: ReadonlyMap<string, One>,
   source: KeySource,
+  firstPeriods?: FirstPeriods,
 ): ReadonlyMap<string, One> {
-  const connected = (budget: One): One =>
-    budget.per === 'key'
-      ? { ...budget, keys: new KeySubjects(budget.name, budgets, source) }
-      : budget;
+  const connected = (budget: One): One => ({
+    ...budget,
+    ...(firstPeriods && { firstPeriods }),
+    ...(budget.per === 'key' && {
+      keys: new KeySubjects(budget.name, budgets, source, firstPeriods),
+    }),
+  });
   return new Map([...budgets].map(([name, budget]) => [name, connected(budget)]));
 }

@@ -38,13 +38,14 @@ export function modelsText(
 /** A budget's limit with its origin, such as `$50.00 per day, set for the team payments`. */
 export function limitText(budget: Limits['budgets'][number], { payingTeam }: Limits): string {
   const { per, models, origin, until, setFor } = budget;
+  const end = until ? ` until ${until.slice(0, 16).replace('T', ' ')} UTC` : '';
   const origins: Readonly<Record<string, string>> = {
     team: `set for the team ${payingTeam}`,
     own: 'set individually',
   };
   return [
     `${amountText(budget)}${SCOPES[per ?? ''] ?? ''}${models ? ` on ${models.join(', ')}` : ''}`,
-    `${origins[origin] ?? 'the default'}${until ? ` until ${until.slice(0, 16).replace('T', ' ')} UTC` : ''}`,
+    `${origins[origin] ?? 'the default'}${end}`,
     ...(setFor ? [`replacing ${amountText(setFor)}, which needs a new amount`] : []),
   ].join(', ');
 }

@@ -11,7 +11,14 @@ export const budgetsModule = defineModule({
   contract: budgets,
   settings: [budgetsFile],
   stored: {
-    documents: ['budget-batch', 'budget-finished', 'budget-hold', 'budget-holder', 'budget-use'],
+    documents: [
+      'budget-batch',
+      'budget-finished',
+      'budget-first-periods',
+      'budget-hold',
+      'budget-holder',
+      'budget-use',
+    ],
     counters: ['budget-day'],
   },
   auditEvents: budgetAuditEvents,
@@ -22,6 +29,7 @@ export const budgetsModule = defineModule({
     addUsage: ['budget.nearly-used'],
     acknowledgeUsage: 'It changes only how a counted batch is stored.',
     releaseAsAdmin: ['budget.hold-released'],
+    noteFirstPeriods: 'It changes no limit.',
     purge: ['budget.purged'],
     setLimit: ['budget.limit-set'],
     removeLimit: ['budget.limit-removed'],

@@ -2,10 +2,26 @@
  * An override gives one subject, such as a user, a limit other than the budget's default. Overrides
  * form a stack: a temporary one covers (hides) others, which apply again when it expires.
  */
-import type { LimitOverride, OutdatedLimit } from './contract.js';
+import type { Info } from '#http/schema/info.js';
 import { usualLengthMs } from './period-lengths.js';
+import type { outdatedLimit } from './schemas.js';
 
 const COVERED_MAX = 8;
+
+export interface LimitOverride {
+  /** The budget’s own limit applies whenever it is lower. */
+  readonly onlyLowers?: true;
+  readonly limit: number;
+  readonly untilMs: number | null;
+  readonly reason: string;
+  readonly by: string;
+  readonly atMs: number;
+  /** The override that applies when this one expires. */
+  readonly revertsTo?: Pick<LimitOverride, 'limit' | 'untilMs'>;
+}
+
+/** An override as it was set, before the budget’s unit or period changed. */
+export type OutdatedLimit = Info<typeof outdatedLimit>;
 
 /**
  * An override as it is stored. If its `unit` differs from the budget’s, the override applies only

@@ -187,6 +187,7 @@ function budgetInfo(whole: Budget): BudgetInfo {
     teamLimits,
     payingTeamOf: _,
     keys: __,
+    firstPeriods: ___,
     ...budget
   } = whole;
   const isWeek = budget.period === 'week';

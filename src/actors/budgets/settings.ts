@@ -2,6 +2,7 @@
  * Reads and validates `budgets.yaml`, which defines each budget's unit, limit and period, and whose
  * calls it counts.
  */
+
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import { BUDGET_SCOPES } from '#client/admissions/admission-types.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
@@ -11,6 +12,7 @@ import { parseDollars } from '#runtime/text/amount.js';
 import { unitWarning } from '#runtime/text/dollars.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { budgetUnit, fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
+import type { FirstPeriods } from './first-periods.js';
 import type { KeySubjects } from './key-subjects.js';
 import { ROLLING_PERIODS } from './period-lengths.js';
 import { CALENDAR_PERIODS, isCalendarZone, WEEKDAYS } from './periods.js';
@@ -75,6 +77,8 @@ export interface Budget
   readonly payingTeamOf?: (user: string, nowMs: number) => PayingTeam | undefined;
   /** Finds the limits of API keys. `withKeys` sets it on each budget with `per: key`. */
   readonly keys?: KeySubjects;
+  /** Completes the overrides that release 1.5 stored. `withKeys` sets it. */
+  readonly firstPeriods?: FirstPeriods;
 }
 
 export interface PayingTeam {

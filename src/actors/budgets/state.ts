@@ -10,11 +10,12 @@ import { fromJson } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 import { BudgetUsage } from './budget-usage.js';
-import type { LimitOverride, OutdatedLimit } from './contract.js';
 import type { Charged, Count, CountedRow, SlotUse } from './count.js';
 import {
   activeOverride,
+  type LimitOverride,
   liveOverrides,
+  type OutdatedLimit,
   outdatedOverride,
   type StoredLimit,
   storedOverrides,
@@ -70,7 +71,8 @@ export class UsageRow implements CountedRow {
   private retainDays: number | undefined;
   private changed = false;
   private isMerged = false;
-  private readonly lacksPeriods: boolean;
+  /** The period under which the stored row was last written. */
+  private readonly lastPeriod: string | undefined;
   /**
    * Whether the stored row differs from the overrides in its API key’s record. `overridesIn` sets
    * it.
@@ -84,11 +86,8 @@ export class UsageRow implements CountedRow {
   ) {
     const known = stored === undefined ? undefined : (fromJson(stored) as StoredUse);
     this.counts = [...(known?.counts ?? [])];
-    const live = liveOverrides(known?.own, nowMs);
-    // Release 1.5 stored no period with an override, but its last write counted under that period.
-    const period = this.counts[0]?.of.split(' ')[1];
-    this.lacksPeriods = period !== undefined && live.some((one) => one.period === undefined);
-    this.overrides = period && this.lacksPeriods ? live.map((one) => ({ period, ...one })) : live;
+    this.overrides = liveOverrides(known?.own, nowMs);
+    this.lastPeriod = this.counts[0]?.of.split(' ')[1];
     this.usedOn = known?.usedOn;
     this.retainDays = known?.retainDays;
   }
@@ -115,12 +114,17 @@ export class UsageRow implements CountedRow {
    * Returns the overrides in the order in which they apply. For an API key, they include those in
    * the key’s record, which the row’s next write stores.
    */
-  overridesIn({ keys }: Budget): StoredLimit[] {
-    if (keys !== undefined && !this.isMerged) {
-      const inRow = this.overrides;
-      this.overrides = keys.overridesOf(this.subject, inRow, this.nowMs);
-      this.lacksKeyLimits = this.lacksPeriods || !isDeepStrictEqual(this.overrides, inRow);
-      this.isMerged = true;
+  overridesIn({ name, keys, firstPeriods }: Budget): StoredLimit[] {
+    if (this.isMerged) return this.overrides;
+    this.isMerged = true;
+    const stored = this.overrides;
+    const lastPeriod = this.lastPeriod ?? keys?.periodOf(this.subject);
+    if (firstPeriods !== undefined && stored.length > 0) {
+      this.overrides = stored.map((one) => firstPeriods.completed(one, name, lastPeriod));
+    }
+    if (keys !== undefined) {
+      this.overrides = keys.overridesOf(this.subject, this.overrides, this.nowMs);
+      this.lacksKeyLimits = !isDeepStrictEqual(this.overrides, stored);
     }
     return this.overrides;
   }
@@ -138,6 +142,8 @@ export class UsageRow implements CountedRow {
 
   /** Selects or creates the count for the budget's definition, and moves it to the front. */
   of(budget: Budget): BudgetUsage {
+    // An override without a period gets one now, because the counts may change.
+    if (this.overrides.length > 0) this.overridesIn(budget);
     let at = this.counts.findIndex((count) => isSameCount(count.of, budget, this.nowMs));
     if (at < 0) at = this.counts.push({ of: definitionOf(budget), slots: {}, told: {} }) - 1;
     const count = this.counts[at] as Count;

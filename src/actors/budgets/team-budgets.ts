@@ -3,6 +3,7 @@
  * `teamLimits`, and the API keys. The actor finds the team itself, so that reports, and gateways
  * that know no teams, use the same limit as admissions.
  */
+
 import type { StoredKey } from '#identity/api-keys.js';
 import { type Teams, teamsFile } from '#policy/files/teams-file.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
@@ -13,6 +14,7 @@ import {
   teamsOf,
   unconfirmedTeamsOf,
 } from '../directory/teams.js';
+import type { FirstPeriods } from './first-periods.js';
 import { type KeySource, withKeys } from './key-subjects.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
 import type { KnownBudgets } from './subjects.js';
@@ -32,6 +34,7 @@ export class TeamBudgets {
   constructor(
     private readonly settings: AcceptedSettings,
     private readonly keys?: KeySource,
+    private readonly firstPeriods?: FirstPeriods,
   ) {}
 
   use(views: TeamViews): void {
@@ -69,7 +72,7 @@ export class TeamBudgets {
     );
     return {
       teams,
-      budgets: this.keys === undefined ? known : withKeys(known, this.keys),
+      budgets: this.keys === undefined ? known : withKeys(known, this.keys, this.firstPeriods),
       teamsOf: (user, agents) => (this.views ? teamsOf(teams, this.views, user, agents) : []),
       findKey: (id) => this.keys?.find(id),
     };

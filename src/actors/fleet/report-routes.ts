@@ -61,9 +61,11 @@ async function profileFields(receipt: ReportReceipt, context: StagingContext): P
   }
   const staging = await stagingOf(context);
   const offer = await ask(fleet).profileOffer({ device, staging });
-  const lists = offer && hasLists ? await ask(fleet).deviceModelLists(device) : [];
-  if (lists.length === 0) return { profile: offer ?? undefined };
-  const served = (await ask(catalogs).list()).flatMap(({ models }) => models);
+  if (offer === null) return {};
+  const lists = hasLists ? await ask(fleet).deviceModelLists(device) : [];
+  const served = (lists.length === 0 ? [] : await ask(catalogs).list()).flatMap(
+    ({ models }) => models,
+  );
   return { profile: { ...offer, models: { lists, defaults: defaultModelsOf(lists, served) } } };
 }
 

@@ -60,7 +60,12 @@ export function applyRaise(
   // The new limit includes the current override, so it must not outlast that.
   const overriddenUntilMs = budgets.row(budget.name, subject).ownLimit(budget)?.untilMs ?? Infinity;
   const endsAtMs = Math.min(raiseEndsAtMs(budget, draft.nowMs), overriddenUntilMs);
-  changeLimit(budgets, request, Math.min(limit + amount, AMOUNT_MAX), endsAtMs, input.by);
+  changeLimit(
+    budgets,
+    request,
+    { limit: Math.min(limit + amount, AMOUNT_MAX), untilMs: endsAtMs },
+    input.by,
+  );
   return { raise: { ...request.raise, ...(isByLead && { isByLead }) }, endsAtMs };
 }
 
@@ -74,13 +79,14 @@ export function revertRaise(
   const budget = draft.teamBudgets.known.get(request.item);
   if (budget?.unit !== unit) return;
   const budgets = lockedBudgets(draft, request, input);
-  const own = budgets.row(budget.name, subject).ownLimit(budget);
+  // The stored amount is in the period of the raise, which the budget may no longer have.
+  const [own, hidden] = budgets.row(budget.name, subject).overridesIn(budget);
   if (own === undefined || own.untilMs !== request.endsAtMs || own.limit < amount) return;
-  // After a change of period, the raise already allows no more than the default.
-  if (own.onlyLowers) return;
+  const { untilMs, period = budget.period } = own;
   const limit = own.limit - amount;
-  if (own.revertsTo !== undefined || limit !== defaultLimit(budget, subject, draft.nowMs)) {
-    changeLimit(budgets, request, limit, own.untilMs, input.by);
+  const isOther = limit !== defaultLimit(budget, subject, draft.nowMs) && period === budget.period;
+  if (hidden !== undefined || isOther) {
+    changeLimit(budgets, request, { limit, untilMs, period }, input.by);
     return;
   }
   // An override that repeats the default would hide later changes of the file or the user's team.
@@ -143,10 +149,9 @@ function lockedBudgets(
 function changeLimit(
   budgets: BudgetWriter,
   { id, item: budget, raise: { subject } }: RaiseRequest,
-  limit: number,
-  untilMs: number,
+  terms: { readonly limit: number; readonly untilMs: number; readonly period?: string },
   by: Party,
 ): void {
-  setLimit(budgets, { budget, subject, limit, untilMs, reason: `Access request ${id}`, by });
+  setLimit(budgets, { budget, subject, reason: `Access request ${id}`, by, ...terms });
   budgets.putChanged();
 }

@@ -37,7 +37,7 @@ export const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
     'withdraw',
     'mandate',
   ],
-  'Cost and model commands:': ['spend', 'budget', 'prices', 'exp'],
+  'Cost and model commands:': ['spend', 'budget', 'limits', 'prices', 'exp'],
 };
 const OTHERS = 'Other commands:';
 

@@ -1,5 +1,6 @@
 /** `halod budget`: shows the user's budgets, asks for more, and changes the cap per prompt. */
 
+import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import type { ownBudget } from '#apps/server/self-service/schemas.js';
 import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
@@ -13,9 +14,13 @@ import type { Host } from './host.js';
 
 export type OwnBudget = typeof ownBudget.TYPE;
 
+export type OwnLimits = typeof effectiveLimits.TYPE;
+
 interface OwnBudgets {
   readonly items: readonly OwnBudget[];
   readonly needsTeam: boolean;
+  /** Absent from a server of release 1.5 or older. */
+  readonly limits: OwnLimits;
 }
 
 const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * DAY_MS };

@@ -37,5 +37,6 @@ export function modelDenial(
   const list = lists?.find(({ models }) => !models.some((one) => coversModel(one, model)));
   if (list === undefined) return undefined;
   const holder = `${list.of === 'key' ? 'API key' : 'team'} ${list.name}`;
-  return `The ${holder} may not use ${model}. Its models are ${list.models.join(', ')}. ${HOW_TO_SWITCH}`;
+  const allowed = list.models.join(', ');
+  return `The ${holder} may not use ${model}. Its models are ${allowed}. ${HOW_TO_SWITCH}`;
 }

@@ -32,6 +32,7 @@ const OFF_SWITCHES: readonly OffSwitch[] = [
 export const diagnosis: DiagnosisPart = {
   offSwitches: OFF_SWITCHES,
   overridingVariables: OVERRIDING_VARIABLES,
+  modelVariable: 'ANTHROPIC_MODEL',
   proxyVariables: /^(https?|all)_proxy$/i,
   caVariables: ['NODE_EXTRA_CA_CERTS'],
   optionalKeys: [HINT_HEADERS, FILES.mcpKey, ...USAGE_KEYS],

@@ -44,6 +44,8 @@ export interface DiagnosisPart {
   readonly offSwitches: readonly OffSwitch[];
   /** Environment variables that take precedence over the settings. */
   readonly overridingVariables: readonly string[];
+  /** The variable that selects its model in place of the settings. */
+  readonly modelVariable?: string;
   /** Matches the variables whose proxy it uses for an `http://` URL, even on loopback. */
   readonly proxyVariables: RegExp;
   /** The variables that give it a CA file, the recommended one first. */

@@ -27,7 +27,6 @@ export interface OfferedProfile {
   readonly problems: readonly string[];
 }
 
-/** Empty if there is no `profiles.yaml`. A device that rejects `candidate` uses `stable`. */
 /** What a device needs to start its agents on a model that its user's teams allow. */
 export interface ModelOffer {
   readonly lists: readonly { readonly models: readonly string[] }[];
@@ -35,8 +34,9 @@ export interface ModelOffer {
   readonly defaults: { readonly [Client in ProfileAgent]?: string };
 }
 
+/** Empty if there is no `profiles.yaml`. A device that rejects `candidate` uses `stable`. */
 export interface ProfileOffer {
-  /** Present if one of the user's teams has a list of models. */
+  /** Absent from a server of release 1.5 or older. */
   readonly models?: ModelOffer;
   readonly stable?: OfferedProfile;
   readonly candidate?: OfferedProfile;

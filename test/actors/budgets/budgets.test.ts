@@ -227,7 +227,7 @@ onEachBackend('a limit override applies only in its own unit', WANTED, async (on
   const newer = await one.another(requests);
   matches(t, await newer.ask(budgets).explain(ann), { limit: 100, own: null });
   const week = await one.another({ 'budgets.yaml': BUDGETS.replace('1d', '7d') });
-  matches(t, await week.ask(budgets).explain(ann), { limit: 5_000_000 }, 'in any period');
+  matches(t, await week.ask(budgets).explain(ann), { limit: 100 }, 'a raise for a day');
   matches(t, await newer.ask(budgets).setLimit({ ...ann, limit: 7 }), {
     limit: 7,
     own: { limit: 7 },

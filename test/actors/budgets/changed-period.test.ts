@@ -1,11 +1,7 @@
 /** An own limit keeps its meaning when the budget's period or unit changes. */
-import t from 'tap';
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { applyLimit } from '#actors/api-keys/key-limit.js';
 import { budgets } from '#actors/budgets/contract.js';
-import { budgetsFile } from '#actors/budgets/settings.js';
-import { UsageRow } from '#actors/budgets/state.js';
-import { readSettings } from '#policy/files/settings-file.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { matches } from '#test/fixtures/match.js';
 import { onEachBackend } from '#test/fixtures/replicas/each-backend.js';
@@ -56,19 +52,15 @@ onEachBackend(
   },
 );
 
-t.test('a limit that release 1.5 stored belongs to the period of its last use', async (t) => {
-  const budgetWith = (period: string) => {
-    const files = [{ name: 'budgets.yaml', text: policyWith(period, 600)['budgets.yaml'] }];
-    const all = readSettings(files, [budgetsFile], [])['budgets.yaml'] as Map<string, any>;
-    return all.get('user');
-  };
-  const stored = JSON.stringify({
-    counts: [{ of: 'microusd month UTC', slots: {}, told: {} }],
-    own: { limit: 60, untilMs: null, reason, by: 'root', atMs: 1, unit: 'microusd' },
-  });
-  const rowOf = (body: string) => new UsageRow('bob', body, Date.now());
-  t.equal(rowOf(stored).of(budgetWith('month')).limit, 60);
-  const used = rowOf(stored);
-  used.of(budgetWith('day')).add(1, Date.now());
-  t.equal(rowOf(used.stored().body).of(budgetWith('day')).limit, 2, 'also after further use');
-});
+onEachBackend(
+  'a repeated limit keeps its period, and one in another unit can be removed',
+  { actors: ['budgets'], policy: policyWith('day', 100) },
+  async (one, _two, t) => {
+    const bob = { budget: 'user', subject: 'bob' };
+    const repeated = { limit: 60, period: 'month', reason, by, ...bob };
+    matches(t, await one.ask(budgets).setLimit(repeated), { limit: 2 });
+    const { ask } = await one.another(policyWith('day', 100, 'tokens'));
+    await ask(budgets).removeLimit({ by, ...bob });
+    t.strictSame(await ask(budgets).outdatedLimits(), []);
+  },
+);

@@ -6,7 +6,7 @@ import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { finalCharge } from '#apps/gateway/models/cost/charge.js';
 import { ENDPOINTS } from '#apps/gateway/models/endpoints.js';
 import { prepareRequest } from '#apps/gateway/models/request/model-request.js';
-import { isOtherVersion, ModelFamilies } from '#pricing/model-family.js';
+import { isOtherVersion, ModelFamilies } from '#policy/names/model-family.js';
 import type { Usage } from '#pricing/usage.js';
 import { containing, matches, throwsWith } from '../../fixtures/match.js';
 

@@ -2,7 +2,7 @@
  * The administrators’ routes that show a budget’s usage. For one subject (a user, team or key that
  * the budget counts separately), they also set another limit and correct the usage.
  */
-import { array, optional, type Struct } from 'superstruct';
+import { array, nullable, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
@@ -159,6 +159,7 @@ function dateMs(field: string, text: string | undefined): number {
 }
 
 const limitBody = fields({
+  period: optional(nullable(name('The period that the limit was set for. Default: the budget’s.'))),
   limit: integerBetween(0, AMOUNT_MAX, 'In the budget’s unit.'),
   until: optional(
     instant('When the override expires. If omitted, it applies until it is removed.'),

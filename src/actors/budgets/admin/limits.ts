@@ -6,8 +6,8 @@
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
-import type { AdjustUsage, LimitOverride, SetLimit, SubjectInfo } from '../contract.js';
-import { converted, type StoredLimit } from '../overrides.js';
+import type { AdjustUsage, SetLimit, SubjectInfo } from '../contract.js';
+import { converted, type LimitOverride, type StoredLimit } from '../overrides.js';
 import { budgetProblems } from '../problems.js';
 import { type Budget, defaultLimit } from '../settings.js';
 import type { UsageRow } from '../state.js';
@@ -31,7 +31,12 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
   }
   const row = writer.row(budget.name, subject);
   const replaced = row.ownLimit(budget);
-  const isSame = replaced?.limit === limit && replaced.untilMs === untilMs && !replaced.onlyLowers;
+  const period = request.period ?? budget.period;
+  const isSame =
+    replaced?.limit === limit &&
+    replaced.untilMs === untilMs &&
+    !replaced.onlyLowers &&
+    period === budget.period;
   if (replaced === undefined || !(isSame || request.isInitial)) {
     const reason = unit.evidence.mask('reason', request.reason);
     unit.evidence.record({
@@ -42,12 +47,13 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
         subject,
         label: budget.keys?.labelOf(subject) ?? null,
         limit,
+        period: request.period === null ? null : period,
         until: eventTime(untilMs ?? undefined),
         reason: request.reason,
         replaced: replacedLimit(replaced),
       },
     });
-    const override = { limit, untilMs, reason, by: by.id, atMs: unit.nowMs };
+    const override = { limit, period, untilMs, reason, by: by.id, atMs: unit.nowMs };
     row.setOverride(request.onlyLowers ? { onlyLowers: true, ...override } : override, budget);
   }
   return writer.use(budget, subject).info();
@@ -63,7 +69,8 @@ export function removeLimit(
 ): SubjectInfo {
   const { budget, subject } = resolveSubject(writer.known, request);
   const row = writer.row(budget.name, subject);
-  const removed = replacedLimit(row.ownLimit(budget));
+  // An override in another unit does not apply, but the overview reports it until it is removed.
+  const removed = replacedLimit(row.ownLimit(budget) ?? row.overridesIn(budget)[0]);
   const kept = keptByKey(budget, row);
   const next = kept && converted(kept, budget.period);
   const isKept =

@@ -5,7 +5,7 @@ import { allowsModel } from '#client/admissions/model-lists.js';
 import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import type { ModelOffer } from '#coding-agents/profiles/delivery.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
-import { newestFirst } from '#pricing/model-family.js';
+import { newestFirst } from '#policy/names/model-family.js';
 import type { Catalog } from '../../catalog/contract.js';
 
 type Served = Pick<Catalog['models'][number], 'name' | 'dialect'>;

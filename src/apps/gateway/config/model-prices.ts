@@ -1,7 +1,7 @@
 /** Finds a model's price: in the price file, in the catalog, by its family, or the fallback. */
 import { isSameModel } from '#policy/names/aliases.js';
+import { isOtherVersion, ModelFamilies } from '#policy/names/model-family.js';
 import { MAIN_PROVIDERS } from '#pricing/catalog-providers.js';
-import { isOtherVersion, ModelFamilies } from '#pricing/model-family.js';
 import type { PriceEntry, Prices } from '#pricing/price-file.js';
 import type { PriceCatalog, PublishedPrice } from '#pricing/published-prices.js';
 import type { Dialect } from '#pricing/usage.js';

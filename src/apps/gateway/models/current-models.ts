@@ -3,7 +3,7 @@
  * learns of new ones late, while clients often choose the first of the list.
  */
 import { PRODUCTS } from '#coding-agents/registry/product.js';
-import { generationOf, newestFirst } from '#pricing/model-family.js';
+import { generationOf, newestFirst } from '#policy/names/model-family.js';
 import type { Model } from '../config/model.js';
 import type { ModelTable } from '../config/model-table.js';
 

@@ -21,6 +21,8 @@ export function isDenied(agent: CodingAgent, written: string, lists: ModelOffer[
   const model = written === 'default' ? defaultModel : written.replace(/\[\w+\]$/, '');
   const family = FAMILY_ALIAS.exec(model)?.[1];
   if (family !== undefined) {
+    if (defaultModel.includes(family)) return !allowsModel(lists, defaultModel);
+    // The newest version of another family is unknown here, so any entry for the family counts.
     const allowsFamily = (one: string): boolean =>
       one.includes(family) || matches(one, `claude-${family}-`);
     return !lists.every(({ models }) => models.some(allowsFamily));
@@ -39,6 +41,23 @@ export function withAllowedModel(
   const model = defaults[agent];
   if (model === undefined || !isDenied(agent, String(usual), lists)) return entries;
   return [...others, ...entriesOf(agent, { model }).entries];
+}
+
+/**
+ * Returns what to keep of an offer. A 1.5 replica sends none, and no default can be derived while
+ * no gateway runs, so in both cases the device keeps what still holds.
+ */
+export function nextModelOffer(
+  offered: unknown,
+  before: ModelOffer | undefined,
+): ModelOffer | undefined {
+  const offer = modelOfferIn(offered);
+  if (offer === undefined) return before;
+  if (offer.lists.length === 0) return undefined;
+  const kept = Object.entries(before?.defaults ?? {}).filter(([, model]) =>
+    allowsModel(offer.lists, String(model)),
+  );
+  return { lists: offer.lists, defaults: { ...Object.fromEntries(kept), ...offer.defaults } };
 }
 
 /** Validates an offer, because neither the server nor the cache is trusted. */

@@ -17,7 +17,7 @@ import type { Device } from '../device.js';
 import { recordedInstallations, type Surroundings } from '../setup/installations.js';
 import { type Cache, cachePath, readCache } from './cache.js';
 import { installedVersion } from './client-versions.js';
-import { modelOfferIn } from './default-model.js';
+import { nextModelOffer } from './default-model.js';
 import { Delivery } from './deliver.js';
 
 /** Keeps the report within its 4 KB. */
@@ -45,7 +45,7 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const delivery = await Delivery.open(surroundings);
     const { profile, problems, rejectedRun } = choose(offer, delivery, before);
     const settings = profile?.settings ?? {};
-    const models = modelOfferIn(offer.models);
+    const models = nextModelOffer(offer.models, before?.models);
     const failures = await delivery.write(settings, models);
     const unconfined = await delivery.sandboxProblems(settings);
     const installed = await resolvePerAgent(CODING_AGENTS, async (client) => {

@@ -9,7 +9,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { valueAt } from '#coding-agents/settings/table.js';
 import { roundedText } from '#runtime/text/dollars.js';
-import type { OwnBudget } from '../budget.js';
+import type { OwnBudget, OwnLimits } from '../budget.js';
 import { missingSandbox } from '../coverage/sandboxes.js';
 import type { Device } from '../device.js';
 import { type Cache, readCache, usesProfile } from '../profile/cache.js';
@@ -20,7 +20,6 @@ import { Delivery } from '../profile/deliver.js';
 import { refreshProfile } from '../profile/refresh.js';
 import type { Surroundings } from '../setup/installations.js';
 import { PROFILE_MS } from '../upkeep.js';
-import type { OwnLimits } from './limits.js';
 
 export interface Guards {
   readonly budgets: readonly OwnBudget[];
@@ -106,17 +105,17 @@ async function modelFindings(
   if (!isProfileAgent(name) || lists.length === 0) return [];
   const table = await tableOrEmpty(userFile);
   const { title, defaultModel } = PRODUCTS[name];
-  const variable =
-    name === 'claude-code'
-      ? (valueAt(table, ['env', 'ANTHROPIC_MODEL']) ?? environment['ANTHROPIC_MODEL'])
-      : undefined;
+  const { modelVariable = '' } = DIAGNOSIS_PARTS[name];
+  const variable = valueAt(table, ['env', modelVariable]) ?? environment[modelVariable];
   const chosen = variable ?? table['model'];
   const model = String(chosen ?? defaultModel);
   const list = lists.find((one) => isDenied(name, model, [one]));
   if (list === undefined) return [];
-  const text = `${title} starts with ${model}, which the team ${list.name} may not use. Its models are ${list.models.join(', ')}.`;
+  const text =
+    `${title} starts with ${model}, which the team ${list.name} may not use. ` +
+    `Its models are ${list.models.join(', ')}.`;
   if (variable !== undefined)
-    return [problem(text, 'Set ANTHROPIC_MODEL to one of them, or unset it.')];
+    return [problem(text, `Set ${modelVariable} to one of them, or unset it.`)];
   const isDeliverable = chosen === undefined && cache?.models?.defaults[name] !== undefined;
   return [
     problem(

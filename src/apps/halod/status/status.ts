@@ -3,7 +3,7 @@
 import { limitFacts } from '#actors/budgets/limit-text.js';
 import { type Console, factsText } from '#cli/program/console.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
-import { budgetRow, fetchBudgets, type OwnBudget } from '../budget.js';
+import { budgetRow, fetchBudgets, type OwnBudget, type OwnLimits } from '../budget.js';
 import { reportCoverage } from '../coverage/report.js';
 import { type AgentStatus, surveyAgents } from '../coverage/survey.js';
 import type { Device } from '../device.js';
@@ -18,7 +18,6 @@ import type { StateDirectory } from '../state.js';
 import { evidenceRows, notSetUpRows } from './agents.js';
 import { type ClientStatus, inspectClients } from './clients.js';
 import { currentProfile } from './guards.js';
-import { fetchLimits, type OwnLimits } from './limits.js';
 import { openSecretFindings } from './secrets.js';
 
 type Row = readonly [string, string];
@@ -82,9 +81,8 @@ export async function readStatus(
   const accepted = now === 'active' ? device : undefined;
   const surroundings = { state, environment, host };
   const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
-  const { items: budgets = [], needsTeam = false } = own ?? {};
+  const { items: budgets = [], needsTeam = false, limits } = own ?? {};
   const { cache, findings: ofProfile } = await currentProfile(accepted, surroundings);
-  const limits = accepted && (await fetchLimits(accepted));
   const guards = { budgets, needsTeam, limits, cache };
   const [clients, agents, secrets = []] = await Promise.all([
     inspectClients({ ...surroundings, ...guards, device: accepted }),

@@ -1,9 +1,18 @@
-/** What a change of a budget does besides changing callers' limits, which `limit-changes.ts` finds. */
+/** What a change of a budget does besides changing the limits of known callers. */
+import { budgets } from '#actors/budgets/contract.js';
 import { definitionOf, isSameCount } from '#actors/budgets/periods.js';
+import type { Budget } from '#actors/budgets/settings.js';
 import type { KnownBudgets } from '#actors/budgets/subjects.js';
 import type { BudgetChange } from '#actors/edits/contract.js';
 import type { RouteContext } from '#http/routes/route.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { naming } from './known-users.js';
 import { unmatchedModels } from './unmatched-models.js';
+
+/** The scopes with subjects that are no known caller, so that `limit-changes.ts` misses them. */
+const OTHER_SUBJECTS: readonly Budget['per'][] = [undefined, 'device', 'agent', 'root'];
+/** How many of the subjects with the highest usage are compared with a new limit. */
+const COMPARED_MAX = 1_000;
 
 export async function budgetConsequences(
   { ask, clock }: Pick<RouteContext, 'ask' | 'clock'>,
@@ -21,9 +30,22 @@ export async function budgetConsequences(
     if (next.per === undefined) found.push('Without per, only a gateway that lists it applies it.');
   } else if (old.per !== next.per || !isSameCount(definitionOf(old), next, clock.wallMs())) {
     found.push('Its counters start again from zero.');
+  } else if (next.limit < old.limit && OTHER_SUBJECTS.includes(next.per)) {
+    const over = await exhaustedBy(ask, next);
+    found.push(...naming('Already at or over the new limit, and so denied', over));
   }
   if (next.models !== undefined && next.models.join() !== old?.models?.join()) {
     found.push(...(await unmatchedModels(ask, next.models)));
   }
   return found;
+}
+
+async function exhaustedBy(ask: Ask, { name, limit }: Budget): Promise<string[]> {
+  // The file can be ahead of the active policy.
+  if (!(await ask(budgets).list()).some((one) => one.name === name)) return [];
+  const ranked = await ask(budgets).ranked({ budget: name, limit: COMPARED_MAX });
+  const over = ranked.filter(
+    ({ used, own }) => used > 0 && used >= limit && (own === null || own.onlyLowers),
+  );
+  return over.map(({ subject }) => subject);
 }

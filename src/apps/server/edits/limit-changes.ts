@@ -6,19 +6,25 @@ import { budgets, type EffectiveLimits, type ReadLimits } from '#actors/budgets/
 import { amountText, modelsText } from '#actors/budgets/limit-text.js';
 import { usualLengthMs } from '#actors/budgets/period-lengths.js';
 import { catalogs } from '#actors/catalog/contract.js';
-import { allowsNoServedModel, type ServedModels } from '#client/admissions/model-lists.js';
+import {
+  allowsModel,
+  allowsNoServedModel,
+  type ServedModels,
+} from '#client/admissions/model-lists.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { knownCallers } from './known-callers.js';
 import { naming } from './known-users.js';
 
 export type LimitSettings = NonNullable<ReadLimits['under']>;
 type Limit = EffectiveLimits['budgets'][number];
+type Lists = EffectiveLimits['modelLists'];
 
 /** The order in which changes are listed. */
-const KINDS = ['rise', 'loss', 'other'] as const;
+const KINDS = ['denial', 'rise', 'loss', 'other'] as const;
 /** Callers per call of the budgets actor, which admits model calls between two of them. */
 const PAGE = 250;
-const GROUPS_MAX = 20;
+/** The most groups of each kind that are listed. */
+const GROUPS_MAX = 8;
 const SENTENCE_LENGTH_MAX = 600;
 
 interface Change {
@@ -46,7 +52,8 @@ export async function limitChanges(
     const olds = await ask(budgets).limitsOf({ callers, under: before });
     const nexts = await ask(budgets).limitsOf({ callers, under: after });
     for (const [at, { label }] of page.entries()) {
-      const [old, next] = [olds[at], nexts[at]] as [EffectiveLimits, EffectiveLimits];
+      const old = olds[at] as EffectiveLimits;
+      const next = nexts[at] as EffectiveLimits;
       for (const change of [...callerChanges(old, next), ...modelChanges(old, next)]) {
         const key = `${change.isPrivate} ${change.text}`;
         const group = groups.get(key) ?? { ...change, callers: [] };
@@ -63,8 +70,13 @@ export async function limitChanges(
 
 /** A bounded number of sentences, one for each of the first groups. */
 export function changeSentences(changes: readonly LimitChange[]): string[] {
-  const shown = changes.slice(0, GROUPS_MAX).flatMap(({ text, callers }) => naming(text, callers));
-  const others = new Set(changes.slice(GROUPS_MAX).flatMap(({ callers }) => callers));
+  const byKind = KINDS.map((kind) => changes.filter((one) => one.kind === kind));
+  const shown = byKind
+    .flatMap((all) => all.slice(0, GROUPS_MAX))
+    .flatMap(({ text, callers }) => naming(text, callers));
+  const others = new Set(
+    byKind.flatMap((all) => all.slice(GROUPS_MAX)).flatMap(({ callers }) => callers),
+  );
   return [...shown, ...naming('Other limits change for', [...others])];
 }
 
@@ -88,7 +100,7 @@ function callerChanges(old: EffectiveLimits, next: EffectiveLimits): Change[] {
     budgets.find((one) => one.name === name);
   const changes = [...names].flatMap((name) => budgetChanges(find(old, name), find(next, name)));
   if (old.denial === undefined && next.denial !== undefined) {
-    changes.push({ kind: 'loss', text: `${next.denial} Paid model calls will be denied` });
+    changes.push({ kind: 'denial', text: `${next.denial} Paid model calls will be denied` });
   } else if (old.denial !== undefined && next.denial === undefined) {
     changes.push({ kind: 'rise', text: 'Paid model calls will no longer be denied' });
   }
@@ -125,18 +137,16 @@ function budgetChanges(old: Limit | undefined, next: Limit | undefined): Change[
   }
   if (isUsedUp(next) && !(old && isUsedUp(old))) {
     const text = `Already at or over the new limit in ${next.name}, and so denied`;
-    changes.push({ kind: 'loss', text, isPrivate: true });
+    changes.push({ kind: 'denial', text, isPrivate: true });
   }
   return changes;
 }
 
 function described(limit: Limit): string {
-  const team = limit.per === 'team' ? ` for the team ${limit.subject}` : '';
-  const scope =
-    limit.per === 'team' || limit.per === 'user' || limit.per === 'prompt' || limit.per === 'key'
-      ? ''
-      : ` (per: ${limit.per})`;
-  return `${amountText(limit)}${team}${scope}${limit.models ? ` on ${limit.models.join(', ')}` : ''}`;
+  const { per = 'user', subject, models } = limit;
+  const team = per === 'team' ? ` for the team ${subject}` : '';
+  const scope = ['team', 'user', 'prompt', 'key'].includes(per) ? '' : ` (per: ${per})`;
+  return `${amountText(limit)}${team}${scope}${models ? ` on ${models.join(', ')}` : ''}`;
 }
 
 /** Compares what two limits allow per day. Limits that cannot be compared may be a rise. */
@@ -158,31 +168,30 @@ function isUsedUp({ used, limit, per }: Limit): boolean {
 function modelComparison(
   served: ServedModels,
 ): (old: EffectiveLimits, next: EffectiveLimits) => Change[] {
-  const results = new Map<string, boolean>();
-  return ({ modelLists: old }, { modelLists: next }) => {
-    const [before, after] = [old, next].map((lists) =>
-      JSON.stringify(lists.map(({ models }) => models)),
-    ) as [string, string];
-    if (before === after) return [];
-    const allowsNone = results.get(after) ?? (next.length > 0 && allowsNoServedModel(next, served));
-    results.set(after, allowsNone);
+  const names = [...new Set(served.flatMap(({ models }) => models.map(({ name }) => name)))];
+  const results = new Map<string, Change[]>();
+  const compare = (old: Lists, next: Lists): Change[] => {
     // A key's own list does not change here, and would make each key a group of its own.
     const [from, to] = [old, next].map((lists) =>
       modelsText(lists.filter(({ of }) => of === 'team')),
     );
+    const gains =
+      next.length === 0 || names.some((name) => allowsModel(next, name) && !allowsModel(old, name));
+    const text = `The allowed models change from ${from} to ${to}`;
+    const changes: Change[] = [{ kind: gains ? 'rise' : 'loss', text }];
+    if (next.length === 0 || !allowsNoServedModel(next, served)) return changes;
     return [
-      ...(allowsNone
-        ? [
-            {
-              kind: 'loss',
-              text: 'None of the models that gateways serve will be allowed for',
-            } as const,
-          ]
-        : []),
-      {
-        kind: old.length > next.length ? 'rise' : 'loss',
-        text: `The allowed models change from ${from} to ${to}`,
-      },
+      { kind: 'denial', text: 'No model that gateways serve will be allowed for' },
+      ...changes,
     ];
+  };
+  const keyOf = (lists: Lists): string =>
+    JSON.stringify(lists.map(({ of, name, models }) => [of === 'team' && name, models]));
+  return ({ modelLists: old }, { modelLists: next }) => {
+    if (keyOf(old) === keyOf(next)) return [];
+    const key = keyOf(old) + keyOf(next);
+    const changes = results.get(key) ?? compare(old, next);
+    results.set(key, changes);
+    return changes;
   };
 }

@@ -16,7 +16,7 @@ import { problemError } from '#runtime/problem.js';
 
 const answers = [{ status: 200, description: RESTRICTED_FURTHER, body: effectiveLimits }] as const;
 
-async function limitsOf(ask: Ask, caller: LimitedCaller): Promise<EffectiveLimits> {
+export async function limitsOf(ask: Ask, caller: LimitedCaller): Promise<EffectiveLimits> {
   const [limits] = await ask(budgets).limitsOf({ callers: [caller] });
   return limits as EffectiveLimits;
 }
@@ -26,13 +26,12 @@ const getOwnLimits = defineRoute({
   summary: 'Get the caller’s teams, limits and allowed models',
   method: 'GET',
   path: '/api/v1/me/limits',
-  callers: ['session', 'device'],
+  callers: ['session'],
   answers,
   problems: [budgetProblems.budgets_awaited],
   handle: async (call, { ask }) => {
-    const { as, user = '' } = resolveRequester(call);
-    const caller = as.by.type === 'device' ? { user, device: as.by.id } : { user };
-    return { status: 200, info: await limitsOf(ask, caller) };
+    const { user = '' } = resolveRequester(call);
+    return { status: 200, info: await limitsOf(ask, { user }) };
   },
 });
 

@@ -23,21 +23,24 @@ export async function checkLimits({
       code: 'limit_needs_amount',
       severity: 'warning',
       title: `Own limits in the budget ${budget} need a new amount`,
-      detail: `They were set for another period or unit, and allow at most the default: ${listed(names)}.`,
-      nextStep: 'Set each limit again with `halo budget limit`, or remove it with `--remove`.',
+      detail: `Set for another period or unit, they allow at most the default: ${listed(names)}.`,
+      nextStep:
+        'Give each a new amount with `halo budget limit`. Except for an API key, ' +
+        'you can also remove it with `--remove`.',
       subject: { kind: 'budget', id: budget },
     }),
   );
   const served = await ask(catalogs).list();
   const stranded = settings
     .of(teamsFile)
-    .all.filter(({ models }) => models && allowsNoServedModel([{ models }], served));
+    .all.filter(({ models }) => models && allowsNoServedModel([{ models }], served))
+    .map(({ name }) => name);
   if (stranded.length > 0) {
     problems.push({
       code: 'team_without_models',
       severity: 'warning',
       title: 'A team may use none of the models that gateways serve',
-      detail: `Every model call of these teams is denied: ${listed(stranded.map(({ name }) => name))}.`,
+      detail: `Every model call of these teams is denied: ${listed(stranded)}.`,
       nextStep: 'Compare their `models` in teams.yaml with the Models screen.',
     });
   }

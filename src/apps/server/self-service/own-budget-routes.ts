@@ -1,6 +1,8 @@
 /** What users do with their own budgets, in the console or from a device. No role is needed. */
+
 import { array, optional } from 'superstruct';
 import { budgets } from '#actors/budgets/contract.js';
+import { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
 import { AMOUNT_MAX, budget } from '#actors/budgets/schemas.js';
 import { directoryProblems } from '#actors/directory/problems.js';
@@ -15,6 +17,7 @@ import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
+import { limitsOf } from '../limits/routes.js';
 import { needsTeam, type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
 import { ownBudget } from './schemas.js';
 
@@ -60,15 +63,20 @@ const listOwnBudgets = defineRoute({
       body: fields({
         items: array(ownBudget),
         needsTeam: optional(yesOrNo('Paid model calls are denied until the caller is in a team.')),
+        limits: optional(effectiveLimits),
       }),
     },
   ],
   caching: 'private-entity-tag',
-  handle: async (call, { ask }) => {
-    const { own: items } = await callerOf(call, ask);
+  handle: async (call, context) => {
+    const { ask } = context;
+    const { as, user, own: items } = await callerOf(call, ask);
+    const caller = as.by.type === 'device' ? { user, device: as.by.id } : { user };
+    // Devices get their limits here, because existing proxies already pass this route.
+    const limits = context.settings.isAwaited ? undefined : await limitsOf(ask, caller);
     return {
       status: 200,
-      info: { items, ...((await needsTeam(ask, items)) && { needsTeam: true }) },
+      info: { items, limits, ...((await needsTeam(ask, items)) && { needsTeam: true }) },
     };
   },
 });

@@ -48,7 +48,7 @@ const callers: Caller[] = [];
 for (const user of USERS) {
   const { credential } = await server.enroll(user);
   const limits = async () =>
-    (await server.call('GET', '/api/v1/me/limits', { token: credential })).json;
+    (await server.call('GET', '/api/v1/me/budgets', { token: credential })).json.limits;
   callers.push({ label: user, credential, limits });
   const own = user === 'ann' ? { limit: 3e6, models: ['claude-*'] } : {};
   const { id, key } = await admin('POST', '/api-keys', { user, name: 'job', ...own });
@@ -144,7 +144,8 @@ t.test('limits agree with admissions, and change only as previewed', async (t) =
         reason: 'A test.',
       });
     for (const caller of callers) {
-      const [limits, admission] = [await caller.limits(), await admitted(caller)];
+      const limits = await caller.limits();
+      const admission = await admitted(caller);
       const rows = (all: any[]) =>
         all.map(({ budget, name = budget, subject, limit }) => [name, subject, limit]).sort();
       const message = JSON.stringify(admission);

@@ -136,7 +136,7 @@ const LARGE_TEAM = 30;
 /** The proposal for a setup without a money budget per user, in microusd per month. */
 const TEAM_LIMIT_FALLBACK = 10_000_000_000;
 
-/** Proposes a default for the other teams that hardly stops any of them, and explains it. */
+/** Proposes a default that lets the members of other teams use their own budgets in full. */
 function otherTeamsField(budgets: readonly Budget[]): Field {
   const personal = budgets.find(
     ({ per, unit, models }) => per === 'user' && unit === 'microusd' && !models,
@@ -144,10 +144,8 @@ function otherTeamsField(budgets: readonly Budget[]): Field {
   const lengthMs = personal && usualLengthMs(personal.period);
   const monthly = personal && lengthMs ? (personal.limit * 30 * DAY_MS) / lengthMs : undefined;
   const proposed = monthly === undefined ? TEAM_LIMIT_FALLBACK : Math.round(monthly * LARGE_TEAM);
-  const basis =
-    monthly === undefined
-      ? ''
-      : ` The proposal is what ${LARGE_TEAM} users can spend in a month under the budget ${personal?.name}.`;
+  const allowance = `what ${LARGE_TEAM} users can spend in a month under ${personal?.name}`;
+  const basis = monthly === undefined ? '' : ` The proposal is ${allowance}.`;
   return {
     ...limitField('limit', 'Each other team’s limit', 'microusd', proposed),
     hint: `A team that reaches it is stopped.${basis}`,

@@ -30,8 +30,9 @@ export function LimitsCard({ user }: { readonly user?: string }): VNode {
             )}
             <Facts
               of={{
-                Teams: <Tags names={data.teams} />,
-                'Paying team': data.payingTeam,
+                // A person's page has the teams in its first card.
+                Teams: user === undefined && <Tags names={data.teams} />,
+                'Paying team': user === undefined && data.payingTeam,
                 Models: data.modelLists.length === 0 ? 'Any model' : modelsText(data.modelLists),
                 ...Object.fromEntries(
                   data.budgets.map((one) => [`Budget “${one.name}”`, limitText(one, data)]),

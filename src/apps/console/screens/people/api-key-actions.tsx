@@ -5,6 +5,7 @@ import { readAmount } from '#runtime/text/amount.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { path } from '../../api/client.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
+import { nowMs } from '../../clock.js';
 import type { Action, Field } from '../../components/action.js';
 import { Facts, Notice } from '../../components/layout.js';
 import { listIn, modelsField } from '../../components/list-field.js';
@@ -198,7 +199,7 @@ export const change = (key: ApiKey, catalogs: readonly Catalog[]): Action => ({
     body: {
       name,
       ...(days && {
-        expiresAt: new Date(Date.now() + Number(days) * DAY_SECONDS * 1_000).toISOString(),
+        expiresAt: new Date(nowMs() + Number(days) * DAY_SECONDS * 1_000).toISOString(),
       }),
       ...((models ?? '') !== (modelsField(key.models).initial ?? '') && {
         models: listIn(models || '*'),

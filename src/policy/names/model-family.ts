@@ -1,5 +1,5 @@
 /** Splits a model's name into its family and version, to price a model like its predecessor. */
-import { parseModelName } from '#policy/names/aliases.js';
+import { parseModelName } from './aliases.js';
 
 /** The first run of numbers, as in `claude-opus-5-5`, `gpt-6-1-sol` and `o4-mini`. */
 const VERSION = /(?<=-|^o)\d{1,3}(?:-\d{1,3})*(?=-|$)/;
