@@ -6,7 +6,7 @@ import { ServerTransport } from '#client/transport/server-transport.js';
 import { DISK_FULL } from '#runtime/files/disk-full.js';
 import { parseObject } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
-import { type Clock, type Timer } from '#runtime/time/clock.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 
 const PROBE = { method: 'GET', path: '/readyz', headers: {}, withinMs: 3_000 };
 const PROBE_PERIOD_MS = 1_000;
