@@ -58,7 +58,7 @@ import { BudgetWriter } from './writer.js';
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;
 
-const NOTE_FIRST_PERIODS = { kind: 'noteFirstPeriods', payload: undefined } as const;
+const NOTE_FIRST_PERIODS = { kind: 'noteFirstPeriods', payload: {} } as const;
 
 interface Draft {
   readonly gateways: Followed<GatewaysState>;
