@@ -18,6 +18,7 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
   budgets: [
     'admin/limits.ts',
     'capacity.ts',
+    'first-periods.ts',
     'hold-rows.ts',
     'holds.ts',
     'key-standing.ts',

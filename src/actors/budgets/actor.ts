@@ -42,7 +42,7 @@ import {
 } from './contract.js';
 import { effectiveLimitsOf } from './effective-limits.js';
 import { bitmapRows } from './finished-ids.js';
-import { FIRST_PERIODS, FirstPeriods, noteFirstPeriods } from './first-periods.js';
+import { FIRST_PERIODS, FirstPeriods } from './first-periods.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
 import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
 import { KeyStanding } from './key-standing.js';
@@ -58,7 +58,7 @@ import { BudgetWriter } from './writer.js';
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
 const ROWS_MAX = 4_096;
 
-const NOTE_FIRST_PERIODS = { kind: 'noteFirstPeriods', payload: {} } as const;
+const NOTE_FIRST_PERIODS = { kind: 'noteFirstPeriods', payload: undefined } as const;
 
 interface Draft {
   readonly gateways: Followed<GatewaysState>;
@@ -79,7 +79,7 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
   purge: { rows: purgedRows, decide: withWriter(purgeCounters) },
   noteFirstPeriods: {
     rows: () => [FIRST_PERIODS],
-    decide: ({ writer }) => noteFirstPeriods(writer.unit, writer.known),
+    decide: ({ writer }) => writer.noteFirstPeriods(),
   },
   setLimit: { rows: subjectRow, decide: withWriter(setLimit) },
   removeLimit: { rows: subjectRow, decide: withWriter(removeLimit) },

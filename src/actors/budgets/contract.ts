@@ -354,7 +354,7 @@ export const budgets = actor(
     /** Lists the subjects that have a row, also in a budget that the policy no longer has. */
     subjectNames: read<ListSubjects, readonly string[]>(),
     /** Stores the budgets’ periods, unless that has been done: see `first-periods.ts`. */
-    noteFirstPeriods: write<object, void>(),
+    noteFirstPeriods: write<void, void>(),
     purge: write<PurgeCounters, PurgedCounters>(),
     setLimit: write<SetLimit, SubjectInfo>({ operator: true }),
     removeLimit: write<AdminBudgetChange, SubjectInfo>({ operator: true }),

@@ -5,37 +5,26 @@
  */
 import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store } from '#storage/store.js';
-import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 
 export const FIRST_PERIODS: DocumentKey = { kind: 'budget-first-periods', id: '' };
 
-interface Noted {
+export interface NotedPeriods {
   readonly atMs: number;
   readonly periods: readonly (readonly [budget: string, period: string])[];
-}
-
-export function noteFirstPeriods(
-  unit: OpenUnitOfWork,
-  budgets: ReadonlyMap<string, { readonly period: string }>,
-): void {
-  if (unit.document(FIRST_PERIODS) !== undefined) return;
-  const periods = [...budgets].map(([name, { period }]) => [name, period] as const);
-  const noted: Noted = { atMs: unit.nowMs, periods };
-  unit.putDocument(FIRST_PERIODS, JSON.stringify(noted), null);
 }
 
 /** One actor's copy of the noted periods, which never change. */
 export class FirstPeriods {
   /** Whether the last `load` found that nothing is noted yet. */
   isMissing = false;
-  private noted: Noted | undefined;
+  private noted: NotedPeriods | undefined;
 
   constructor(private readonly store: Pick<Store, 'documents'>) {}
 
   async load(): Promise<void> {
     if (this.noted !== undefined) return;
     const [document] = await this.store.documents([FIRST_PERIODS]);
-    this.noted = document && (fromJson(document.body) as Noted);
+    this.noted = document && (fromJson(document.body) as NotedPeriods);
     this.isMissing = document === undefined;
   }
 

@@ -13,6 +13,7 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { alertOnce } from './alerts.js';
 import type { BudgetUsage } from './budget-usage.js';
 import { FinishedIds } from './finished-ids.js';
+import { FIRST_PERIODS, type NotedPeriods } from './first-periods.js';
 import { HistoryDraft } from './history.js';
 import { HoldRows } from './hold-rows.js';
 import type { Budget } from './settings.js';
@@ -64,6 +65,15 @@ export class BudgetWriter {
   recordDenial(use: BudgetUsage, amount: number): void {
     this.denied.set(use, Math.max(amount, this.denied.get(use) ?? 0));
     use.renew();
+  }
+
+  /** Stores each budget's period, unless that has been done: see `first-periods.ts`. */
+  noteFirstPeriods(): void {
+    const { unit, known } = this;
+    if (unit.document(FIRST_PERIODS) !== undefined) return;
+    const periods = [...known].map(([name, { period }]) => [name, period] as const);
+    const noted: NotedPeriods = { atMs: unit.nowMs, periods };
+    unit.putDocument(FIRST_PERIODS, JSON.stringify(noted), null);
   }
 
   /** Ends the batch: records due alerts and writes the changed rows. */
