@@ -56,7 +56,9 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
   t.notOk(existsSync(readyFile));
 
   const otherAddress = `127.0.0.1:${await freePort()}`;
-  const other = spawnGateway(files, first.url, '--listen', otherAddress);
+  const otherFiles = writeGatewayFiles(directory, provider.url);
+  writeFileSync(join(otherFiles, 'token'), token);
+  const other = spawnGateway(otherFiles, first.url, '--listen', otherAddress);
   t.teardown(() => other.stop('SIGKILL'));
   await reports('no server is ready yet', `http://${otherAddress}`);
   t.equal(await other.stop('SIGTERM'), 0, 'a gateway that still waits stops cleanly');

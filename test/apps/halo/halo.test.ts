@@ -283,7 +283,7 @@ t.test('an error response prints its code and request ID, and exits with code 1'
       409,
       { ...problem, title: 'Busy.', detail: 'Try later.', code: 'replica_busy', retryable: true },
     ],
-    [502, '<html>'],
+    [404, '<html>'],
     [200, '<html>'],
     [200, { items: [{ id: 7 }] }],
   ]);
@@ -298,7 +298,7 @@ t.test('an error response prints its code and request ID, and exits with code 1'
   );
   matches(t, await halo('status'), {
     exitCode: 1,
-    err: /status 502 from http:.*a Halos server.*--url/,
+    err: /status 404 from http:.*a Halos server.*--url/,
   });
   matches(t, await halo('status'), { exitCode: 1, err: /is this a Halos server/ });
   matches(t, await halo('devices'), { exitCode: 1, err: /unexpected response format/ });
