@@ -154,6 +154,7 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
     'src/actors/decisions/approval-lines.ts',
     'src/actors/devices/windows-enrollment.ts',
     'src/actors/kill-list/ack-status.ts',
+    'src/client/admissions/model-lists.ts',
     'src/summaries/sentences.ts',
     'src/coding-agents/coverage.ts',
     'src/coding-agents/hooks/sender.ts',

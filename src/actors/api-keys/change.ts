@@ -52,7 +52,7 @@ function checkedTerms(key: StoredKey, input: ChangeKey, nowMs: number): Terms {
   const { models, expiresAtMs = key.expiresAtMs, ofUser } = input;
   const invalid = (detail: string) => problemError(httpProblems.validation_failed, detail);
   if (nowMs >= key.expiresAtMs && (models !== undefined || input.expiresAtMs !== undefined)) {
-    throw invalid('The key has expired, so only a rotation can give it new terms.');
+    throw invalid('The key has expired. Rotate it to give it other models or a new expiry.');
   }
   if (input.expiresAtMs !== undefined && expiresAtMs <= nowMs) {
     throw invalid('The expiry must be in the future. To end the key now, revoke it.');

@@ -1,4 +1,5 @@
 /** The `halo key` commands, which list, create, change, rotate and revoke API keys. */
+
 import { array } from 'superstruct';
 import { type Api, ApiError } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
@@ -13,6 +14,7 @@ import { fields } from '#http/schema/schema.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, roundedText } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { teamSummary } from '../agents/schemas.js';
 import { catalog } from '../catalog/schemas.js';
 import {
   apiKey,
@@ -60,11 +62,13 @@ const RARE_COLUMNS: readonly Column<Listed>[] = [
 ];
 
 function noteOn(key: Listed): string {
-  return [key.needsSecret && 'needs a new secret', oldSecretNote(key)].filter(Boolean).join('; ');
+  const rejected = key.lastRejectedAt && `expired secret used ${minuteOf(key.lastRejectedAt)}`;
+  return [key.needsSecret && 'needs a new secret', rejected, oldSecretNote(key)]
+    .filter(Boolean)
+    .join('; ');
 }
 
-function oldSecretNote({ oldSecret, lastRejectedAt }: Listed): string {
-  if (lastRejectedAt !== undefined) return `expired secret used ${minuteOf(lastRejectedAt)}`;
+function oldSecretNote({ oldSecret }: Listed): string {
   if (oldSecret === undefined) return '';
   const use = oldSecret.lastUsedAt ? `used ${minuteOf(oldSecret.lastUsedAt)}` : 'unused';
   return `old secret ${use}, ends ${minuteOf(oldSecret.expiresAt)}`;
@@ -113,6 +117,14 @@ function limitIn(text: string): number {
   return microusd;
 }
 
+/** A new key has a `user`, and an existing one an `id`. */
+interface KeyRequest {
+  readonly models: readonly string[] | undefined;
+  readonly user?: string;
+  readonly id?: string;
+  readonly isRotation?: boolean;
+}
+
 /**
  * Sends a change of a key, and warns of likely mistakes. A terminal gets the warnings first, with a
  * question. A script gets those of the response.
@@ -120,10 +132,12 @@ function limitIn(text: string): number {
 async function sendChecked<Key extends { readonly warnings?: readonly string[] | undefined }>(
   api: Api,
   output: Output,
-  { models, rotated }: { readonly models: string[] | undefined; readonly rotated?: string },
+  request: KeyRequest,
   send: () => Promise<Key>,
 ): Promise<Key> {
-  const early = output.confirm === undefined ? [] : await earlyWarnings(api, models, rotated);
+  // A failed check must not prevent the change, which may be urgent.
+  const early =
+    output.confirm === undefined ? [] : await earlyWarnings(api, request).catch(() => []);
   for (const warning of early) await warnAndAsk(output, warning);
   const key = await send();
   for (const warning of key.warnings ?? []) {
@@ -132,15 +146,16 @@ async function sendChecked<Key extends { readonly warnings?: readonly string[] |
   return key;
 }
 
-async function earlyWarnings(api: Api, models: string[] | undefined, rotated: string | undefined) {
-  const warnings: string[] = [];
-  if (rotated !== undefined) {
-    const { items } = await fetchItems(api, PATH, listedApiKey, { search: rotated, limit: 1 }, 1);
-    if (items[0]?.oldSecret && !items[0].needsSecret) warnings.push(ENDS_OLD_SECRET);
-  }
-  if (models === undefined) return warnings;
-  const { items } = readAs(fields({ items: array(catalog) }), await api.get('/api/v1/catalog'));
-  return [...warnings, ...modelWarnings(models, items)];
+async function earlyWarnings(api: Api, { models, user, id, isRotation }: KeyRequest) {
+  const query = { search: id, limit: 1 };
+  const key = id && (await fetchItems(api, PATH, listedApiKey, query, 1)).items[0];
+  const warnings = isRotation && key && key.oldSecret && !key.needsSecret ? [ENDS_OLD_SECRET] : [];
+  const owner = key ? key.user : user;
+  if (models === undefined || owner === undefined) return warnings;
+  const served = readAs(fields({ items: array(catalog) }), await api.get('/api/v1/catalog'));
+  const teams = await api.get(`/api/v1/teams?${new URLSearchParams({ user: owner })}`);
+  const { items } = readAs(fields({ items: array(teamSummary) }), teams);
+  return [...warnings, ...modelWarnings(models, served.items, items)];
 }
 
 const LIST: CommandSpec = {
@@ -230,8 +245,11 @@ const ROTATE: CommandSpec = {
     };
     return async (api, output) => {
       const { isJson, err } = output;
-      const value = await sendChecked(api, output, { models: body.models, rotated: id }, async () =>
-        readAs(createdApiKey, await api.postIdempotent(path, body)),
+      const value = await sendChecked(
+        api,
+        output,
+        { models: body.models, id, isRotation: true },
+        async () => readAs(createdApiKey, await api.postIdempotent(path, body)),
       );
       const { name, user, oldSecret, expiresAt } = value;
       const old = oldSecret ? `works until ${minuteOf(oldSecret.expiresAt)}` : 'no longer works';
@@ -266,7 +284,7 @@ const CHANGE: CommandSpec = {
       throw new UsageError('specify --name, --model or --ttl');
     }
     return async (api, output) => {
-      const value = await sendChecked(api, output, body, async () =>
+      const value = await sendChecked(api, output, { models: body.models, id }, async () =>
         readAs(changedApiKey, await api.postIdempotent(path, body)),
       );
       const { name, user, models, expiresAt } = value;

@@ -166,7 +166,8 @@ function requireNoMore(key: StoredKey, { ttlSeconds = 0, models = [] }: RotateKe
 export function requireNoWider(key: StoredKey, models: readonly string[]): void {
   const wider = models.find((one) => key.models?.every((allowed) => !isWithin(one, allowed)));
   if (wider !== undefined) {
-    throw problemError(httpProblems.role_missing, `Only an administrator can add ${wider}.`);
+    const what = wider === '*' ? 'allow all models' : `add ${wider}`;
+    throw problemError(httpProblems.role_missing, `Only an administrator can ${what}.`);
   }
 }
 

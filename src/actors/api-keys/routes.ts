@@ -2,6 +2,7 @@
  * Creating, changing, rotating, listing and revoking API keys. No route accepts a key as its
  * credential.
  */
+
 import { array, optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
@@ -22,6 +23,7 @@ import {
   integerBetween,
   listOf,
   name,
+  nameWithText,
   textLike,
   userName,
   word,
@@ -33,6 +35,7 @@ import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
+import { agents } from '../agents/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
 import { AMOUNT_MAX } from '../budgets/schemas.js';
 import { catalogs } from '../catalog/contract.js';
@@ -130,7 +133,7 @@ const createKey = defineRoute({
     const limit =
       wantedLimit === undefined ? undefined : await checkedLimit(ask, wantedLimit, isAdmin);
     const wanted = { user, name, ttlSeconds, audiences, postureExempt, models, ...asAdmin(call) };
-    const warnings = await warningsOn(ask, models);
+    const warnings = await warningsOn(ask, user, models);
     const created = await ask(apiKeys).create(wanted);
     if (limit !== undefined) await applyLimit(ask, created.id, limit, wanted.by);
     return { status: 201, info: withWarnings(created, warnings) };
@@ -182,7 +185,7 @@ const rotateKey = defineRoute({
     const isTemporary = temporaryRoles(caller).temporary?.adminUntilMs !== undefined;
     const ofUser = isTemporary ? user : onlyUser(caller);
     const wanted = { id, ofUser, ttlSeconds, overlapSeconds, models, ...asAdmin(call) };
-    const warnings = await warningsOn(ask, models);
+    const warnings = await warningsOn(ask, user, models);
     const rotated = await ask(apiKeys).rotate(wanted);
     // A repeated request finds its own old secret, which it leaves as it is.
     const isRepeated = rotated.rotatedAtMs === rotatedAtMs;
@@ -192,7 +195,7 @@ const rotateKey = defineRoute({
 });
 
 const keyChange = fields({
-  name: optional(apiKey.schema.name),
+  name: optional(nameWithText('What the key is for.')),
   models: optional(modelList),
   expiresAt: optional(instant('When it stops working, within 366 days.')),
   onlyRestricts: optional(yesOrNo('Ignores what would widen or extend the key. For a restore.')),
@@ -221,14 +224,19 @@ const changeKey = defineRoute({
     const ofUser = isTemporary ? user : onlyUser(caller);
     if (onlyRestricts && ofUser !== undefined) throw problemError(httpProblems.role_missing);
     await requireListsKnown(ask, models);
-    const warnings = await warningsOn(ask, models);
+    const warnings = await warningsOn(ask, user, models);
     const changed = await ask(apiKeys).change({ id, ofUser, ...change, ...asAdmin(call) });
     return { status: 200, info: withWarnings(changed, warnings) };
   },
 });
 
-async function warningsOn(ask: Ask, models: readonly string[] | undefined): Promise<string[]> {
-  return models === undefined ? [] : modelWarnings(models, await ask(catalogs).list());
+async function warningsOn(
+  ask: Ask,
+  user: string,
+  models: readonly string[] | undefined,
+): Promise<string[]> {
+  if (models === undefined) return [];
+  return modelWarnings(models, await ask(catalogs).list(), await ask(agents).teams({ user }));
 }
 
 function withWarnings<Key>(key: Key, warnings: readonly string[]): Key {

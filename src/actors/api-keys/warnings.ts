@@ -8,10 +8,15 @@ export const ENDS_OLD_SECRET =
   'This rotation ends the secret from before the last rotation immediately. An application ' +
   'that still uses it will fail.';
 
+/** `teams` are those of the key's user, whose lists also apply. */
 export function modelWarnings(
   models: readonly string[] | undefined,
   served: ServedModels,
+  teams: readonly { readonly models?: readonly string[] | undefined }[] = [],
 ): string[] {
-  if (models === undefined || !allowsNoServedModel([{ models }], served)) return [];
-  return ['The key’s list allows none of the models that gateways serve, so its calls will fail.'];
+  if (models === undefined) return [];
+  const ofTeams = teams.flatMap((team) => (team.models ? { models: team.models } : []));
+  if (!allowsNoServedModel([{ models }, ...ofTeams], served)) return [];
+  const list = ofTeams.length === 0 ? 'list' : 'list, together with those of its teams,';
+  return [`The key’s ${list} allows none of the models that gateways serve, so its calls fail.`];
 }

@@ -46,7 +46,7 @@ export function limitText(budget: Limits['budgets'][number], { payingTeam }: Lim
   return [
     `${amountText(budget)}${SCOPES[per ?? ''] ?? ''}${models ? ` on ${models.join(', ')}` : ''}`,
     `${origins[origin] ?? 'the default'}${end}`,
-    ...(setFor ? [`replacing ${amountText(setFor)}, which needs a new amount`] : []),
+    ...(setFor ? [`and an administrator must replace the earlier ${amountText(setFor)}`] : []),
   ].join(', ');
 }
 

@@ -73,9 +73,11 @@ t.test('a client whose calls do not use the gateway keeps its default', async (t
 t.test('a new setup limits its first key, which changes without a new secret', async (t) => {
   const words = ['key', 'create', 'ann', '--name', 'job', '--limit', '$5', '--json'];
   const { id } = JSON.parse(await setup.must('halo', ...words));
-  const changed = await setup.run('halo', 'key', 'change', id, '--model', 'claude-sonet-*');
+  const changed = await setup.run('halo', 'key', 'change', id, '--model', 'claude-opus-*');
   matches(t, changed, { code: 0, err: /warning: .*allows none of the models/ });
   matches(t, await setup.must('halo', 'limits', id), /keys: \$5.00 per month, set individually/);
+  await setup.must('halo', 'kill', 'team', 'engineering', '--reason', 'A test.');
+  matches(t, await setup.must('halo', 'limits', id), /denied +The team engineering is killed/);
   t.equal((await setup.run('halo', 'key', 'rotate', id)).err.includes('warning'), false);
   matches(t, await setup.run('halo', 'key', 'rotate', id), {
     code: 0,

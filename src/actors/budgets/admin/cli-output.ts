@@ -152,14 +152,16 @@ function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
   const usual = limit === (budget?.limit ?? limit) ? 'budget default' : 'team limit';
   const text = (amount: number): string => amountText(amount, unit);
   const unitName = unit === undefined || unit === 'microusd' ? '' : ` ${unit}`;
+  // An override that can only lower the limit may be above the default, which then applies.
+  const isOwn = ownLimit !== undefined && ownLimit.limit === limit;
   const next = ownLimit?.revertsTo;
   const nextEnd = next?.until === undefined ? '' : ` until ${next.until}`;
   const facts: (readonly [string, string])[] = [
     ['subject', subject],
     ...(status.label === undefined ? [] : [['API key', status.label] as const]),
-    ['limit', `${text(limit)}${unitName}, ${ownLimit ? overrideText(ownLimit) : usual}`],
+    ['limit', `${text(limit)}${unitName}, ${isOwn ? overrideText(ownLimit) : usual}`],
     ...(setFor
-      ? [['note', `Its own limit of ${limitInWords(setFor)} needs a new amount.`] as const]
+      ? [['note', `Its override of ${limitInWords(setFor)} needs a new amount.`] as const]
       : []),
     ...(next === undefined ? [] : [['reverts to', text(next.limit) + nextEnd] as const]),
     ['used', `${text(used)}, of which ${text(held)} is held and not yet settled`],

@@ -29,7 +29,9 @@ export async function budgetConsequences(
     found.push('It counts from now on.');
     if (next.per === undefined) found.push('Without per, only a gateway that lists it applies it.');
   } else if (old.per !== next.per || !isSameCount(definitionOf(old), next, clock.wallMs())) {
-    found.push('Its counters start again from zero.');
+    found.push(
+      'Its counters start again from zero, unless it returns to the period that it had before.',
+    );
   } else if (next.limit < old.limit && OTHER_SUBJECTS.includes(next.per)) {
     const over = await exhaustedBy(ask, next);
     found.push(...naming('Already at or over the new limit, and so denied', over));

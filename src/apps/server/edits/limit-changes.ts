@@ -70,7 +70,15 @@ export async function limitChanges(
 
 /** A bounded number of sentences, one for each of the first groups. */
 export function changeSentences(changes: readonly LimitChange[]): string[] {
-  const byKind = KINDS.map((kind) => changes.filter((one) => one.kind === kind));
+  // A private and a public group can have the same text.
+  const merged = new Map<string, LimitChange>();
+  for (const one of changes) {
+    merged.set(one.text, {
+      ...one,
+      callers: [...(merged.get(one.text)?.callers ?? []), ...one.callers],
+    });
+  }
+  const byKind = KINDS.map((kind) => [...merged.values()].filter((one) => one.kind === kind));
   const shown = byKind
     .flatMap((all) => all.slice(0, GROUPS_MAX))
     .flatMap(({ text, callers }) => naming(text, callers));
@@ -117,11 +125,15 @@ function budgetChanges(old: Limit | undefined, next: Limit | undefined): Change[
     const text = old && `The limit of ${described(old)} in ${old.name} ends`;
     return text ? [{ kind: 'rise', text, isPrivate }] : [];
   }
+  if (old?.limit === 0 && next.limit === 0) return [];
   const changes: Change[] = [];
-  if (old === undefined) {
+  if (next.limit === 0) {
+    const text = `The budget ${next.name} will deny every call that it covers for`;
+    changes.push({ kind: 'denial', text, isPrivate });
+  } else if (old === undefined) {
     changes.push({
       kind: 'loss',
-      text: `${next.name} sets a new limit of ${described(next)}`,
+      text: `The budget ${next.name} sets a new limit of ${described(next)}`,
       isPrivate,
     });
   } else if (old.limit !== next.limit || described(old) !== described(next)) {
@@ -131,7 +143,7 @@ function budgetChanges(old: Limit | undefined, next: Limit | undefined): Change[
   if (next.setFor !== undefined && old?.setFor === undefined) {
     changes.push({
       kind: 'loss',
-      text: `These own limits in ${next.name} will need a new amount`,
+      text: `An override in ${next.name} will need a new amount for`,
       isPrivate: true,
     });
   }

@@ -1,4 +1,5 @@
 /** What a caller may use: for oneself, and for administrators about any user, agent or API key. */
+
 import { optional } from 'superstruct';
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { apiKeyProblems } from '#actors/api-keys/problems.js';
@@ -6,6 +7,7 @@ import { budgets, type EffectiveLimits, type LimitedCaller } from '#actors/budge
 import { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import { RESTRICTED_FURTHER } from '#actors/budgets/limit-text.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
+import { killList } from '#actors/kill-list/contract.js';
 import { resolveRequester } from '#actors/requests/routes.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
@@ -19,6 +21,20 @@ const answers = [{ status: 200, description: RESTRICTED_FURTHER, body: effective
 export async function limitsOf(ask: Ask, caller: LimitedCaller): Promise<EffectiveLimits> {
   const [limits] = await ask(budgets).limitsOf({ callers: [caller] });
   return limits as EffectiveLimits;
+}
+
+/** Limits would mislead an administrator who looks at a caller that a kill has stopped. */
+async function killDenial(
+  ask: Ask,
+  { user, agent }: LimitedCaller,
+  teams: readonly string[],
+): Promise<string | undefined> {
+  const kill = await ask(killList).firstOf([
+    ...(user === undefined ? [] : [{ kind: 'user', id: user }]),
+    ...(agent === undefined ? [] : [{ kind: 'agent', id: agent }]),
+    ...teams.map((id) => ({ kind: 'team', id })),
+  ]);
+  return kill === null ? undefined : `The ${kill.kind} ${kill.id} is killed.`;
 }
 
 const getOwnLimits = defineRoute({
@@ -48,15 +64,18 @@ const getLimits = defineRoute({
   }),
   answers,
   problems: [apiKeyProblems.api_key_not_found, budgetProblems.budgets_awaited],
-  handle: async ({ query: { user, agent, key } }, { ask }) => {
+  handle: async ({ query: { user, agent, key } }, { ask, clock }) => {
     if ((key === undefined) === (user === undefined && agent === undefined)) {
       throw problemError(httpProblems.validation_failed, 'Name a user or an agent, or else a key.');
     }
-    const caller =
-      key === undefined
-        ? { ...(user && { user: canonicalUser(user) }), ...(agent && { agent }) }
-        : { key: (await ask(apiKeys).get(key)).id };
-    return { status: 200, info: await limitsOf(ask, caller) };
+    const found = key === undefined ? undefined : await ask(apiKeys).get(key);
+    const named = { ...(user && { user: canonicalUser(user) }), ...(agent && { agent }) };
+    const limits = await limitsOf(ask, found ? { key: found.id } : named);
+    const hasExpired = found !== undefined && found.expiresAtMs <= clock.wallMs();
+    const denial = hasExpired
+      ? 'The API key has expired.'
+      : await killDenial(ask, found ?? named, limits.teams);
+    return { status: 200, info: denial === undefined ? limits : { ...limits, denial } };
   },
 });
 

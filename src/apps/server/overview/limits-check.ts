@@ -22,7 +22,7 @@ export async function checkLimits({
     ({ budget, names }): Problem => ({
       code: 'limit_needs_amount',
       severity: 'warning',
-      title: `Own limits in the budget ${budget} need a new amount`,
+      title: `Overrides in the budget ${budget} need a new amount`,
       detail: `Set for another period or unit, they allow at most the default: ${listed(names)}.`,
       nextStep:
         'Give each a new amount with `halo budget limit`. Except for an API key, ' +

@@ -144,8 +144,8 @@ function otherTeamsField(budgets: readonly Budget[]): Field {
   const lengthMs = personal && usualLengthMs(personal.period);
   const monthly = personal && lengthMs ? (personal.limit * 30 * DAY_MS) / lengthMs : undefined;
   const proposed = monthly === undefined ? TEAM_LIMIT_FALLBACK : Math.round(monthly * LARGE_TEAM);
-  const allowance = `what ${LARGE_TEAM} users can spend in a month under ${personal?.name}`;
-  const basis = monthly === undefined ? '' : ` The proposal is ${allowance}.`;
+  const allowance = `${LARGE_TEAM} users at the limit of the budget “${personal?.name}”`;
+  const basis = monthly === undefined ? '' : ` Suggested for a month: ${allowance}.`;
   return {
     ...limitField('limit', 'Each other team’s limit', 'microusd', proposed),
     hint: `A team that reaches it is stopped.${basis}`,

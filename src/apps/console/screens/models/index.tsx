@@ -1,6 +1,7 @@
 /** The models and prices of the running gateways, and client setup instructions. */
 
 import type { VNode } from 'preact';
+import { allowsModel } from '#client/admissions/model-lists.js';
 import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -13,6 +14,8 @@ import { LimitsCard } from '../budgets/limits-card.js';
 import { Snippets } from './snippets.js';
 
 type Model = Catalog['models'][number];
+
+type Lists = Parameters<typeof allowsModel>[0];
 
 const POLL_MS = 5_000;
 const SOURCES = { file: 'Price file', catalog: 'Catalog', fallback: 'Fallback' } as const;
@@ -42,8 +45,13 @@ function sourceBadge(model: Model): VNode {
   return <Badge tone={tone}>{SOURCES[model.price.source]}</Badge>;
 }
 
-const COLUMNS: readonly Column<Model>[] = [
-  ['Model', (model) => <Named sub={isPattern(model) && 'Any other match'}>{model.name}</Named>],
+function noteOn(model: Model, lists: Lists): string | false {
+  if (isPattern(model)) return 'Any other match';
+  return !allowsModel(lists, model.name) && 'Not allowed for you';
+}
+
+const columnsFor = (lists: Lists): readonly Column<Model>[] => [
+  ['Model', (model) => <Named sub={noteOn(model, lists)}>{model.name}</Named>],
   ['Provider', ({ provider, failover = [] }) => [provider, ...failover].join(', then ')],
   ['Input', ({ price }) => dollars(price?.input), 'number'],
   ['Cached input', ({ price }) => dollars(price?.cacheRead ?? price?.input), 'number'],
@@ -74,7 +82,7 @@ function PriceAdvice(): VNode {
   );
 }
 
-function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
+function GatewayCatalog({ of, lists }: { readonly of: Catalog; readonly lists: Lists }): VNode {
   const { name, url, models, mcp, problem, failing = [] } = of;
   const unknown = namesOf(models.filter(usesFallback));
   const estimated = namesOf(models.filter(({ price }) => price?.estimatedFrom));
@@ -112,7 +120,7 @@ function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
               of={{ data: { items: rows } }}
               label="Models"
               cursor={`${of.gateway}-cursor`}
-              columns={COLUMNS}
+              columns={columnsFor(lists)}
               keyOf={keyOf}
               sorts={SORTS}
               search={{
@@ -154,6 +162,7 @@ function NoGateway(): VNode {
 
 export function Models(): VNode {
   const { user } = useSession();
+  const own = useResource<{ modelLists: Lists }>(user === undefined ? undefined : '/me/limits');
   return (
     <Page
       title="Models"
@@ -170,7 +179,13 @@ export function Models(): VNode {
           items.length === 0 ? (
             <NoGateway />
           ) : (
-            items.map((catalog) => <GatewayCatalog key={catalog.gateway} of={catalog} />)
+            items.map((catalog) => (
+              <GatewayCatalog
+                key={catalog.gateway}
+                of={catalog}
+                lists={own.data?.modelLists ?? []}
+              />
+            ))
           )
         }
       </View>

@@ -33,14 +33,17 @@ function Expiry({ expiresAt }: ApiKey): VNode {
   );
 }
 
+function RejectedUse({ lastRejectedAt }: ApiKey): VNode | null {
+  if (!lastRejectedAt) return null;
+  return (
+    <div class="muted small">
+      Expired secret used <Time at={lastRejectedAt} />
+    </div>
+  );
+}
+
 /** Whether an application still has to get the newest secret. */
-function OldSecretUse({ oldSecret, lastRejectedAt }: ApiKey): VNode | null {
-  if (lastRejectedAt)
-    return (
-      <div class="muted small">
-        Expired secret used <Time at={lastRejectedAt} />
-      </div>
-    );
+function OldSecretUse({ oldSecret }: ApiKey): VNode | null {
   if (!oldSecret) return null;
   const { lastUsedAt, expiresAt } = oldSecret;
   return (
@@ -122,6 +125,7 @@ function columns(whose: 'all' | 'user' | 'own', catalogs: readonly Catalog[]): C
               <Badge tone="warning">Needs a new secret</Badge>
             </div>
           )}
+          <RejectedUse {...key} />
           <OldSecretUse {...key} />
         </>
       ),
