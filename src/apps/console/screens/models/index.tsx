@@ -10,7 +10,7 @@ import { Badge, Card, Code, Empty, Named, Notice, Page } from '../../components/
 import { List, type Sorts } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
-import { LimitsCard } from '../budgets/limits-card.js';
+import { LimitsCard } from './limits-card.js';
 import { Snippets } from './snippets.js';
 
 type Model = Catalog['models'][number];
@@ -159,6 +159,9 @@ function NoGateway(): VNode {
     </Card>
   );
 }
+
+export { ListWarning } from './list-warning.js';
+export { LimitsCard };
 
 export function Models(): VNode {
   const { user } = useSession();

@@ -13,11 +13,11 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import { lazyCard } from '../../lazy-card.js';
 import { counted } from '../../text/format.js';
-import { LimitsCard } from '../budgets/limits-card.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { OwnFindings } from '../findings/index.js';
 import { OwnPosture } from '../fleet/posture.js';
+import type { LimitsCard } from '../models/limits-card.js';
 import type { ApiKeys } from '../people/api-keys.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { Usage } from '../spend/usage.js';
@@ -103,7 +103,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
         <Catalog me={me} />
         <OwnBudgets me={me} />
       </div>
-      <LimitsCard />
+      <LazyLimits />
       <Usage scope={{ filter: {}, isOwn: true }} by="model" />
       <OwnRequests user={user} />
       {!isNew && deviceCard}
@@ -159,3 +159,5 @@ export { ConnectionsScreen } from './connections.js';
 export { LedTeamScreen } from './team.js';
 
 const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('people', 'ApiKeys');
+
+const LazyLimits = lazyCard<ComponentProps<typeof LimitsCard>>('models', 'LimitsCard');

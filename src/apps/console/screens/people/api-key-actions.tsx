@@ -1,17 +1,19 @@
 /** The dialogs that create, change, rotate and revoke an API key. */
 
-import { ENDS_OLD_SECRET, modelWarnings } from '#actors/api-keys/warnings.js';
+import type { ComponentProps } from 'preact';
 import { readAmount } from '#runtime/text/amount.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { path } from '../../api/client.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import type { Action, Field } from '../../components/action.js';
-import { Facts, Notice } from '../../components/layout.js';
+import { Facts } from '../../components/layout.js';
 import { listIn, modelsField } from '../../components/list-field.js';
 import { Secret } from '../../components/secret.js';
 import { Time } from '../../components/time.js';
+import { lazyCard } from '../../lazy-card.js';
 import { amount } from '../../text/format.js';
+import type { ListWarning } from '../models/list-warning.js';
 
 export const dollars = (microusd: number): string => amount(microusd, 'microusd');
 
@@ -68,12 +70,10 @@ function audienceFields(catalogs: readonly Catalog[]): Field[] {
   return [{ name: 'audience', label: 'For', choices: [['', 'Models'], ...choices] }];
 }
 
-/** Warns, before the dialog is confirmed, of a list that would leave the key without a model. */
+const LazyListWarning = lazyCard<ComponentProps<typeof ListWarning>>('models', 'ListWarning');
+
 function listWarning(catalogs: readonly Catalog[]): NonNullable<Action['preview']> {
-  return ({ models }) =>
-    modelWarnings(models ? listIn(models) : undefined, catalogs).map((warning) => (
-      <Notice key={warning} tone="warning" title={warning} />
-    ));
+  return ({ models }) => models && <LazyListWarning models={listIn(models)} catalogs={catalogs} />;
 }
 
 /** Without `user`, the dialog asks for one. */
@@ -154,7 +154,7 @@ export const rotate = (
   effect: (
     <>
       It gets a new secret. Its name, limit and usage continue.
-      {key.oldSecret && <strong> {ENDS_OLD_SECRET}</strong>}
+      {key.oldSecret && <strong> The secret from before its last rotation stops now.</strong>}
     </>
   ),
   fields: [...ROTATION, modelsField(key.models)],

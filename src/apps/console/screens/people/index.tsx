@@ -1,6 +1,6 @@
 /** Every user known from the SCIM directory, a device, an API key or a session. */
 
-import type { VNode } from 'preact';
+import type { ComponentProps, VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -20,15 +20,16 @@ import { bothWays, type Sorting, useOrder } from '../../components/sorting.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Forbidden, View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
+import { lazyCard } from '../../lazy-card.js';
 import { sentenceCase } from '../../text/format.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
 import { Activity } from '../audit/activity.js';
-import { LimitsCard } from '../budgets/limits-card.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { enroll } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { TeamLink } from '../links.js';
+import type { LimitsCard } from '../models/limits-card.js';
 import { Usage } from '../spend/usage.js';
 import { deprovision, Receipt, reinstate, signOut, tokenTags } from './actions.js';
 import { Agents } from './agents.js';
@@ -116,7 +117,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
   );
   return (
     <>
-      <LimitsCard user={user} />
+      <LazyLimits user={user} />
       <SubjectSpend subject={user} kind="user" />
       <Usage scope={{ filter: { user } }} by="model" />
       <Card
@@ -208,3 +209,5 @@ export function Person({ params }: { readonly params: Params }): VNode {
     </Page>
   );
 }
+
+const LazyLimits = lazyCard<ComponentProps<typeof LimitsCard>>('models', 'LimitsCard');
