@@ -38,6 +38,11 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
   const readyFile = join(files, 'ready');
   const gateway = spawnGateway(files, first.url, '--listen', address, '--ready-file', readyFile);
   t.teardown(() => gateway.stop('SIGKILL'));
+  const otherAddress = `127.0.0.1:${await freePort()}`;
+  const otherFiles = writeGatewayFiles(directory, provider.url);
+  writeFileSync(join(otherFiles, 'token'), token);
+  const other = spawnGateway(otherFiles, first.url, '--listen', otherAddress);
+  t.teardown(() => other.stop('SIGKILL'));
   const url = `http://${address}`;
   const probe = (path: string) => call(url, '', { method: 'GET', path });
   const reports = (text: string, at = url): Promise<unknown> => {
@@ -46,6 +51,7 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
     return eventually(isReported, WITHIN_MS, text);
   };
   await reports('the kill list is not loaded yet');
+  await reports('the kill list is not loaded yet', `http://${otherAddress}`);
 
   writeFileSync(join(policy, 'broken.cedar'), 'permit (');
   const server = HaloServer.spawn(installation, storage, options, program);
@@ -55,11 +61,6 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
   t.strictSame([(await probe('/healthz')).status, (await probe('/readyz')).status], [200, 503]);
   t.notOk(existsSync(readyFile));
 
-  const otherAddress = `127.0.0.1:${await freePort()}`;
-  const otherFiles = writeGatewayFiles(directory, provider.url);
-  writeFileSync(join(otherFiles, 'token'), token);
-  const other = spawnGateway(otherFiles, first.url, '--listen', otherAddress);
-  t.teardown(() => other.stop('SIGKILL'));
   await reports('no server is ready yet', `http://${otherAddress}`);
   t.equal(await other.stop('SIGTERM'), 0, 'a gateway that still waits stops cleanly');
 
