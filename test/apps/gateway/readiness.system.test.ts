@@ -18,6 +18,9 @@ const POLICY = {
   'budgets.yaml': JSON.stringify(BUDGETS),
 };
 
+/** With a fixed address, a gateway would serve its metrics on their usual port. */
+const listeningOn = (address: string) => ['--listen', address, '--metrics-listen', '127.0.0.1:0'];
+
 async function startBesideUnreadyServer(t: Test, program: string): Promise<void> {
   const installation = newInstallation();
   const { directory } = installation;
@@ -36,12 +39,18 @@ async function startBesideUnreadyServer(t: Test, program: string): Promise<void>
   writeFileSync(join(files, 'token'), token);
   const address = `127.0.0.1:${await freePort()}`;
   const readyFile = join(files, 'ready');
-  const gateway = spawnGateway(files, first.url, '--listen', address, '--ready-file', readyFile);
+  const gateway = spawnGateway(
+    files,
+    first.url,
+    ...listeningOn(address),
+    '--ready-file',
+    readyFile,
+  );
   t.teardown(() => gateway.stop('SIGKILL'));
   const otherAddress = `127.0.0.1:${await freePort()}`;
   const otherFiles = writeGatewayFiles(directory, provider.url);
   writeFileSync(join(otherFiles, 'token'), token);
-  const other = spawnGateway(otherFiles, first.url, '--listen', otherAddress);
+  const other = spawnGateway(otherFiles, first.url, ...listeningOn(otherAddress));
   t.teardown(() => other.stop('SIGKILL'));
   const url = `http://${address}`;
   const probe = (path: string) => call(url, '', { method: 'GET', path });
