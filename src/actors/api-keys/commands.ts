@@ -148,9 +148,9 @@ async function sendChecked<Key extends { readonly warnings?: readonly string[] |
 
 async function earlyWarnings(api: Api, { models, user, id, isRotation }: KeyRequest) {
   const query = { search: id, limit: 1 };
-  const key = id && (await fetchItems(api, PATH, listedApiKey, query, 1)).items[0];
-  const warnings = isRotation && key && key.oldSecret && !key.needsSecret ? [ENDS_OLD_SECRET] : [];
-  const owner = key ? key.user : user;
+  const [key] = id === undefined ? [] : (await fetchItems(api, PATH, listedApiKey, query, 1)).items;
+  const warnings = isRotation && key?.oldSecret && !key.needsSecret ? [ENDS_OLD_SECRET] : [];
+  const owner = key?.user ?? user;
   if (models === undefined || owner === undefined) return warnings;
   const served = readAs(fields({ items: array(catalog) }), await api.get('/api/v1/catalog'));
   const teams = await api.get(`/api/v1/teams?${new URLSearchParams({ user: owner })}`);
