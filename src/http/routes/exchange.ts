@@ -65,9 +65,7 @@ const NO_STORE: ResponseHeaders = { 'cache-control': 'no-store' };
 /** How often a streamed response checks whether the server is shutting down. */
 const DRAIN_POLL_MS = 250;
 
-/**
- * Whoever creates an exchange must eventually call `answer`, `stream`, `reject` or `markUpgraded`.
- */
+/** An exchange's creator must eventually call `answer`, `stream`, `reject` or `markUpgraded`. */
 export class Exchange {
   readonly method: string;
   /** The path as received, still percent-encoded, without the query. */
