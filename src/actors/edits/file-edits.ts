@@ -93,10 +93,11 @@ function yamlEdit(
 
 function changeTeam(yaml: YamlEditor, change: TeamChange): void {
   changeEntry(yaml, 'team', change, (entry) => {
-    for (const key of ['groups', 'users', 'agents', 'leads', 'models'] as const) {
+    for (const key of ['groups', 'users', 'agents', 'leads'] as const) {
       const isUsers = key === 'users' || key === 'leads';
-      setList(yaml, [...entry, key], change[key], isUsers ? canonicalUser : String);
+      setMembers(yaml, [...entry, key], change[key], isUsers ? canonicalUser : String);
     }
+    setList(yaml, [...entry, 'models'], change.models, String);
   });
 }
 
@@ -133,7 +134,7 @@ function changeRole(yaml: YamlEditor, { action, role, kind, name }: RoleChange):
   const normalize = kind === 'user' ? canonicalUser : String;
   const holders = listAt(yaml, path).map(String);
   const others = holders.filter((one) => normalize(one) !== normalize(name));
-  setList(yaml, path, action === 'grant' ? [...holders, name] : others, normalize);
+  setMembers(yaml, path, action === 'grant' ? [...holders, name] : others, normalize);
 }
 
 /** Creates, finds or removes a named entry. `fill` sets its fields. */
@@ -157,6 +158,18 @@ function changeEntry(
   if (existed && action === 'create' && yaml.text !== before) {
     throw new ObsoleteChange(`the ${noun} ${name} already exists`);
   }
+}
+
+/** Like `setList`, but a changed list gets one name per line, so that Git can merge changes. */
+function setMembers(
+  yaml: YamlEditor,
+  path: YamlPath,
+  names: readonly string[] | undefined,
+  normalize: (name: string) => string,
+): void {
+  const before = yaml.text;
+  setList(yaml, path, names, normalize);
+  if (yaml.text !== before) yaml.spread(path);
 }
 
 /**

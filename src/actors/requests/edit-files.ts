@@ -39,7 +39,9 @@ function withRole(text: string, { user, item }: AccessChange, file: SettingsFile
   requireValid(file, text);
   const edited = editYaml(file.name, text, (yaml) => {
     const users = listAt<string>(yaml, [item, 'users']);
-    if (!users.some((one) => canonicalUser(one) === user)) yaml.add([item, 'users'], [user]);
+    if (users.some((one) => canonicalUser(one) === user)) return;
+    yaml.add([item, 'users'], [user]);
+    yaml.spread([item, 'users']);
   });
   requireValid(file, edited);
   return edited;

@@ -2,6 +2,7 @@
  * Changes values in YAML text by replacing only their own characters. Printing a parsed document
  * again would reformat lines that the change does not concern.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import {
   isCollection,
@@ -18,17 +19,13 @@ import {
   type YAMLSeq,
 } from 'yaml';
 import { isRecord } from '../json.js';
+import { flowText, isTable, pairTexts } from './yaml-text.js';
 
 export type YamlPath = readonly (string | number)[];
 type Collection = YAMLMap | YAMLSeq;
 
 /** The text is not valid YAML, or has a layout that the editor cannot change. */
 export class YamlEditError extends Error {}
-
-/** A string that needs no quotes. */
-const PLAIN = /^[A-Za-z$][\w@.*/+-]*$/;
-/** Words that YAML reads as other types, including in version 1.1, which other tools use. */
-const KEYWORD = /^(?:true|false|null|yes|no|on|off|y|n)$/i;
 
 /**
  * Edits one file's text. Each change is read back, and throws `YamlEditError` unless it had exactly
@@ -125,6 +122,55 @@ export class YamlEditor {
     });
   }
 
+  /**
+   * Rewrites the list or map at a path from brackets to one item per line, and likewise those
+   * around it. Brackets stay if they hold a comment or have an anchor or a tag, or if the whole
+   * file is in brackets. A comment after them moves to the first line.
+   */
+  spread(path: YamlPath): void {
+    if (path.length === 0) return;
+    this.spread(path.slice(0, -1));
+    const parent = this.nodeAt(path.slice(0, -1));
+    const node = this.nodeAt(path);
+    if (!isCollection(parent) || parent.flow || !isCollection(node) || !node.flow) return;
+    const start = startOf(node);
+    const end = this.endOf(node);
+    const written = this.text.slice(start, end);
+    if (node.anchor !== undefined || node.tag !== undefined) return;
+    if (node.items.length === 0 || (written.includes('\n') && written.includes('#'))) return;
+    const lines = node.items.map((item) => (isSeq(node) ? '- ' : '') + this.lineOf(item));
+    this.verified(path, this.get(path), () => {
+      const pair = isMap(parent) ? this.pairAt(path) : undefined;
+      const at = indexIn(parent, path.at(-1) ?? '');
+      // Git cannot merge changes to adjacent lines, so an empty line precedes a one-line neighbor.
+      if (isMap(node) && this.startsBelow(end, parent.items[at + 1])) {
+        this.splice(this.lineEnd(end), this.lineEnd(end), '\n');
+      }
+      if (pair === undefined || this.beginsLine(start)) {
+        this.addLines(end, this.columnOf(node), lines.slice(1));
+        this.splice(start, end, lines[0] ?? '');
+      } else {
+        this.addLines(end, this.columnOf(pair) + 2, lines);
+        this.splice(this.colonOf(pair) + 1, end, '');
+      }
+    });
+  }
+
+  /** Whether `item` is in brackets, on the line below `offset`. */
+  private startsBelow(offset: number, item: unknown): boolean {
+    const node = isPair(item) ? item.value : item;
+    if (!isCollection(node) || !node.flow) return false;
+    return this.lineStart(startOf(node)) === this.lineEnd(offset) + 1;
+  }
+
+  /** An item of a collection in brackets as one line, in its own spelling if possible. */
+  private lineOf(item: unknown): string {
+    if (isPair(item)) return `${this.lineOf(item.key)}: ${this.lineOf(item.value)}`.trimEnd();
+    if (!isNode(item)) return '';
+    const written = this.text.slice(startOf(item), this.endOf(item));
+    return written.includes('\n') ? flowText(item.toJS(this.document)) : written;
+  }
+
   private replace(pair: Pair, value: unknown, isFlow: boolean): void {
     const afterColon = this.colonOf(pair) + 1;
     const end = this.endOf(pair);
@@ -183,6 +229,7 @@ export class YamlEditor {
 
   /** Adds lines after the one that has `offset`. */
   private addLines(offset: number, column: number, lines: readonly string[]): void {
+    if (lines.length === 0) return;
     const at = this.lineEnd(offset);
     const added = lines.map((line) => ' '.repeat(column) + line).join('\n');
     this.splice(at, at, at === this.lineStart(at) ? `${added}\n` : `\n${added}`);
@@ -269,23 +316,6 @@ function startOf(item: unknown): number {
 function indexIn(parent: Collection, key: string | number): number {
   if (isSeq(parent)) return Number(key);
   return parent.items.findIndex((pair) => isScalar(pair.key) && pair.key.value === key);
-}
-
-/** Whether a value is a list of maps, which is written with a line for each. */
-function isTable(value: unknown): value is object[] {
-  return Array.isArray(value) && isRecord(value[0]);
-}
-
-/** Writes a value on one line. Strings are quoted as in JSON, which is valid YAML for any text. */
-function flowText(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(flowText).join(', ')}]`;
-  if (isRecord(value)) return `{${pairTexts(value).join(', ')}}`;
-  const isPlain = typeof value === 'string' && PLAIN.test(value) && !KEYWORD.test(value);
-  return isPlain ? value : JSON.stringify(value);
-}
-
-function pairTexts(map: object): string[] {
-  return Object.entries(map).map(([key, value]) => `${flowText(key)}: ${flowText(value)}`);
 }
 
 function withValue(whole: unknown, [key, ...rest]: YamlPath, value: unknown): unknown {

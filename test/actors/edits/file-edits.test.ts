@@ -26,7 +26,13 @@ t.test('only the changed characters differ', async (t) => {
   const update = (name: string, users: string[]) =>
     apply(BLOCK, { team: { action: 'update', name, users } });
   t.equal(await update('red', ['ann', 'dee']), BLOCK.replace('- bob', '- dee'));
-  t.equal(await update('blue', ['cy', 'dee']), BLOCK.replace('cy ]', 'cy, dee ]'));
+  t.equal(
+    await update('blue', ['cy', 'dee']),
+    BLOCK.replace(
+      '{name: blue,   users: [ cy ]}',
+      'name: blue\n      users:\n        - cy\n        - dee',
+    ),
+  );
   t.equal(
     await apply(BLOCK, { team: { action: 'remove', name: 'blue' } }),
     BLOCK.replace(/.*blue.*\n/, ''),
@@ -38,6 +44,27 @@ t.test('only the changed characters differ', async (t) => {
   t.equal(await apply(hooks, { hooks: { mode: 'enforce' } }), hooks.replace('observe', 'enforce'));
 });
 
+t.test('a changed list of members gets one name per line, and the others stay', async (t) => {
+  const text = `teams:
+  - {name: red, users: ['Ann'], leads: [], models: [a, b]} # pays first
+  - {name: blue, users: [cy]}
+`;
+  const expected = `teams:
+  - name: red # pays first
+    users:
+      - 'Ann'
+      - bob
+    leads: []
+    models: [a, b]
+
+  - {name: blue, users: [cy]}
+`;
+  const update = (more: object) =>
+    apply(text, { team: { action: 'update', name: 'red', ...more } });
+  t.equal(await update({ users: ['ann', 'bob'] }), expected);
+  t.equal(await update({ users: ['ann'], models: ['a'] }), text.replace('a, b]', 'a]'));
+});
+
 t.test('a missing or commented file gets its first entry', async (t) => {
   const teamLimits = [{ team: '__proto__', limit: 1_125_000 }];
   t.equal(
@@ -45,8 +72,8 @@ t.test('a missing or commented file gets its first entry', async (t) => {
     'budgets:\n  - {name: a, unit: microusd, limit: $5000, teamLimits: {"__proto__": $1.1250}}\n',
   );
   const role = { action: 'grant', role: 'viewer', kind: 'user', name: 'Ann' } as const;
-  t.equal(await apply('# None.\n', { role }), '# None.\nviewer: {users: [ann]}\n');
-  t.equal(await apply('viewer: # None.\n', { role }), 'viewer: {users: [ann]} # None.\n');
+  t.equal(await apply('# None.\n', { role }), '# None.\nviewer:\n  users:\n    - ann\n');
+  t.equal(await apply('viewer: # None.\n', { role }), 'viewer: # None.\n  users:\n    - ann\n');
 });
 
 t.test('creating an existing team, or changing a missing one, is rejected', async (t) => {

@@ -60,8 +60,12 @@ t.test('a new team is in effect with the response, and its file keeps its form',
   chmodSync(join(setup.home, TEAMS), 0o664);
   const { key } = await setup.admin('POST', '/api-keys', { user: 'cy', name: 'job' });
   const change = team('create', 'outside', { users: ['Cy'], models: ['claude-sonnet-*'] });
-  const line = '  - {name: outside, users: [cy], models: [claude-sonnet-*]}\n';
-  matches(t, await preview(change), { method: 'write', errors: [], diff: containing(`+${line}`) });
+  const line = '  - name: outside\n    users:\n      - cy\n    models: [claude-sonnet-*]\n';
+  matches(t, await preview(change), {
+    method: 'write',
+    errors: [],
+    diff: containing('+      - cy\n'),
+  });
   matches(t, await apply(change), { state: 'applied', inEffect: true });
   for (const [model, status] of [
     ['claude-opus-4-6', 403],
