@@ -22,6 +22,7 @@ import type { StorageTypes } from '#storage/writes/storage-types.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import {
   confirmedTeamsOf,
+  membersByTeam,
   signInDueAtMs,
   teamsLedBy,
   teamsOf,
@@ -110,6 +111,9 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
       [...new Set([...users, ...groups.signIns.byUser.keys()])].map(
         (user) => [user, teamsOf(teams, { groups, links }, user)] as const,
       ),
+    teamMembers: ({ groups, bindings: links }) => [
+      ...membersByTeam(settings.of(teamsFile), { groups, links }),
+    ],
     ledTeams: ({ groups, bindings: links }, user) =>
       teamsLedBy(settings.of(teamsFile), { groups, links }, user),
     unconfirmedTeams: ({ groups, bindings: links }, user, context) =>

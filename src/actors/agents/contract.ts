@@ -7,6 +7,7 @@ import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { TeamMember } from '../directory/teams.js';
 import type { KillTarget } from '../kill-list/contract.js';
 import type { Claims } from './claims.js';
 import type { agentSummary, revocation, teamSummary } from './schemas.js';
@@ -104,6 +105,8 @@ export const agents = actor(
     personalAgents: read<string, readonly string[]>(),
     /** With a user: only that user's teams. In file order. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
+    /** The users of each team that Halos knows or the file lists, by the team's name. */
+    teamMembers: read<void, readonly (readonly [team: string, members: readonly TeamMember[]])[]>(),
     /** The teams that these users, and all who have signed in, would have with another file. */
     teamsUnder: read<
       { readonly teams: Teams; readonly users: readonly string[] },

@@ -1,5 +1,15 @@
 import { array, optional, string } from 'superstruct';
-import { count, fields, name, opaque, textLike, time, word, yesOrNo } from '#http/schema/schema.js';
+import {
+  count,
+  fields,
+  name,
+  opaque,
+  textLike,
+  time,
+  userName,
+  word,
+  yesOrNo,
+} from '#http/schema/schema.js';
 import { TOKEN_BYTES_MAX } from './claims.js';
 
 export const JTI_PATTERN = /^agt_[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
@@ -52,6 +62,17 @@ export const agentSummary = fields({
   killed: yesOrNo('Whether the agent is on the kill list.'),
 });
 
+export const teamMember = fields({
+  user: userName(),
+  listedAs: array(name('A name under which the team’s `users` lists the user.')),
+  groups: array(name('One of the team’s groups that has the user.')),
+  payingTeam: name('The user’s first team, which pays and sets the limits.'),
+  state: word(
+    ['active', 'unseen', 'killed', 'deprovisioned'],
+    '`unseen`: Halos knows the name only from the file.',
+  ),
+});
+
 export const teamSummary = fields({
   name: name('Team name.'),
   groups: array(string()),
@@ -61,4 +82,6 @@ export const teamSummary = fields({
   leads: optional(array(string())),
   models: optional(array(name('A pattern of the only models that its members may call.'))),
   killed: yesOrNo('Whether the team is on the kill list.'),
+  size: optional(count('With `with`: its users, listed or in a group, except deprovisioned ones.')),
+  members: optional(array(teamMember)),
 });

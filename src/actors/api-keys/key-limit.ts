@@ -15,7 +15,6 @@ import { apiKeyProblems } from './problems.js';
 import { INITIAL_LIMIT_REASON, type keyBudget } from './schemas.js';
 
 const KEY_ID = /^key_[\da-f-]{36}$/;
-export const BUDGET_EXAMPLE = '{name: keys, per: key, unit: microusd, period: month, limit: $500}';
 
 /** A limit that was checked before its key is created. */
 export interface CheckedLimit {
@@ -39,7 +38,9 @@ export async function checkedLimit(
 ): Promise<CheckedLimit> {
   const budget = await findKeyBudget(ask);
   if (budget === undefined) {
-    const detail = `An administrator must first add a budget, such as ${BUDGET_EXAMPLE}.`;
+    const detail =
+      'An administrator must first create a budget in dollars for each API key, under Budgets ' +
+      'in the console. A key without a limit needs no such budget.';
     throw problemError(apiKeyProblems.api_key_budget_missing, detail);
   }
   if (!isAdmin && limit > budget.limit) {

@@ -1,6 +1,15 @@
 /** The response bodies of the audit log's routes, which `halo` also reads. */
 import { array, optional, record, string, unknown } from 'superstruct';
-import { count, fields, integerBetween, name, share, time, word } from '#http/schema/schema.js';
+import {
+  count,
+  fields,
+  integerBetween,
+  name,
+  share,
+  time,
+  word,
+  yesOrNo,
+} from '#http/schema/schema.js';
 import { callSummary } from '#summaries/schemas.js';
 
 export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
@@ -50,6 +59,16 @@ export const exportPlan = fields({
   omitted: array(omission),
 });
 
+/** A request through the console or the API that led to a `config.changed` record. */
+export const changeRequest = fields({
+  change: name('The ref of the `config.changed` record.'),
+  ref: name('The ref of the `policy.edit-requested` record.'),
+  by: name('The user, or `Admin token NAME`.'),
+  summary: string(),
+  reason: string(),
+  exact: yesOrNo('False if the file also has changes that this request did not make.'),
+});
+
 export const auditPage = fields({
   items: array(recordShape()),
   next: optional(
@@ -57,6 +76,8 @@ export const auditPage = fields({
   ),
   /** A summary of each decision among the items. Only a request with `tail` gets them. */
   summaries: optional(array(fields({ ref: name('The record’s ref.'), ...callSummary.schema }))),
+  /** Who asked for the policy changes among the items. Only a request with `tail` gets them. */
+  requests: optional(array(changeRequest)),
   omitted: optional(array(omission)),
   searched: optional(
     share('With `archives`: how much of the period’s archives has been searched.'),

@@ -2,13 +2,10 @@
  * Records changes of configuration. One document per source holds what was last recorded, so a
  * change is recorded once however many processes report it, and also if none ran when it was made.
  */
+
 import type { Party } from '#audit/format/event.js';
-import {
-  type Difference,
-  differenceOf,
-  fileOf,
-  type SettingChange,
-} from '#policy/changes/difference.js';
+import { type Difference, differenceOf, fileOf } from '#policy/changes/difference.js';
+import type { SettingChange } from '#policy/changes/setting-changes.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { fromJson } from '#runtime/json.js';
 import type { Followed } from '#runtime/streams/followed.js';

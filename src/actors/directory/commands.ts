@@ -5,6 +5,7 @@ import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
 import { factsText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { listedRoleText } from './listed-role-text.js';
 import { receipt, relinkedUsers } from './schemas.js';
 
 const REASON = {
@@ -99,6 +100,9 @@ function userOutput(response: unknown, output: Output): CommandOutput {
     ...tokenFacts(value.adminTokens),
     ...keyFacts(value.apiKeys),
     ...createdFacts(created),
+    ...(value.stillListed ?? []).map(
+      (one): Fact => ['still listed', `as ${listedRoleText(one)}; remove that in the console`],
+    ),
     ...factsOf({ by, reason, at, ref }),
   ];
   return { value, text: factsText(facts) };

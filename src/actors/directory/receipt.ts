@@ -5,6 +5,7 @@ import { isClosed } from '#identity/bindings/record.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { timeText } from '#runtime/time/instant.js';
 import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
+import type { listedRole } from './schemas.js';
 import { tokensOf } from './token-receipt.js';
 
 /** Counts the sessions, devices or requests that the user's last deprovisioning ended. */
@@ -35,6 +36,8 @@ type ListKeys = (ask: Ask, user: string) => Promise<readonly NamedKey[]>;
 
 export type ListCreated = (ask: Ask, user: string) => Promise<readonly CreatedCredential[]>;
 
+export type ListedRole = typeof listedRole.TYPE;
+
 /** What the directory's routes need from actors that it cannot import. */
 export interface UserSources {
   readonly ended: Readonly<Record<'sessions' | 'devices' | 'requests', CountEnded>>;
@@ -42,6 +45,7 @@ export interface UserSources {
   readonly keys: Readonly<Record<'held' | 'ended', ListKeys>>;
   readonly knows: readonly KnowsUser[];
   readonly created: readonly ListCreated[];
+  readonly listedRoles: (context: RouteContext) => readonly ListedRole[];
   readonly seedBindings: (ask: Ask) => Promise<void>;
 }
 
@@ -91,6 +95,8 @@ export async function receiptOf(
   const keys = endedKeys.length;
   const adminTokens = await tokensOf(context, names, active);
   const { held = [], ended = [] } = adminTokens ?? {};
+  const listed = active ? [] : sources.listedRoles(context);
+  const stillListed = listed.filter((one) => names.includes(one.user));
   const body = {
     user,
     known: known || held.length + ended.length > 0,
@@ -106,6 +112,7 @@ export async function receiptOf(
     ended: { sessions, devices, requests, ...(keys > 0 && { keys }) },
     adminTokens,
     apiKeys: heldKeys.length + keys > 0 ? { held: heldKeys, ended: endedKeys } : undefined,
+    stillListed: stillListed.length > 0 ? stillListed : undefined,
     created:
       created.length > 0
         ? { total: created.length, items: created.slice(0, LISTED_MAX) }

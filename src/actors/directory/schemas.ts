@@ -1,5 +1,5 @@
 import { array, boolean, optional } from 'superstruct';
-import { count, fields, name, time, userName, yesOrNo } from '#http/schema/schema.js';
+import { count, fields, name, time, userName, word, yesOrNo } from '#http/schema/schema.js';
 
 export const oidcIdentity = fields({
   issuer: name('The `iss` claim of the ID token.'),
@@ -25,6 +25,13 @@ const namedKey = fields({ id: name('The key ID.'), name: name('What the key is f
 /** A deprovisioning would end those in `held`, and the last one ended those in `ended`. */
 export const apiKeys = fields({ held: array(namedKey), ended: array(namedKey) });
 
+/** What a policy file still gives a deprovisioned user. It applies again if the name returns. */
+export const listedRole = fields({
+  user: userName(),
+  role: word(['admin', 'approver', 'lead'], 'A role in `roles.yaml`, or a lead in `teams.yaml`.'),
+  team: optional(name('For a lead: the team.')),
+});
+
 export const receipt = fields({
   user: userName(),
   known: optional(boolean()),
@@ -42,6 +49,7 @@ export const receipt = fields({
   }),
   adminTokens: optional(adminTokens),
   apiKeys: optional(apiKeys),
+  stillListed: optional(array(listedRole)),
   created: optional(
     fields({
       total: count('Working credentials that came from tokens the user created.'),

@@ -1,6 +1,6 @@
 /** Determines a caller's teams, using SCIM groups, sign-in groups and linked names. */
 
-import { type Teams, teamsWith } from '#policy/files/teams-file.js';
+import { isListedIn, type Teams, teamsWith } from '#policy/files/teams-file.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import type { KillListState } from '../kill-list/views/state.js';
 import type { UserGroups } from './views/user-groups.js';
@@ -27,11 +27,53 @@ export function teamsOf(
     return [...new Set(each.flat())];
   }
   const users = links.namesOf(user);
+  return teamsOfNames(teams, groups, users, claimedGroups(teams, groups, users));
+}
+
+/** The groups that count from a user's sign-ins, confirmed or not. */
+function claimedGroups(
+  teams: Teams,
+  groups: Followed<UserGroups>,
+  users: readonly string[],
+): readonly string[] {
   const last = teams.signInGroups && groups.signIns.latest(users);
-  const claimed = last
-    ? groups.unmanaged({ ...last, groups: [...last.groups, ...last.unconfirmed] })
-    : [];
-  return teamsOfNames(teams, groups, users, claimed);
+  return last ? groups.unmanaged({ ...last, groups: [...last.groups, ...last.unconfirmed] }) : [];
+}
+
+/** A user in a team, and why the user belongs to it. */
+export interface TeamMember {
+  readonly user: string;
+  /** The names under which the team's `users` lists the user. */
+  readonly listedAs: readonly string[];
+  /** The team's groups that have the user. */
+  readonly groups: readonly string[];
+  readonly payingTeam: string;
+}
+
+/** The users of each team, by the team's name. A renamed user appears once. */
+export function membersByTeam(
+  teams: Teams,
+  { groups, links }: TeamViews,
+): Map<string, TeamMember[]> {
+  const members = new Map<string, TeamMember[]>(teams.all.map(({ name }) => [name, []]));
+  const visited = new Set<string>();
+  for (const user of [...groups.users(), ...teams.all.flatMap((team) => team.users)]) {
+    if (visited.has(user)) continue;
+    const users = links.namesOf(user);
+    for (const name of users) visited.add(name);
+    const inGroups = users.flatMap((name) => groups.withEarlierSpellings(name));
+    const ownGroups = [...new Set([...inGroups, ...claimedGroups(teams, groups, users)])];
+    const own = teamsWith(teams, { users, groups: ownGroups, agents: [] });
+    for (const team of own) {
+      members.get(team)?.push({
+        user,
+        listedAs: users.filter((name) => isListedIn(teams, team, 'users', name)),
+        groups: ownGroups.filter((name) => isListedIn(teams, team, 'groups', name)),
+        payingTeam: own[0] ?? team,
+      });
+    }
+  }
+  return members;
 }
 
 function teamsOfNames(

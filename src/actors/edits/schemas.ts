@@ -95,6 +95,10 @@ export const editPreview = fields({
   diff: string(),
   text: string(),
   consequences: array(string()),
+  /** Those of `consequences` that stop calls which work today. */
+  denials: optional(array(string())),
+  /** Those of `consequences` that suggest a mistake, such as an unknown name. */
+  warnings: optional(array(string())),
   errors: array(string()),
   method,
   whyManual: optional(string()),

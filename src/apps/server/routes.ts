@@ -71,6 +71,7 @@ import type { AuthenticationRoute, Route } from '#http/routes/route.js';
 import { connectionRoute } from './admissions/connection-route.js';
 import { admissionRoute } from './admissions/routes.js';
 import { withUsage } from './api-keys/key-usage.js';
+import { changeRequests } from './edits/change-requests.js';
 import { editRoutes } from './edits/routes.js';
 import { hookRoutes } from './hooks/routes.js';
 import { limitRoutes } from './limits/routes.js';
@@ -88,6 +89,8 @@ import { ownBudgetRoutes } from './self-service/own-budget-routes.js';
 import { profileRoutes } from './self-service/profile-routes.js';
 import { promptRoute } from './self-service/prompt-route.js';
 import { usageRoutes } from './self-service/usage-routes.js';
+import { listedRoles } from './teams/listed-roles.js';
+import { teamRoutes } from './teams/routes.js';
 
 /** What a module adds to the HTTP threads. */
 interface ModuleApi {
@@ -122,7 +125,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   budgets: {
     routes: [...budgetRoutes, ...budgetLimitRoutes(limitWriterOf), ...budgetCleanupRoutes],
   },
-  'audit-chainer': { routes: auditRoutes(locateArchived, explain) },
+  'audit-chainer': { routes: auditRoutes(locateArchived, explain, changeRequests) },
   retention: { routes: retentionRoutes },
   'audit-export': { routes: auditSinkRoutes },
   leader: { routes: leaseRoutes },
@@ -158,6 +161,7 @@ const USER_ROUTES = [
     keys: keysOfUser,
     knows: APIS.flatMap(({ knows }) => knows ?? []),
     created: APIS.flatMap(({ created }) => created ?? []),
+    listedRoles,
     seedBindings: seedSessionBindings,
   }),
   ...requiredRoutes(APIS.flatMap(({ unprovisioned }) => unprovisioned ?? [])),
@@ -174,6 +178,7 @@ export const ROUTES: readonly Route[] = [
   ...meRoutes,
   ...ownBudgetRoutes,
   ...limitRoutes,
+  ...teamRoutes,
   ...leadRoutes,
   promptRoute,
   ...profileRoutes,

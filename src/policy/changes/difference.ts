@@ -1,14 +1,8 @@
 /** The difference between two versions of a configuration. */
 
+import { isMemberList, type SettingChange } from './setting-changes.js';
 import type { Setting } from './settings.js';
 import { aligned } from './unnamed-items.js';
-
-/** Null means that the setting is absent. */
-export type SettingChange = {
-  readonly setting: string;
-  readonly before: string | null;
-  readonly after: string | null;
-};
 
 export interface Difference {
   readonly changes: readonly SettingChange[];
@@ -22,6 +16,10 @@ const CHANGES_MAX = 200;
 const WHOLE_CHARACTERS_MAX = 600;
 /** Bounds the work of masking. The record keeps far less. */
 const VALUE_CHARACTERS_MAX = 8_192;
+
+/** Below the length at which a record cuts a value. */
+const PART_CHARACTERS_MAX = 1_900;
+const WHOLE_LINES = new RegExp(`[^]{1,${PART_CHARACTERS_MAX}}(?:\\n|$)`, 'g');
 
 /** Its lines are code. Those of any other setting are the items of a list. */
 const CODE = /^[^:]*\.cedar/i;
@@ -51,7 +49,20 @@ export function differenceOf(
   for (const { name, value } of removed.values()) {
     changes.push({ setting: name, before: value, after: null });
   }
-  return { changes: inTurns(changes).slice(0, CHANGES_MAX).map(shortened), total: changes.length };
+  const all = changes.flatMap(inParts);
+  return { changes: inTurns(all).slice(0, CHANGES_MAX).map(shortened), total: all.length };
+}
+
+/** A record cuts long values, so a long list of members becomes several changes. */
+function inParts(change: SettingChange): SettingChange[] {
+  const { setting, before, after } = change;
+  const isLong = Math.max(before?.length ?? 0, after?.length ?? 0) > PART_CHARACTERS_MAX;
+  if (!isLong || !isMemberList(setting)) return [change];
+  const partsOf = (value: string | null): string[] => value?.match(WHOLE_LINES) ?? [];
+  return [
+    ...partsOf(before).map((part) => ({ setting, before: part.trim(), after: after && '…' })),
+    ...partsOf(after).map((part) => ({ setting, before: before && '…', after: part.trim() })),
+  ].filter((one) => one.before !== one.after);
 }
 
 /** For a list: the items that were removed or added, and separately a new order of the others. */

@@ -131,6 +131,15 @@ export function teamsWith({ all, byMember }: Teams, members: Members): string[] 
   return [...indexes].sort((one, other) => one - other).flatMap((at) => all[at]?.name ?? []);
 }
 
+export function isListedIn(
+  { all, byMember }: Teams,
+  team: string,
+  kind: keyof Members,
+  member: string,
+): boolean {
+  return byMember.get(`${kind} ${member}`)?.some((at) => all[at]?.name === team) ?? false;
+}
+
 /** The lists of models that these teams have. */
 export function modelListsOf(
   { all }: Teams,

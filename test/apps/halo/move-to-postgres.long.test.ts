@@ -55,7 +55,10 @@ t.test('a move keeps kills, archives and checkpoints, and the files can then go'
   await setup.must('halo', 'kill', 'agent', 'later', '--reason', 'the server still runs');
 
   await setup.stop();
-  matches(t, await move(), { code: 0, out: /Imported .*can delete data\/server.*Sign-in links/s });
+  matches(t, await move(), {
+    code: 0,
+    out: /Imported .*can delete data\/server.*no longer writes.*Sign-in links/s,
+  });
   t.equal(
     setup.read('halos/secrets/signing-key.pem.published-checkpoints.json'),
     setup.read('halos/data/server/published-checkpoints.json'),

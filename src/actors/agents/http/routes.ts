@@ -2,7 +2,7 @@ import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import type { Info } from '#http/schema/info.js';
-import { fields, listOf, name, opaque, userName } from '#http/schema/schema.js';
+import { fields, listOf, name, opaque } from '#http/schema/schema.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
 import { decisionProblems } from '../../decisions/problems.js';
 import { type Claims, userOf, words } from '../claims.js';
@@ -12,7 +12,6 @@ import {
   agentSummary,
   explanation,
   revocation,
-  teamSummary,
   type tokenDetails,
   tokenResponse,
 } from '../schemas.js';
@@ -127,26 +126,6 @@ const listAgents = defineRoute({
   },
 });
 
-const listTeams = defineRoute({
-  operationId: 'listTeams',
-  summary: 'List the teams of teams.yaml in file order; a caller’s first team pays',
-  method: 'GET',
-  path: '/api/v1/teams',
-  callers: ['viewer'],
-  query: fields({ user: optional(userName()) }),
-  answers: [
-    {
-      status: 200,
-      description: 'All teams, or those of `user`.',
-      body: fields({ items: array(teamSummary) }),
-    },
-  ],
-  handle: async ({ query }, { ask }) => ({
-    status: 200,
-    info: { items: await ask(agents).teams({ user: query.user }) },
-  }),
-});
-
 const explainToken = defineRoute({
   operationId: 'explainAgentToken',
   summary: 'Show an agent token’s chain, and why it is rejected if it is',
@@ -185,7 +164,6 @@ export const agentRoutes: readonly Route[] = [
   ...oauthRoutes,
   issueCredential,
   listAgents,
-  listTeams,
   revokeToken,
   listRevocations,
   explainToken,

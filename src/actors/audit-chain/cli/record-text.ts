@@ -5,27 +5,42 @@
 import { textOf } from '#cli/api/api.js';
 import { blockText, printable } from '#cli/program/console.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
+import { type ChangeRequest, changeLines, originLines } from '#policy/changes/setting-changes.js';
 import { isRecord } from '#runtime/json.js';
 import { fieldOf, type Sentences, sentenceParts } from '#summaries/sentences.js';
 import type { Fields } from './source.js';
 
 export type LoadSentences = () => Promise<Sentences>;
-export type RecordText = (record: Fields, summary: string | undefined) => string;
+export type RecordText = (
+  record: Fields,
+  summary: string | undefined,
+  requests: readonly ChangeRequest[],
+) => string;
 
-export async function chooseRecordText(isJson: boolean, load: LoadSentences): Promise<RecordText> {
+/** `searched` is the name whose changes are described first. */
+export async function chooseRecordText(
+  isJson: boolean,
+  load: LoadSentences,
+  searched?: string,
+): Promise<RecordText> {
   if (isJson) return (record) => `${JSON.stringify(record)}\n`;
   if (terminalWidth() === undefined) {
     return (record, summary) =>
       summary === undefined ? lineOf(record) : callLines(record, summary);
   }
   const sentences = await load();
-  return (record, summary) => sentenceLines(record, sentences, summary);
+  return (record, summary, requests) => {
+    const { kind, data } = record;
+    const change = { kind: textOf(kind), data: isRecord(data) ? data : undefined };
+    const details = [...changeLines(change, searched), ...originLines(change, requests)];
+    return sentenceLines(record, sentences, [summary ?? '', ...details]);
+  };
 }
 
 function sentenceLines(
   { seq, at, kind, by, data }: Fields,
   sentences: Sentences,
-  summary = '',
+  details: readonly string[],
 ): string {
   const record = {
     kind: textOf(kind),
@@ -42,7 +57,7 @@ function sentenceLines(
       `${sentenceParts(record, sentences).join('')}.`,
     ],
     ['', reason && `Reason: ${reason}`],
-    ['', summary],
+    ...details.map((line) => ['', line] as const),
   ]);
 }
 

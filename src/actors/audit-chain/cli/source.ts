@@ -35,6 +35,8 @@ export interface Page {
   readonly headSeq: number;
   /** Summaries of the decisions among the items, which only a server provides. */
   readonly summaries?: Received<typeof auditPage>['summaries'];
+  /** Who asked for the policy changes among the items, which only a server provides. */
+  readonly requests?: Received<typeof auditPage>['requests'];
   /** Records that could match, and were not searched. */
   readonly omitted?: readonly OmissionBody[] | undefined;
   /** The searched fraction of the archives. */
@@ -66,12 +68,16 @@ export const PAGE_LIMIT = 500;
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
     const value = await api.get(`/api/v1/audit?${queryText(query)}`);
-    const { items, next, head, verified, omitted, searched, summaries } = readAs(auditPage, value);
+    const { items, next, head, verified, omitted, searched, summaries, requests } = readAs(
+      auditPage,
+      value,
+    );
     const { failure, nextStep = '' } = verified;
     const warning = failure && `audit record ${failure.seq} was changed or removed. ${nextStep}`;
     return {
       items,
       summaries,
+      requests,
       omitted,
       searched,
       headSeq: head.seq,

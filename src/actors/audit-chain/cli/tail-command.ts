@@ -35,16 +35,18 @@ export async function tailAudit(
   clock: Clock,
   loadSentences: LoadSentences,
 ): Promise<undefined> {
-  const recordText = await chooseRecordText(output.isJson, loadSentences);
+  const recordText = await chooseRecordText(
+    output.isJson,
+    loadSentences,
+    filter.user ?? filter.target,
+  );
   const bar = output.isTerminal ? new ProgressLine(output, 'Searching the archives: ') : undefined;
   const newest = await readNewest(source, { lines, filter }, bar).finally(() => bar?.clear());
   const isAboutCalls = CALL_FILTERS.some((name) => filter[name] !== undefined);
-  await showAll(
-    [...newest.items].reverse(),
-    output,
-    recordText,
-    isAboutCalls ? newest.summaries : [],
-  );
+  await showAll([...newest.items].reverse(), output, recordText, {
+    summaries: isAboutCalls ? newest.summaries : [],
+    requests: newest.requests,
+  });
   if (newest.warning !== undefined) output.err(`halo: warning: ${printable(newest.warning)}\n`);
   for (const omission of newest.omitted ?? []) {
     output.err(`halo: warning: not searched: ${printable(omissionText(omission))}\n`);
@@ -77,15 +79,18 @@ async function readNewest(
   const items: Fields[] = [];
   const omitted: OmissionBody[] = [];
   const summaries: NonNullable<Page['summaries']>[number][] = [];
+  const requests: NonNullable<Page['requests']>[number][] = [];
   for (let page = newest; ; ) {
     items.push(...page.items);
     summaries.push(...(page.summaries ?? []));
+    requests.push(...(page.requests ?? []));
     omitted.push(...(page.omitted ?? []));
     if (page.next === undefined || items.length >= lines) {
       return {
         ...page,
         items,
         summaries,
+        requests,
         omitted: joinOmissions(omitted),
         headSeq: newest.headSeq,
       };
@@ -136,10 +141,11 @@ async function showAll(
   records: readonly Fields[],
   output: Output,
   recordText: RecordText,
-  summaries: Page['summaries'] = [],
+  { summaries = [], requests = [] }: Pick<Page, 'summaries' | 'requests'> = {},
 ): Promise<void> {
   for (const record of records) {
     const summary = summaries.find(({ ref }) => ref === record['ref']);
-    await output.write(recordText(record, summary && summaryText(summary)));
+    const own = requests.filter(({ change }) => change === record['ref']);
+    await output.write(recordText(record, summary && summaryText(summary), own));
   }
 }

@@ -34,8 +34,14 @@ import { devices } from '../../devices/contract.js';
 import { type AuditPage, auditChainer } from '../contract.js';
 import { auditProblems } from '../problems.js';
 import { joinOmissions, omissionBody } from '../reading/omissions.js';
-import { pageWithArchives, tailWithArchives } from '../reading/whole-log.js';
-import { acceptedLosses, auditPage, statementRecord, verification } from '../schemas.js';
+import { type LogContext, pageWithArchives, tailWithArchives } from '../reading/whole-log.js';
+import {
+  acceptedLosses,
+  auditPage,
+  type changeRequest,
+  statementRecord,
+  verification,
+} from '../schemas.js';
 import { brokenLogNextStep } from '../verification/broken-log.js';
 import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
 import { exportRoutes } from './export-routes.js';
@@ -59,7 +65,15 @@ type Explain = (
   recorded: ReadonlyMap<string, RecordedSummary>,
 ) => Promise<Map<string, CallSummary>>;
 
-const readAudit = (explain: Explain) =>
+export type ChangeRequest = typeof changeRequest.TYPE;
+
+/** Finds who asked for the policy changes among these records. */
+type FindRequests = (
+  context: LogContext,
+  records: readonly ChainedRecord[],
+) => Promise<readonly ChangeRequest[]>;
+
+const readAudit = (explain: Explain, findRequests: FindRequests) =>
   defineRoute({
     operationId: 'readAudit',
     summary: 'List audit records in order, or with `tail` the newest ones first',
@@ -125,7 +139,8 @@ const readAudit = (explain: Explain) =>
         description:
           'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
           'and whether it has found a changed record. `omitted` names what was not searched. ' +
-          '`user` selects what a user, their devices and the agents that act for them did.',
+          '`user` selects what a user, their devices and the agents that act for them did, and ' +
+          'the changes of their teams, roles and groups.',
         body: auditPage,
       },
     ],
@@ -156,8 +171,10 @@ const readAudit = (explain: Explain) =>
       const older = before === undefined ? {} : { beforeSeq: before };
       const read = { limit: tail, ...older, ...filter };
       const page = await (hasArchives ? tailWithArchives(context, read) : live.tail(read));
-      const summaries = await summariesOf(context.ask, explain, fitting(page.records));
-      return { status: 200, body: pageBody(page, page.nextBeforeSeq, summaries) };
+      const records = fitting(page.records);
+      const summaries = await summariesOf(context.ask, explain, records);
+      const requests = await findRequests(context, records);
+      return { status: 200, body: pageBody(page, page.nextBeforeSeq, summaries, requests) };
     },
   });
 
@@ -197,7 +214,12 @@ function filterOf({ kind, principal, decision, since, until }: AuditQuery): Evid
   };
 }
 
-function pageBody(page: AuditPage, nextSeq: number | undefined, summaries: object[] = []): Buffer {
+function pageBody(
+  page: AuditPage,
+  nextSeq: number | undefined,
+  summaries: readonly object[] = [],
+  requests: readonly object[] = [],
+): Buffer {
   const records = fitting(page.records);
   const cutAfter = records.length < page.records.length ? records.at(-1)?.seq : undefined;
   const next = cutAfter ?? nextSeq;
@@ -205,6 +227,7 @@ function pageBody(page: AuditPage, nextSeq: number | undefined, summaries: objec
   const omitted = page.omitted?.length ? joinOmissions(page.omitted.map(omissionBody)) : undefined;
   const facts = jsonMembers({
     summaries: summaries.length > 0 ? summaries : undefined,
+    requests: requests.length > 0 ? requests : undefined,
     next,
     omitted,
     searched,
@@ -324,9 +347,13 @@ function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
   return { status: 200, body: { seq, hash, at: record.at, record }, ref };
 }
 
-export const auditRoutes = (locate: LocateArchived, explain: Explain): readonly Route[] => [
+export const auditRoutes = (
+  locate: LocateArchived,
+  explain: Explain,
+  findRequests: FindRequests,
+): readonly Route[] => [
   ...byRefRoutes(locate),
-  readAudit(explain),
+  readAudit(explain, findRequests),
   ...exportRoutes,
   checkpoint,
   rotateKey,

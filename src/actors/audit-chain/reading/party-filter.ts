@@ -5,6 +5,7 @@
 
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
+import { CONFIG_CHANGED, changesOf, namesIn } from '#policy/changes/setting-changes.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
 import { commandTargetsOf, type DecisionData, reasonsOf } from '#summaries/summary.js';
@@ -20,7 +21,7 @@ export interface PartyFilter {
   readonly orTarget?: string | undefined;
   /** A policy rule among a decision's reasons. */
   readonly rule?: string | undefined;
-  /** A user who acted, or for whom an agent did. */
+  /** A user who acted, for whom an agent did, or whose teams, roles or groups changed. */
   readonly user?: string | undefined;
   /** The IDs of the devices of `user`. */
   readonly devices?: readonly string[] | undefined;
@@ -49,10 +50,18 @@ const TARGET_FIELDS = [
   'replica',
   'name',
   'mandate',
+  'key',
 ];
+const MEMBERS_CHANGED = 'directory-group.members-changed';
+
+/**
+ * Marks a record whose text need not contain a name as it is searched for, because a change of the
+ * policy has names within longer texts, and in the letter case of its file.
+ */
+export const CHANGE_MARK = `"kind":"${CONFIG_CHANGED}"`;
 
 export interface Parties {
-  readonly kind?: string;
+  readonly kind?: string | undefined;
   readonly by?: { readonly type?: unknown; readonly id?: unknown };
   readonly data?: Readonly<Record<string, unknown>>;
 }
@@ -73,7 +82,8 @@ export function partyMatcher(filter: PartyFilter): (text: string) => boolean {
     names ? [names.map((name) => JSON.stringify(name).slice(1))] : [],
   );
   return (text) => {
-    if (!quoted.every((names) => names.some((name) => text.includes(name)))) return false;
+    const hasNames = quoted.every((names) => names.some((name) => text.includes(name)));
+    if (!hasNames && !text.includes(CHANGE_MARK)) return false;
     if (rule !== undefined && !text.includes(rule)) return false;
     if (exception !== undefined && !text.includes('"exception:')) return false;
     if (program !== undefined && !program.mayBeIn(text)) return false;
@@ -102,7 +112,8 @@ function isOfUser({ kind, by, data = {} }: Parties, { user, devices = [] }: Part
   const names = spellingsOf(user) ?? [];
   if (by?.type === 'user' && names.includes(by.id)) return true;
   if (by?.type === 'device' && devices.includes(String(by.id))) return true;
-  if (kind !== 'decision.made') return false;
+  if (kind !== 'decision.made')
+    return changedNames({ kind, data }).some((one) => names.includes(one));
   const { caller, principal } = data as DecisionData & { principal?: Parties['by'] };
   const isPrincipal = isUserType(String(principal?.type)) && names.includes(principal?.id);
   return isPrincipal || names.includes(caller?.user);
@@ -130,11 +141,20 @@ export function targetSpellingsOf(name: string | undefined): readonly unknown[] 
   return spellingsOf(name)?.concat(name?.trim().replace(DESTINATION_KIND, ''));
 }
 
+/** Those whom a change of the policy or of a group's members names, also as canonical users. */
+function changedNames({ kind, data = {} }: Parties): unknown[] {
+  if (kind === MEMBERS_CHANGED) return [data['added'], data['removed']].flat();
+  return changesOf({ kind, data })
+    .flatMap(namesIn)
+    .flatMap((name) => [name, canonicalUser(name)]);
+}
+
 export function targetsOf({ kind, data = {} }: Parties): unknown[] {
   // In `decision.made`, the field `decision` is the outcome; elsewhere it is a decision's ref.
   const fields = kind === 'decision.made' ? TARGET_FIELDS : [...TARGET_FIELDS, 'decision'];
   const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
   const reached = commandTargetsOf(data).map((one) => one.replace(DESTINATION_KIND, ''));
   // `caller` holds the user, teams, device and agents behind a decision.
-  return [...ids, ...reached, ...Object.values(data['caller'] ?? {}).flat()];
+  const behind = Object.values(data['caller'] ?? {}).flat();
+  return [...ids, ...reached, ...behind, ...changedNames({ kind, data })];
 }

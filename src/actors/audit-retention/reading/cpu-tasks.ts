@@ -10,7 +10,7 @@ import { isFault, readRecordLine } from '#audit/verifier/record-line.js';
 import { firstBadSignature } from '#audit/verifier/signatures.js';
 import { parseObject } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
-import { partyMatcher } from '../../audit-chain/reading/party-filter.js';
+import { CHANGE_MARK, partyMatcher } from '../../audit-chain/reading/party-filter.js';
 import type {
   ArchiveFilter,
   ArchiveSearch,
@@ -97,9 +97,10 @@ export function indexArchive(file: ArchiveFile): ArchiveIndex | Unreadable {
 function needlesOf(filter: ArchiveFilter): Buffer[][] {
   const exception = filter.exception === undefined ? '' : '"exception:';
   const marks = [...marksWanted(filter), filter.ref ?? '', exception].filter((mark) => mark !== '');
-  const names = namesWanted(filter).map((all) =>
-    all.map((one) => JSON.stringify(one).slice(1, -1)),
-  );
+  const names = namesWanted(filter).map((all) => [
+    ...all.map((one) => JSON.stringify(one).slice(1, -1)),
+    CHANGE_MARK,
+  ]);
   return [...marks.map((mark) => [mark]), ...names].map((all) =>
     all.map((one) => Buffer.from(one)),
   );

@@ -73,6 +73,11 @@ export class UserGroups {
     return this.known.has(name);
   }
 
+  /** The users of the SCIM directory, and then those who have signed in. A name can repeat. */
+  users(): string[] {
+    return [...this.ordinals.keys(), ...this.signIns.byUser.keys()];
+  }
+
   /** The user's SCIM groups only. */
   inDirectory(user: string): readonly string[] {
     const ordinal = this.ordinals.get(user);

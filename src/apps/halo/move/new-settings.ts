@@ -22,6 +22,9 @@ interface Database {
 }
 
 const DATA_DIR = environmentName('data-dir');
+const DIRECT_EDITS_END =
+  'The console no longer writes teams, roles and budgets itself. It shows each change for you to ' +
+  'apply, or opens a pull request if you set HALO_FORGE_FILE.';
 const HEADING = '# Added by `halo move-to-postgres`.';
 
 export class NewSettings {
@@ -102,6 +105,7 @@ export class NewSettings {
   /** What the user does next. */
   advice(): string[] {
     const { dataDir, directory } = this.setup;
+    const { edits, forge } = this.setup.server.modules;
     const hasTimer = existsSync(join(directory, BACKUP_STATUS_FILE));
     const kept = Object.values(this.paths).filter((path) => path !== dataDir);
     const old = this.shown(dataDir);
@@ -111,6 +115,7 @@ export class NewSettings {
       kept.some((path) => isBelow(path, dataDir))
         ? `Keep ${old}: ${ENVIRONMENT_FILE} still names files in it.`
         : `After that, you can delete ${old}.`,
+      ...(edits.isEnabled && forge.file === null ? [DIRECT_EDITS_END] : []),
       ...(this.hasSso ? [] : ['Sign-in links no longer work: the console needs single sign-on.']),
     ];
   }

@@ -1,4 +1,5 @@
 /** What a change of a budget does besides changing the limits of known callers. */
+
 import { budgets } from '#actors/budgets/contract.js';
 import { definitionOf, isSameCount } from '#actors/budgets/periods.js';
 import type { Budget } from '#actors/budgets/settings.js';
@@ -6,6 +7,7 @@ import type { KnownBudgets } from '#actors/budgets/subjects.js';
 import type { BudgetChange } from '#actors/edits/contract.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { type Consequence, marked } from './consequence.js';
 import { naming } from './known-users.js';
 import { unmatchedModels } from './unmatched-models.js';
 
@@ -19,12 +21,12 @@ export async function budgetConsequences(
   { name }: BudgetChange,
   before: KnownBudgets,
   after: KnownBudgets,
-): Promise<string[]> {
+): Promise<Consequence[]> {
   const old = before.get(name);
   const next = after.get(name);
   if (next === undefined)
     return ['It no longer limits any call. A gateway that lists it in gateway.yaml will fail.'];
-  const found: string[] = [];
+  const found: Consequence[] = [];
   if (old === undefined) {
     found.push('It counts from now on.');
     if (next.per === undefined) found.push('Without per, only a gateway that lists it applies it.');
@@ -34,7 +36,9 @@ export async function budgetConsequences(
     );
   } else if (next.limit < old.limit && OTHER_SUBJECTS.includes(next.per)) {
     const over = await exhaustedBy(ask, next);
-    found.push(...naming('Already at or over the new limit, and so denied', over));
+    found.push(
+      ...marked('denial', naming('Already at or over the new limit, and so denied', over)),
+    );
   }
   if (next.models !== undefined && next.models.join() !== old?.models?.join()) {
     found.push(...(await unmatchedModels(ask, next.models)));

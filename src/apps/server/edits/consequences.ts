@@ -12,9 +12,11 @@ import type { SettingsFile } from '#policy/files/settings-file.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { budgetConsequences } from './budget-consequences.js';
+import type { Consequence } from './consequence.js';
 import { knownUsers, naming } from './known-users.js';
 import { changeSentences, type LimitChange, limitChanges } from './limit-changes.js';
 import { teamConsequences } from './team-consequences.js';
+import { unknownUsers } from './unknown-users.js';
 
 function versionsOf<Settings>(
   { settings }: EditPlan,
@@ -69,7 +71,10 @@ export async function limitChangesOf(plan: EditPlan, ask: Ask): Promise<LimitCha
   return limitChanges(ask, { teams: oldTeams, budgets: oldBudgets }, { teams, budgets });
 }
 
-export async function consequencesOf(plan: EditPlan, context: RouteContext): Promise<string[]> {
+export async function consequencesOf(
+  plan: EditPlan,
+  context: RouteContext,
+): Promise<Consequence[]> {
   if (plan.settings.after === undefined) return [];
   const { ask } = context;
   const { team, budget, role, hooks } = plan.checked.change;
@@ -78,10 +83,13 @@ export async function consequencesOf(plan: EditPlan, context: RouteContext): Pro
   );
   const isAhead = plan.checked.policy !== context.settings.digest;
   return [
-    ...changeSentences(await limitChangesOf(plan, ask)),
     ...(team ? await teamConsequences(context, team, ...versionsOf(plan, teamsFile)) : []),
+    ...changeSentences(await limitChangesOf(plan, ask)),
     ...(budget ? await budgetConsequences(context, budget, ...versionsOf(plan, budgetsFile)) : []),
     ...(role ? await roleConsequences(ask, role, ...versionsOf(plan, rolesFile)) : []),
+    ...(role?.action === 'grant' && role.kind === 'user'
+      ? await unknownUsers(ask, [role.name])
+      : []),
     ...(hooks ? [await hookConsequence(ask, hooks.mode)] : []),
     ...plan.notes,
     ...naming(

@@ -5,7 +5,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 
 /** From each source. A hundred times the size of the company that Halos is made for. */
 const USERS_MAX = 10_000;
-const NAMED_MAX = 10;
+export const NAMED_MAX = 10;
 
 export interface KnownUser {
   readonly user: string;

@@ -2,6 +2,7 @@
  * Previews a change of teams or budgets as the difference between what each known caller may use
  * before and after it. Callers with the same change form one group.
  */
+
 import { budgets, type EffectiveLimits, type ReadLimits } from '#actors/budgets/contract.js';
 import { amountText, modelsText } from '#actors/budgets/limit-text.js';
 import { usualLengthMs } from '#actors/budgets/period-lengths.js';
@@ -12,6 +13,7 @@ import {
   type ServedModels,
 } from '#client/admissions/model-lists.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { type Consequence, marked, textOf } from './consequence.js';
 import { knownCallers } from './known-callers.js';
 import { naming } from './known-users.js';
 
@@ -69,7 +71,7 @@ export async function limitChanges(
 }
 
 /** A bounded number of sentences, one for each of the first groups. */
-export function changeSentences(changes: readonly LimitChange[]): string[] {
+export function changeSentences(changes: readonly LimitChange[]): Consequence[] {
   // A private and a public group can have the same text.
   const merged = new Map<string, LimitChange>();
   for (const one of changes) {
@@ -81,7 +83,10 @@ export function changeSentences(changes: readonly LimitChange[]): string[] {
   const byKind = KINDS.map((kind) => [...merged.values()].filter((one) => one.kind === kind));
   const shown = byKind
     .flatMap((all) => all.slice(0, GROUPS_MAX))
-    .flatMap(({ text, callers }) => naming(text, callers));
+    .flatMap(({ kind, text, callers }) => {
+      const sentences = naming(text, callers);
+      return kind === 'denial' ? marked('denial', sentences) : sentences;
+    });
   const others = new Set(
     byKind.flatMap((all) => all.slice(GROUPS_MAX)).flatMap(({ callers }) => callers),
   );
@@ -91,7 +96,7 @@ export function changeSentences(changes: readonly LimitChange[]): string[] {
 /** The sentences for a pull request. They count the changes of own limits without showing them. */
 export function publicSentences(changes: readonly LimitChange[]): string[] {
   const hidden = new Set(changes.flatMap(({ isPrivate, callers }) => (isPrivate ? callers : [])));
-  const sentences = changeSentences(changes.filter(({ isPrivate }) => !isPrivate));
+  const sentences = changeSentences(changes.filter(({ isPrivate }) => !isPrivate)).map(textOf);
   return [
     ...sentences.map((one) =>
       one.length > SENTENCE_LENGTH_MAX

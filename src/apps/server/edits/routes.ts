@@ -28,6 +28,7 @@ import { fieldProblem } from '#http/schema/validation.js';
 import { ROLES } from '#identity/roles.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
+import { previewFields } from './consequence.js';
 import { consequencesOf, errorsOf, limitChangesOf } from './consequences.js';
 import { publicSentences } from './limit-changes.js';
 
@@ -74,8 +75,8 @@ const previewEdit = defineRoute({
     requireOneKind(body.change);
     const plan = await planOf(body.change, context.ask);
     const { file, summary, before: digest } = plan.checked;
-    const consequences = await consequencesOf(plan, context);
-    const answer = { status: 200, info: { file, summary, digest, consequences, ...plan } } as const;
+    const effects = previewFields(await consequencesOf(plan, context));
+    const answer = { status: 200, info: { file, summary, digest, ...effects, ...plan } } as const;
     // The checks can take longer than an authentication stays fresh.
     return { whenLate: { recheck: async () => answer, undo: () => undefined }, ...answer };
   },

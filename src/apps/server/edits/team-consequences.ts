@@ -6,7 +6,9 @@ import { allowsNoServedModel } from '#client/admissions/model-lists.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Team, Teams } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { type Consequence, marked } from './consequence.js';
 import { knownUsers, naming } from './known-users.js';
+import { unknownUsers } from './unknown-users.js';
 import { unmatchedModels } from './unmatched-models.js';
 
 export async function teamConsequences(
@@ -14,7 +16,7 @@ export async function teamConsequences(
   { name }: TeamChange,
   before: Teams,
   after: Teams,
-): Promise<string[]> {
+): Promise<Consequence[]> {
   const [old, next] = [before, after].map(({ all }) => all.find((team) => team.name === name));
   const { ask } = context;
   const listed = [...(old?.users ?? []), ...(next?.users ?? [])];
@@ -37,18 +39,18 @@ export async function teamConsequences(
     ? 'Leaving the killed team, and no longer stopped by it'
     : 'Still stopped until you lift the team’s kill';
   const { groups: known } = await ask(agents).memberNames();
+  const unknownGroups = added([...known, ...(old?.groups ?? [])], next?.groups);
+  const newLeads = added(old?.leads, next?.leads);
   return [
-    ...naming(isKilled ? 'The team is killed, so this stops' : 'Joining the team', joining),
+    ...(isKilled
+      ? marked('denial', naming('The team is killed, so this stops', joining))
+      : naming('Joining the team', joining)),
     ...naming(isKilled ? afterKill : 'Leaving the team, with its rules and budgets', leaving),
     ...naming('An earlier team pays for these members, and sets their limits', paidElsewhere),
-    ...naming(
-      'Halos knows no members of these groups',
-      added([...known, ...(old?.groups ?? [])], next?.groups),
-    ),
-    ...naming(
-      'New leads, who see the team’s spend and decide its requests',
-      added(old?.leads, next?.leads),
-    ),
+    ...marked('warning', naming('Halos knows no members of these groups', unknownGroups)),
+    ...(await unknownUsers(ask, [...added(old?.users, next?.users), ...newLeads])),
+    ...naming('New leads, who see the team’s spend and decide its requests', newLeads),
+    ...naming('No longer leads', added(next?.leads, old?.leads)),
     ...(await modelConsequences(ask, old?.models, next?.models)),
   ];
 }
@@ -57,12 +59,12 @@ async function modelConsequences(
   ask: Ask,
   old: Team['models'],
   next: Team['models'],
-): Promise<string[]> {
+): Promise<Consequence[]> {
   if (next === undefined || old?.join() === next.join()) return [];
   return [
     ...(await unmatchedModels(ask, next)),
     ...(allowsNoServedModel([{ models: next }], await ask(catalogs).list())
-      ? ['The team’s list allows none of the models that gateways serve.']
+      ? marked('denial', ['The team’s list allows none of the models that gateways serve.'])
       : []),
   ];
 }

@@ -28,6 +28,7 @@ import { checkHookMode } from './hook-mode-check.js';
 import { checkHooks } from './hooks-check.js';
 import { onHosts } from './host-list.js';
 import { checkKeys } from './keys-check.js';
+import { checkLeavers } from './leavers-check.js';
 import { checkLimits } from './limits-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
@@ -319,6 +320,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
   { name: 'API keys', role: 'viewer', run: checkKeys },
   { name: 'limits', role: 'viewer', run: checkLimits },
+  { name: 'deprovisioned users', role: 'viewer', run: checkLeavers },
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },

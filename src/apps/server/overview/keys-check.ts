@@ -1,7 +1,7 @@
 /** The overview's problems about API keys. */
 
 import { apiKeys } from '#actors/api-keys/contract.js';
-import { BUDGET_EXAMPLE, findKeyBudget } from '#actors/api-keys/key-limit.js';
+import { findKeyBudget } from '#actors/api-keys/key-limit.js';
 import type { Info } from '#http/schema/info.js';
 import { keyLabel } from '#identity/api-keys.js';
 import { durationText } from '#runtime/text/duration-text.js';
@@ -50,13 +50,13 @@ async function unenforced({ ask }: Context): Promise<Problem[]> {
       severity: 'warning',
       title: 'No budget enforces the limits of API keys',
       detail: `This affects ${named}${keys.length > NAMED_MAX ? ' and others' : ''}.`,
-      nextStep: `Add a budget to budgets.yaml, such as \`${BUDGET_EXAMPLE}\`.`,
+      nextStep: 'Create a budget for each API key, under Budgets in the console.',
     },
   ];
 }
 
 function rotationStep(id: string): string {
-  return `Run \`halo key rotate ${id}\`, and give the application the new secret.`;
+  return `Rotate the key on its page or with \`halo key rotate ${id}\`, and deploy the new secret.`;
 }
 
 async function expiring({ ask, clock }: Context): Promise<Problem[]> {

@@ -41,7 +41,7 @@ export async function checkLimits({
       severity: 'warning',
       title: 'A team may use none of the models that gateways serve',
       detail: `Every model call of these teams is denied: ${listed(stranded)}.`,
-      nextStep: 'Compare their `models` in teams.yaml with the Models screen.',
+      nextStep: 'Choose models on each team’s page in the console.',
     });
   }
   return { problems };

@@ -59,7 +59,7 @@ async function teamlessProblems(ask: Ask, budgetNames: readonly string[]): Promi
       detail:
         `Since yesterday, ${named.join(', ')}${more} spent ${roundedText(total, 'microusd')} ` +
         `that no team budget counts (${budgetNames.join(', ')}).`,
-      nextStep: 'Add each user, or a group of theirs, to a team in teams.yaml.',
+      nextStep: 'Add each user, or a group of theirs, to a team, under Teams in the console.',
     },
   ];
 }

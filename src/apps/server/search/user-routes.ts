@@ -14,6 +14,9 @@ import type { PrefixPage } from '#runtime/collections/key-index.js';
 import { rolesOf } from '../self-service/me-routes.js';
 import { listedUser } from './schemas.js';
 
+/** A hundred times the size of the company that Halos is made for. */
+const SEEN_USERS_MAX = 10_000;
+
 const pages = paging('Users', BY_KEY);
 
 /** One page of user names, merged from every actor that stores users. */
@@ -26,6 +29,12 @@ export async function findUsers(ask: Ask, page: PrefixPage): Promise<string[]> {
   ]);
   const names = [...new Set(found.flat())].sort();
   return (page.isDescending ? names.reverse() : names).slice(0, page.limit);
+}
+
+/** Every user that Halos has seen. Undefined if there are too many to tell who is missing. */
+export async function seenUsers(ask: Ask): Promise<ReadonlySet<string> | undefined> {
+  const all = await findUsers(ask, { prefix: '', after: '', limit: SEEN_USERS_MAX });
+  return all.length < SEEN_USERS_MAX ? new Set(all) : undefined;
 }
 
 const listUsers = defineRoute({

@@ -1,0 +1,11 @@
+/** Completes "listed as", such as `an administrator` or `a lead of payments`. */
+export function listedRoleText({
+  role,
+  team,
+}: {
+  readonly role: string;
+  readonly team?: string | undefined;
+}): string {
+  if (role === 'lead') return `a lead of ${team}`;
+  return role === 'admin' ? 'an administrator' : 'an approver';
+}
