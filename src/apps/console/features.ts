@@ -3,6 +3,7 @@
 import type { Feature } from './feature.js';
 import { activity } from './screens/activity/feature.js';
 import { agents } from './screens/agents/feature.js';
+import { apiKeys } from './screens/api-keys/feature.js';
 import { approvals } from './screens/approvals/feature.js';
 import { audit } from './screens/audit/feature.js';
 import { budgets } from './screens/budgets/feature.js';
@@ -15,7 +16,7 @@ import { mandates } from './screens/mandates/feature.js';
 import { models } from './screens/models/feature.js';
 import { myAccess } from './screens/my-access/feature.js';
 import { overview } from './screens/overview/feature.js';
-import { apiKeys, people } from './screens/people/feature.js';
+import { people } from './screens/people/feature.js';
 import { policy } from './screens/policy/feature.js';
 import { releases } from './screens/releases/feature.js';
 import { spend } from './screens/spend/feature.js';

@@ -9,6 +9,7 @@ import { delay, repeat, systemClock } from '#runtime/time/clock.js';
 /** Outlasts a busy moment, but reports a broken server within seconds. */
 const ATTEMPTS_MAX = 5;
 const RETRY_PAUSE_MS = 250;
+const BATCH = 25;
 
 /** One feature's part of the demo; see `samples.ts`. */
 export interface Sample {
@@ -27,6 +28,16 @@ export interface DemoGateway {
   readonly url: string;
   readonly token: string;
   readonly kills: KillList;
+}
+
+/** Runs a few requests at a time, which is faster than one, and stays below the server's limits. */
+export async function inBatches<Item>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  for (let from = 0; from < items.length; from += BATCH) {
+    await Promise.all(items.slice(from, from + BATCH).map(work));
+  }
 }
 
 export class Demo {

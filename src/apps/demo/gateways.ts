@@ -15,7 +15,17 @@ const LAG_MS = 6_000;
 /** Slow enough to kill a streamed response while it is in progress. */
 const WORD_MS = 200;
 const RETIRED_MODEL = 'legacy-chat-v1';
-const SHARED = { models: [DEMO_MODEL, RETIRED_MODEL], more: { secretNotices: true } };
+/** The mock provider serves these too, so that a team's list of models has a choice. */
+const OTHER_MODELS = [
+  'claude-opus-4-6',
+  'claude-sonnet-4-5',
+  'claude-sonnet-4-6',
+  'claude-haiku-4-5',
+];
+const SHARED = {
+  models: [DEMO_MODEL, RETIRED_MODEL, ...OTHER_MODELS],
+  more: { secretNotices: true },
+};
 const GATEWAYS = [
   { name: 'edge-us-east', budget: { name: USER_BUDGET, unit: 'microusd', per: 'user' } },
   { name: 'edge-eu-west', budget: { name: AGENT_BUDGET, unit: 'microusd', per: 'agent' } },

@@ -47,6 +47,19 @@ export async function signInLink(
   return (await demo.call<{ url: string }>('POST', '/api/v1/login-links', { user, groups })).url;
 }
 
+export function provision(
+  demo: Demo,
+  type: 'User' | 'Group',
+  body: object,
+): Promise<{ id: string }> {
+  const schemas = [`urn:ietf:params:scim:schemas:core:2.0:${type}`];
+  return demo.call('POST', `/scim/v2/${type}s`, { schemas, ...body }, demo.tokens.scim);
+}
+
+function teamEntry(name: string, at: number): string {
+  return `  - name: ${name}\n    groups: [${name}]\n    leads: [${userAt(EMPLOYEE + at)}]\n`;
+}
+
 /** Provisions the users and their teams through SCIM. */
 export const userSample: Sample = {
   policy: {
@@ -54,24 +67,16 @@ export const userSample: Sample = {
       (role, index) => `${role}:\n  groups: [halos-${role}s]\n  users: [${userAt(index)}]\n`,
     ).join(''),
     'repositories.yaml': 'organizations: [github.com/acme]',
-    'teams.yaml': JSON.stringify({
-      teams: TEAMS.map((name, at) => ({ name, groups: [name], leads: [userAt(EMPLOYEE + at)] })),
-    }),
+    'teams.yaml': `teams:\n${TEAMS.map(teamEntry).join('')}`,
   },
   async seed(demo) {
-    const create = (type: string, body: object): Promise<{ id: string }> =>
-      demo.call(
-        'POST',
-        `/scim/v2/${type}s`,
-        { schemas: [`urn:ietf:params:scim:schemas:core:2.0:${type}`], ...body },
-        demo.tokens.scim,
-      );
-    const users = await Promise.all(
-      USERS.map((userName) => create('User', { userName, active: true })),
-    );
+    const users = await Promise.all(USERS.map((userName) => provision(demo, 'User', { userName })));
     for (const [team, displayName] of TEAMS.entries()) {
       const members = users.filter((_, index) => index % TEAMS.length === team);
-      await create('Group', { displayName, members: members.map(({ id }) => ({ value: id })) });
+      await provision(demo, 'Group', {
+        displayName,
+        members: members.map(({ id }) => ({ value: id })),
+      });
     }
   },
 };

@@ -15,10 +15,12 @@ import { releaseSample } from './releases.js';
 import { exceptionSample, trialSample } from './rule-changes.js';
 import { seatSample } from './seats.js';
 import { spendingSample } from './spending.js';
+import { teamSample } from './teams.js';
 
 /** Seeded in this order. */
 export const SAMPLES: readonly Sample[] = [
   userSample,
+  teamSample,
   deviceSample,
   fleetSample,
   coverageSample,

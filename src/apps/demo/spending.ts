@@ -20,6 +20,7 @@ export const AGENTS = [
 
 export const USER_BUDGET = 'llm-spend';
 export const AGENT_BUDGET = 'agent-spend';
+const TEAM_BUDGET = 'team-spend';
 export const USD = MICROUSD_PER_DOLLAR;
 /** Relative spend per day, today first. */
 const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
@@ -29,10 +30,11 @@ const DAYS = 30;
 const ACTIVE_USERS = USERS.slice(0, -1);
 
 /** Empty for days that are older than a week, because budgets reject such usage. */
-function usageOf({ caller: { user, agent }, daysAgo, microusd: amount }: DaySpend): object[] {
+function usageOf({ caller: { user, team, agent }, daysAgo, microusd: amount }: DaySpend): object[] {
   const at = new Date(systemClock.wallMs() - daysAgo * DAY_MS).toISOString();
   const budget = agent === undefined ? USER_BUDGET : AGENT_BUDGET;
-  return daysAgo < WEEK.length ? [{ budget, subject: agent ?? user, amount, at }] : [];
+  const ofTeam = team === undefined ? [] : [{ budget: TEAM_BUDGET, subject: team, amount, at }];
+  return daysAgo < WEEK.length ? [{ budget, subject: agent ?? user, amount, at }, ...ofTeam] : [];
 }
 
 function report(demo: Demo, token: string, records: readonly object[]): Promise<unknown> {
@@ -78,6 +80,7 @@ export const spendingSample: Sample = {
     limit: $250
     leadsMayAdd: $200
   - { name: ${AGENT_BUDGET}, unit: microusd, period: 7d, limit: ${500 * USD} }
+  - { name: ${TEAM_BUDGET}, per: team, unit: microusd, period: 7d, limit: $1500 }
 `,
   },
   async seed(demo) {

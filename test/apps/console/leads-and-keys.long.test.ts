@@ -55,25 +55,30 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await page.evaluate(overflow), 0, 'the table fits its card');
   });
 
-  t.test('an application’s key is created and rotated on the API keys screen', async (t) => {
-    const tab = await ConsoleTab.signIn(chromium, server, 'root', 'admin');
-    const { page } = tab;
-    const dialog = page.getByRole('dialog');
-    await tab.load('/api-keys');
-    await page.getByRole('button', { name: 'Create an API key' }).click();
-    await dialog.getByLabel('Owner').fill('svc-billing');
-    await dialog.getByLabel('Name').fill('invoices');
-    await dialog.getByLabel('Models').fill('claude-haiku-*');
-    await dialog.getByRole('button', { name: 'Create key' }).click();
-    await tab.sees('shows how to use it');
-    await page.reload();
-    const row = page.getByRole('row', { name: /invoices/ });
-    await row.getByRole('button', { name: 'Rotate' }).click();
-    await dialog.getByRole('button', { name: 'Rotate' }).click();
-    await tab.sees('Rotated invoices');
-    await page.reload();
-    matches(t, await row.textContent(), /svc-billing.*Only claude-haiku-\*.*Old secret unused/s);
-  });
+  t.test(
+    'an application’s key is created on the API keys screen, and rotated on its page',
+    async (t) => {
+      const tab = await ConsoleTab.signIn(chromium, server, 'root', 'admin');
+      const { page } = tab;
+      const dialog = page.getByRole('dialog');
+      await tab.load('/api-keys');
+      await page.getByRole('button', { name: 'Create an API key' }).click();
+      await dialog.getByLabel('Owner').fill('svc-billing');
+      await dialog.getByLabel('Name').fill('invoices');
+      await dialog.getByLabel('Models').fill('claude-haiku-*');
+      await dialog.getByRole('button', { name: 'Create key' }).click();
+      await tab.sees('shows how to use it');
+      await page.reload();
+      const row = page.getByRole('row', { name: /invoices/ });
+      matches(t, await row.textContent(), /svc-billing.*Only claude-haiku-\*/s);
+      await row.getByRole('link', { name: 'invoices' }).click();
+      await tab.press('Rotate');
+      await dialog.getByRole('button', { name: 'Rotate' }).click();
+      await tab.sees('Rotated invoices');
+      await page.reload();
+      await tab.sees('The old secret is unused');
+    },
+  );
 
   t.test('a key is found among more than one request returns', async (t) => {
     const keys: { id: string; name: string }[] = [];

@@ -106,13 +106,14 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
 
   t.test('teams are listed in file order, and a kill stops their members', async (t) => {
     await tab.navigate('Teams');
-    await tab.sees('planner', tab.row('payments'));
+    await tab.sees('1 person, 1 agent', tab.row('payments'));
     t.strictSame(await page.locator('main td a').allTextContents(), ['research', 'payments']);
-    await tab.press('Kill team', tab.row('research'));
+    await tab.row('research').getByRole('link').click();
+    await tab.press('Kill team');
     await tab.sees('1 group, 2 users and 0 agents', tab.dialog);
     await tab.submit(REASON);
     await tab.press('Done');
-    await tab.sees('Killed', tab.row('research'));
+    await tab.sees('Killed', page.locator('.page-head'));
     matches(t, await admit(device.credential), { admitted: false, code: /killed/ });
     t.strictSame(await layoutFindings(), []);
     await tab.act('Lift kill');

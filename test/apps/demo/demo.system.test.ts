@@ -97,12 +97,18 @@ async function testSamples(t: Test, get: Get, getAsEmployee: Get): Promise<void>
     matches(t, finding, { kind: 'GitHub token', agent: 'claude-code', tool: 'Bash' });
   });
   await t.test('API keys spend from limits of their own', async (t) => {
-    const { items } = await get('/api-keys');
-    t.equal(items.length, 2);
-    for (const { id } of items) {
+    const { items } = await get('/api-keys?limit=500&with=usage');
+    t.equal(items.length, 200);
+    const inUse = items.filter(({ budget }: any) => budget.used > 0);
+    t.equal(inUse.length, 2);
+    for (const { id } of inUse) {
       const { used, limit } = await get(`/budgets/key-spend?explain=${id}`);
       t.ok(used > 0 && limit < 100e6, id);
     }
+  });
+  await t.test('teams have 3, 30 and 300 listed users', async (t) => {
+    const sizes = (await get('/teams?with=size')).items.map(({ size }: any) => size);
+    t.strictSame(sizes, [10, 10, 10, 9, 3, 30, 300]);
   });
   await t.test('the employee leads a team, in which a user requests more budget', async (t) => {
     t.equal((await getAsEmployee('/me/teams/engineering')).requests?.length, 1);
@@ -158,7 +164,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   );
   await admin('POST', `/decisions/${ref}/approve`, { reason: 'planned' });
   t.strictSame(await hook, { exitCode: 0, out: '', err: '' }, 'terraform apply is approved');
-  t.equal((await get('/users')).items.length, 40);
+  t.equal((await get('/users?limit=500')).items.length, 338);
   t.equal((await get('/devices?limit=500')).items.length, 120);
   await eventually(async () => (await get('/fleet')).pointer.state === 'valid', 70_000);
   matches(t, await get('/fleet'), { silent: 16, posture: { noncompliant: 8 } });

@@ -1,8 +1,14 @@
 /** Response types. Most come from the routes' schemas, so an API change can fail the build. */
 
-import type { agentSummary, explanation, revocation, teamSummary } from '#actors/agents/schemas.js';
+import type {
+  agentSummary,
+  explanation,
+  revocation,
+  teamMember,
+  teamSummary,
+} from '#actors/agents/schemas.js';
 import type { listedApiKey } from '#actors/api-keys/schemas.js';
-import type { exportPlan, omission } from '#actors/audit-chain/schemas.js';
+import type { changeRequest, exportPlan, omission } from '#actors/audit-chain/schemas.js';
 import type { sink } from '#actors/audit-export/schemas.js';
 import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/budgets/schemas.js';
 import type { callReach, callSession, listedCall, spendReport } from '#actors/calls/schemas.js';
@@ -12,7 +18,7 @@ import type { connection } from '#actors/connections/schemas.js';
 import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
-import type { adminTokens, apiKeys } from '#actors/directory/schemas.js';
+import type { adminTokens, apiKeys, listedRole } from '#actors/directory/schemas.js';
 import type { editPreview, policyEdit, requestedEdit, roleHolder } from '#actors/edits/schemas.js';
 import type { finding } from '#actors/findings/schemas.js';
 import type { fleetProfiles } from '#actors/fleet/profiles/schemas.js';
@@ -77,6 +83,9 @@ export type PolicySummary = typeof policySummary.TYPE;
 export type SearchResult = typeof searchResult.TYPE;
 export type Session = typeof session.TYPE;
 export type Team = typeof teamSummary.TYPE;
+export type TeamMember = typeof teamMember.TYPE;
+export type ListedRole = typeof listedRole.TYPE;
+export type ChangeRequest = typeof changeRequest.TYPE;
 export type Trial = typeof trial.TYPE;
 export type TrialDetails = typeof trialDetails.TYPE;
 export type Sink = typeof sink.TYPE;
@@ -104,6 +113,8 @@ export interface AuditRecord {
   readonly data?: Readonly<Record<string, unknown>>;
   /** For a decision. It is not part of the record: see `withSummaries`. */
   readonly summary?: CallSummary | undefined;
+  /** For a change of the policy, and likewise not part of the record. */
+  readonly requests?: readonly ChangeRequest[];
 }
 
 export type Role = Session['roles'][number];
@@ -113,6 +124,7 @@ export interface UserStatus {
   readonly user: string;
   readonly adminTokens?: typeof adminTokens.TYPE;
   readonly apiKeys?: typeof apiKeys.TYPE;
+  readonly stillListed?: readonly ListedRole[];
   readonly known: boolean;
   readonly active: boolean;
   readonly groups: readonly string[];

@@ -1,6 +1,7 @@
 /** Every change goes through one dialog: confirm the target, send, then show the result. */
+
 import type { ComponentChildren, VNode } from 'preact';
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import {
   type ApiError,
   asApiError,
@@ -12,30 +13,13 @@ import {
 import { type Role, useSession } from '../api/session.js';
 import { nowMs, randomKey } from '../clock.js';
 import { visible } from '../text/format.js';
-import { closeDialog, Dialog, openDialog } from './dialog.js';
-import { type Choices, QUERY_LENGTH_MAX } from './filters.js';
+import { closeDialog, Dialog, DialogFoot, openDialog } from './dialog.js';
+import { type Field, Input } from './field.js';
 import { Named, Notice, type Parent } from './layout.js';
-import { ErrorDetail } from './view.js';
+
+export type { Field };
 
 export type Values = Readonly<Record<string, string>>;
-
-/** A form field. */
-export interface Field {
-  readonly name: string;
-  readonly label: string;
-  readonly hint?: string;
-  readonly initial?: string;
-  /** A text field is required without it. */
-  readonly isOptional?: boolean;
-  readonly maxLength?: number;
-  readonly choices?: Choices;
-  /** Makes the first choice, whose value must be empty, a placeholder that cannot be submitted. */
-  readonly mustChoose?: boolean;
-  /** Reads the text as it is typed. An error prevents saving; either result is shown. */
-  readonly check?: (text: string) => { readonly error: string } | { readonly meaning: string };
-  /** The ID of a `datalist` with suggestions. */
-  readonly list?: string;
-}
 
 /** A change that a user can make; `T` is its response. */
 export interface Action<T = unknown> {
@@ -74,62 +58,6 @@ export const REASON: Field = { name: 'reason', label: 'Reason', hint: 'Saved in 
 
 export function start<T>(action: Action<T>): void {
   openDialog.set(<ActionDialog key={randomKey()} action={action} />);
-}
-
-function Input({ field }: { readonly field: Field }): VNode {
-  const { name, label, hint, initial, choices, check, list } = field;
-  const id = useId();
-  const [chosen, choose] = useState(initial ?? choices?.[0]?.[0]);
-  const [text, setText] = useState(initial ?? '');
-  const checked = text.trim() === '' ? undefined : check?.(text.trim());
-  const error = checked && 'error' in checked ? checked.error : undefined;
-  const input = useRef<HTMLInputElement>(null);
-  useLayoutEffect(() => input.current?.setCustomValidity(error ?? ''), [error]);
-  const described = [hint && `${id}-hint`, check && `${id}-check`].filter(Boolean).join(' ');
-  const shared = { id, name, 'aria-describedby': described || undefined };
-  return (
-    <div class="field">
-      <label for={id}>{label}</label>
-      {choices ? (
-        <select
-          {...shared}
-          required={field.mustChoose}
-          value={chosen}
-          onInput={(event) => choose(event.currentTarget.value)}
-        >
-          {choices.map(([value, text]) => (
-            <option key={value} value={value}>
-              {text}
-            </option>
-          ))}
-        </select>
-      ) : (
-        <input
-          {...shared}
-          {...({ list, pattern: '.*\\S.*' } as object)}
-          ref={input}
-          aria-invalid={error !== undefined}
-          onInput={(event) => setText(event.currentTarget.value)}
-          required={!field.isOptional}
-          autocomplete="off"
-          autocapitalize="off"
-          maxLength={field.maxLength ?? QUERY_LENGTH_MAX}
-          defaultValue={initial}
-        />
-      )}
-      {hint && (
-        <span id={`${id}-hint`} class="muted small">
-          {hint}
-        </span>
-      )}
-      {check && (
-        <div id={`${id}-check`} aria-live="polite">
-          {checked && 'meaning' in checked && <Notice tone="info" title={checked.meaning} />}
-          {error && <Notice tone="danger" title={error} />}
-        </div>
-      )}
-    </div>
-  );
 }
 
 function valuesOf(form: HTMLFormElement): Values {
@@ -174,15 +102,7 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
         <Input field={{ name: 'confirmation', label: `Type ${name} to confirm` }} />
       )}
       {preview?.(values)}
-      {error && (
-        <div role="alert">
-          <Notice tone="danger" title={error.message}>
-            {error.isOutage && <p>The change is not confirmed. Retrying cannot apply it twice.</p>}
-            <ErrorDetail error={error} />
-          </Notice>
-        </div>
-      )}
-      <div class="dialog-foot">
+      <DialogFoot error={error} isChange>
         <button type="button" disabled={isBusy} onClick={action.back ?? closeDialog}>
           {action.back ? 'Back' : 'Cancel'}
         </button>
@@ -196,7 +116,7 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
             {isBusy ? 'Working…' : verb}
           </button>
         )}
-      </div>
+      </DialogFoot>
     </form>
   );
 }
@@ -223,11 +143,11 @@ function Result({
           {may('auditor') ? <a href={path`/console/audit/${auditRef}`}>{ref}</a> : ref}
         </p>
       )}
-      <div class="dialog-foot">
+      <DialogFoot>
         <button ref={button} type="button" class="primary" onClick={closeDialog}>
           Done
         </button>
-      </div>
+      </DialogFoot>
     </div>
   );
 }

@@ -1,9 +1,12 @@
 /** One modal dialog at a time. It lives outside the screens, so a refresh cannot close it. */
+
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { ApiError } from '../api/client.js';
 import { Store } from '../store.js';
 import { Icon } from './icon.js';
-import type { Parent } from './layout.js';
+import { Notice, type Parent } from './layout.js';
+import { ErrorDetail } from './view.js';
 
 export const openDialog = new Store<VNode | undefined>(undefined);
 
@@ -25,7 +28,7 @@ export function Dialog({ title, isBusy, children }: DialogProps): VNode {
     const dialog = element.current;
     dialog?.showModal();
     // Scrolling to the field would hide what the dialog is about.
-    dialog?.querySelector<HTMLElement>('input, select')?.focus({ preventScroll: true });
+    dialog?.querySelector<HTMLElement>('input, select, textarea')?.focus({ preventScroll: true });
     return () => {
       dialog?.close();
       (opener?.isConnected ? opener : document.querySelector('main'))?.focus();
@@ -52,5 +55,30 @@ export function Dialog({ title, isBusy, children }: DialogProps): VNode {
       </div>
       {children}
     </dialog>
+  );
+}
+
+interface FootProps extends Parent {
+  readonly error?: ApiError | undefined;
+  /** The failed request was a change, whose outcome an outage leaves unknown. */
+  readonly isChange?: boolean;
+}
+
+/** A dialog's error and buttons. They stay in sight, however far its content is scrolled. */
+export function DialogFoot({ error, isChange, children }: FootProps): VNode {
+  return (
+    <div class="dialog-foot">
+      {error && (
+        <div role="alert">
+          <Notice tone="danger" title={error.message}>
+            {isChange && error.isOutage && (
+              <p>The change is not confirmed. Retrying cannot apply it twice.</p>
+            )}
+            <ErrorDetail error={error} />
+          </Notice>
+        </div>
+      )}
+      {children}
+    </div>
   );
 }

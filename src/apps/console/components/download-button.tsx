@@ -11,6 +11,9 @@ interface Props extends Parent {
   readonly look?: 'primary';
 }
 
+const showWhole = (element: HTMLElement | null): void =>
+  element?.scrollIntoView({ block: 'nearest' });
+
 /** Nothing is saved unless the whole file has arrived. */
 export function DownloadButton({ name, load, look, children }: Props): VNode {
   const [isBusy, setBusy] = useState(false);
@@ -28,7 +31,11 @@ export function DownloadButton({ name, load, look, children }: Props): VNode {
   };
   return (
     <>
-      {failure && <span role="alert">The download failed: {failure}</span>}
+      {failure && (
+        <span role="alert" ref={showWhole}>
+          The download failed: {failure}
+        </span>
+      )}
       <button type="button" class={look} aria-disabled={isBusy} onClick={download}>
         {isBusy ? 'Preparing…' : children}
       </button>

@@ -149,18 +149,6 @@ export function Named(props: Parent & { readonly sub?: ComponentChildren }): VNo
   );
 }
 
-/** In a narrow column, an email address breaks before its domain instead of at any letter. */
-export function UserName({ user }: { readonly user: string }): VNode {
-  const at = Math.max(user.lastIndexOf('@'), 0);
-  return (
-    <>
-      {user.slice(0, at)}
-      <wbr />
-      {user.slice(at)}
-    </>
-  );
-}
-
 const COPIED_MS = 2_000;
 
 /** Text to copy, such as a command or a secret. */

@@ -1,38 +1,51 @@
 /** Form fields that take several names. */
-import type { Field } from './action.js';
+import { lazyCard } from '../lazy-card.js';
+import type { Field, PickerProps } from './field.js';
 
-/** A team of a few hundred users. */
-const LENGTH_MAX = 20_000;
+/** A thousand users with long addresses, which is the most that one change can list. */
+export const LIST_LENGTH_MAX = 64_000;
 
-export function listField(
+const ModelPicker = lazyCard<PickerProps>('models', 'ModelPicker');
+
+/** One name per line, because the name of a group from LDAP has commas. */
+export function linesField(
   name: string,
   label: string,
   hint: string,
   initial: readonly string[] = [],
 ): Field {
+  const text = initial.join('\n');
   return {
     name,
     label,
     hint,
-    initial: listText(initial),
+    initial: text,
+    rows: 2,
     isOptional: true,
-    maxLength: LENGTH_MAX,
+    maxLength: LIST_LENGTH_MAX,
   };
 }
 
-export function modelsField(initial?: readonly string[]): Field {
-  const hint = 'Such as claude-sonnet*, claude-haiku*. Leave it empty for all models.';
-  return listField('models', 'Models', hint, initial);
+export function linesIn(text = ''): string[] {
+  return distinct(text.split('\n'));
 }
 
-/** A backslash keeps a comma in its name, as a group from LDAP needs. */
-export function listText(names: readonly string[]): string {
-  return names.map((one) => one.replace(/[\\,]/g, '\\$&')).join(', ');
+export function modelsField(initial: readonly string[] = []): Field {
+  return {
+    name: 'models',
+    label: 'Models',
+    hint: 'Names or patterns, separated by commas. Leave it empty for all models.',
+    initial: initial.join(', '),
+    isOptional: true,
+    maxLength: LIST_LENGTH_MAX,
+    Picker: ModelPicker,
+  };
 }
 
-export function listIn(text = ''): string[] {
-  const names = text.match(/(?:\\[\\,]|[^,])+/g) ?? [];
-  return [...new Set(names.map((one) => one.replace(/\\([\\,])/g, '$1').trim()))].filter(
-    (one) => one !== '',
-  );
+export function modelsIn(text = ''): string[] {
+  return distinct(text.split(','));
+}
+
+export function distinct(names: readonly string[]): string[] {
+  return [...new Set(names.map((name) => name.trim()))].filter((name) => name !== '');
 }

@@ -35,6 +35,7 @@ interface ListProps<Row> extends TableProps<Row> {
   readonly filters?: ComponentChildren;
   /** Rows are missing, although there is no next page. */
   readonly isPartial?: boolean;
+  readonly pageRows?: number;
 }
 
 /** Polls as many rows as one request returns. */
@@ -100,7 +101,7 @@ export function List<Row>(props: ListProps<Row>): VNode {
   );
   const rows = sorted(found, sorts ?? {}, useOrder(own));
   const from = Math.max(0, Math.trunc(Number(query[rowCursor])) || 0);
-  const to = from + PAGE_ROWS;
+  const to = from + (props.pageRows ?? PAGE_ROWS);
   const start = { [cursor]: undefined, [rowCursor]: undefined };
   const more = next === undefined ? undefined : { ...start, [cursor]: next };
   const names = found.flatMap((row) => search?.textsOf(row)[0] ?? []);

@@ -22,7 +22,7 @@ export interface Listed<Row> {
 export type Column<Row> = readonly [
   heading: string,
   cell: (row: Row) => ComponentChildren,
-  style?: 'number' | 'actions' | 'wide',
+  style?: 'number' | 'actions' | 'wide' | 'usage',
 ];
 
 interface RowsProps<Row> {

@@ -28,6 +28,17 @@ function absolute(date: Date): string {
   return `${local} (${day}${date.toISOString().slice(11, 16)} UTC)`;
 }
 
+/** A day in UTC, for a column in which the time of day does not matter. */
+export function Day({ at }: { readonly at: string }): VNode {
+  const date = new Date(at);
+  return (
+    <time class="nowrap" dateTime={at} title={at}>
+      {UTC_DAY.format(date)}
+      {date.getUTCFullYear() !== new Date(nowMs()).getUTCFullYear() && `, ${date.getUTCFullYear()}`}
+    </time>
+  );
+}
+
 interface TimeProps {
   readonly at: string | null | undefined;
   /** Shown when there is no time. */

@@ -2,17 +2,16 @@
 import type { VNode } from 'preact';
 import { path, type Query, withQuery } from '../api/client.js';
 import { useSession } from '../api/session.js';
-import { type Parent, UserName } from '../components/layout.js';
+import type { Parent } from '../components/layout.js';
 
 /** A user's name; a link for callers who may open it. */
 export function UserLink({ user }: { readonly user: string }): VNode {
-  const name = <UserName user={user} />;
   return useSession().may('viewer') ? (
     <a class="user" href={path`/console/people/${user}`}>
-      {name}
+      {user}
     </a>
   ) : (
-    <span>{name}</span>
+    <span>{user}</span>
   );
 }
 

@@ -5,7 +5,7 @@ import { useLocation } from 'preact-iso/router';
 import { adminToken } from '../api/client.js';
 import { useSession } from '../api/session.js';
 import { Icon, Logo } from '../components/icon.js';
-import { Named, UserName } from '../components/layout.js';
+import { Named } from '../components/layout.js';
 import { type Feature, homeOf, SECTIONS, type Section, useFeatures } from '../feature.js';
 import { ThemeSelect } from './theme.js';
 
@@ -19,9 +19,7 @@ function Account(): VNode {
   };
   return (
     <div class="account">
-      <Named sub={user === undefined ? `Admin token · ${roles}` : roles}>
-        <UserName user={me.data?.name ?? ''} />
-      </Named>
+      <Named sub={user === undefined ? `Admin token · ${roles}` : roles}>{me.data?.name}</Named>
       <form method="post" action="/auth/logout" onSubmit={signOut}>
         <ThemeSelect />
         <button type="submit">Sign out</button>

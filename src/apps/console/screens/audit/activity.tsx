@@ -1,15 +1,16 @@
 /** Audit records as table rows, for the audit log and for the screens of other records. */
 
 import type { VNode } from 'preact';
+import { CONFIG_CHANGED, changeLines, originLines } from '#policy/changes/setting-changes.js';
 import { type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { AuditRecord, CallSummary } from '../../api/types.js';
+import type { AuditRecord, CallSummary, ChangeRequest } from '../../api/types.js';
 import { Badge, Card, Empty, type Tone } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Summary } from '../call-summary.js';
-import { oncePerChange, previewLines } from './changes.js';
+import { oncePerChange } from './changes.js';
 import { recordHref } from './feature.js';
 import { fieldOf, sentenceOf } from './sentences.js';
 
@@ -29,12 +30,17 @@ const OBSERVED: Readonly<Record<string, string>> = {
 
 export interface RecordPage extends Listed<AuditRecord> {
   readonly summaries?: readonly (CallSummary & { readonly ref: string })[] | undefined;
+  readonly requests?: readonly ChangeRequest[] | undefined;
 }
 
 /** A response has the summaries apart, because its records are exactly as they were signed. */
-export function withSummaries({ items, summaries = [] }: RecordPage): AuditRecord[] {
+export function withSummaries({ items, summaries = [], requests = [] }: RecordPage): AuditRecord[] {
   const byRef = new Map(summaries.map((summary) => [summary.ref, summary]));
-  return items.map((record) => ({ summary: byRef.get(record.ref), ...record }));
+  return items.map((record) => ({
+    summary: byRef.get(record.ref),
+    requests: requests.filter(({ change }) => change === record.ref),
+    ...record,
+  }));
 }
 
 /** The outcome of an authorization decision; nothing for other records. */
@@ -45,7 +51,13 @@ export function DecisionBadge({ record }: { readonly record: AuditRecord }): VNo
   return tone ? <Badge tone={tone}>{text}</Badge> : null;
 }
 
-function Sentence({ record }: { readonly record: AuditRecord }): VNode {
+function Sentence({
+  record,
+  searched,
+}: {
+  record: AuditRecord;
+  searched: string | undefined;
+}): VNode {
   const { summary } = record;
   const why = fieldOf(record, 'reason') || (!summary?.rules.length && fieldOf(record, 'reasons'));
   return (
@@ -57,8 +69,13 @@ function Sentence({ record }: { readonly record: AuditRecord }): VNode {
       </a>
       {summary && <Summary of={summary} />}
       {why && <div class="muted small">{why}</div>}
-      {previewLines(record).map((line) => (
+      {changeLines(record, searched).map((line) => (
         <div key={line} class="muted small">
+          {line}
+        </div>
+      ))}
+      {originLines(record, record.requests).map((line) => (
+        <div key={line} class="small">
           {line}
         </div>
       ))}
@@ -66,8 +83,9 @@ function Sentence({ record }: { readonly record: AuditRecord }): VNode {
   );
 }
 
-export const RECORD_COLUMNS: readonly Column<AuditRecord>[] = [
-  ['Event', (record) => <Sentence record={record} />, 'wide'],
+/** Of a change to many names, the part that concerns `searched` is shown first. */
+export const recordColumns = (searched?: string): readonly Column<AuditRecord>[] => [
+  ['Event', (record) => <Sentence record={record} searched={searched} />, 'wide'],
   [
     'Kind',
     (record) =>
@@ -80,25 +98,42 @@ export const RECORD_COLUMNS: readonly Column<AuditRecord>[] = [
   ['Time', ({ at }) => <Time at={at} absent="Unknown" />, 'number'],
 ];
 
+interface ActivityProps {
+  readonly filter?: { readonly target?: string; readonly [name: string]: Query[string] };
+  readonly title?: string;
+  /** For a screen that also shows `PolicyChanges`. */
+  readonly omitsChanges?: boolean;
+}
+
 /** The newest matching records. Shown to auditors only. */
-export function Activity({ filter = {} }: { readonly filter?: Query }): VNode | null {
+export function Activity(props: ActivityProps): VNode | null {
+  const { filter = {}, title = 'Recent activity', omitsChanges } = props;
   const mayRead = useSession().may('auditor');
   const url = withQuery('/audit', { ...filter, tail: RECENT_RECORDS });
   const page = useResource<RecordPage>(mayRead ? url : undefined);
   if (!mayRead) return null;
+  const shown = (data: RecordPage): AuditRecord[] =>
+    oncePerChange(withSummaries(data)).filter(
+      ({ kind }) => !omitsChanges || kind !== CONFIG_CHANGED,
+    );
   return (
     <Card
-      title="Recent activity"
+      title={title}
       actions={<a href={withQuery('/console/audit', filter)}>Open in the audit log</a>}
     >
       <Table
-        of={mapped(page, (data) => ({ items: oncePerChange(withSummaries(data)) }))}
-        label="Recent activity"
+        of={mapped(page, (data) => ({ items: shown(data) }))}
+        label={title}
         cursor="activity-cursor"
-        columns={RECORD_COLUMNS}
+        columns={recordColumns(filter.target)}
         keyOf={({ ref }) => ref}
-        empty={<Empty title="No recent activity" />}
+        empty={<Empty title={`No ${title.toLowerCase()}`} />}
       />
     </Card>
   );
+}
+
+/** The changes that name a user or a team. Among the decisions, they would soon be out of sight. */
+export function PolicyChanges({ target }: { readonly target: string }): VNode {
+  return <Activity title="Recent policy changes" filter={{ target, kind: CONFIG_CHANGED }} />;
 }

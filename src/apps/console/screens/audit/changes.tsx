@@ -1,57 +1,36 @@
 /** Shows what a `config.changed` record changed. */
+
 import type { VNode } from 'preact';
-import type { AuditRecord } from '../../api/types.js';
-import { Card } from '../../components/layout.js';
+import {
+  CONFIG_CHANGED,
+  changesOf,
+  MAY_HAVE_OTHERS,
+  type SettingChange,
+} from '#policy/changes/setting-changes.js';
+import { withQuery } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import type { AuditRecord, ChangeRequest } from '../../api/types.js';
+import { Card, Named } from '../../components/layout.js';
 import { type Column, Rows } from '../../components/table.js';
 import { counted } from '../../text/format.js';
+import { recordHref } from './feature.js';
 import { fieldOf } from './sentences.js';
 
-interface Change {
-  readonly setting: string;
-  readonly before: string | null;
-  readonly after: string | null;
-}
-
-const KIND = 'config.changed';
-/** What fits into a row of the log. */
-const PREVIEW_CHANGES = 3;
-const PREVIEW_CHARACTERS = 60;
 /** Replicas load a change within this time of each other. */
 const SAME_CHANGE_MS = 60_000;
 
 const valueCell = (value: string | null): VNode =>
   value === null ? <span class="muted">Not set</span> : <pre class="setting">{value}</pre>;
 
-const COLUMNS: readonly Column<Change>[] = [
+const COLUMNS: readonly Column<SettingChange>[] = [
   ['Setting', ({ setting }) => valueCell(setting)],
   ['Before', ({ before }) => valueCell(before)],
   ['After', ({ after }) => valueCell(after)],
 ];
 
-function changesOf({ kind, data }: AuditRecord): readonly Change[] {
-  return kind === KIND && Array.isArray(data?.changes) ? data.changes : [];
-}
-
-function previewOf({ setting, before, after }: Change): string {
-  const values = [before, after].map((value) => value?.replaceAll('\n', ', ') ?? 'not set');
-  if (values.every(({ length }) => length <= PREVIEW_CHARACTERS)) {
-    return `${setting}: ${values.join(' → ')}`;
-  }
-  if (before === null) return `${setting} was added`;
-  return `${setting} was ${after === null ? 'removed' : 'changed'}`;
-}
-
-/** The first few changes, one per line. Empty for a record of another kind. */
-export function previewLines(record: AuditRecord): string[] {
-  const changes = changesOf(record);
-  const lines = changes.slice(0, PREVIEW_CHANGES).map(previewOf);
-  const more = changes.length + Number(fieldOf(record, 'omitted')) - lines.length;
-  return lines.length > 0 && more > 0 ? [...lines, `and ${counted(more, 'more change')}`] : lines;
-}
-
 /** Drops each replica's own note of a change that the same page describes. */
 export function oncePerChange(records: readonly AuditRecord[]): AuditRecord[] {
-  const changes = records.filter(({ kind }) => kind === KIND);
+  const changes = records.filter(({ kind }) => kind === CONFIG_CHANGED);
   return records.filter((record) => !changes.some((change) => describes(change, record)));
 }
 
@@ -65,6 +44,32 @@ function describes(change: AuditRecord, note: AuditRecord): boolean {
     .every((name) => changesOf(change).some(({ setting }) => setting === `admin access: ${name}`));
 }
 
+/** Who asked for a change of the policy, and why. Nothing if it was not made through Halos. */
+export function Requests({ record }: { readonly record: AuditRecord }): VNode | null {
+  const url = withQuery('/audit', { tail: 1, before: record.seq + 1, archives: 'true' });
+  const page = useResource<{ requests?: ChangeRequest[] }>(url, 0).data;
+  const requests = page?.requests?.filter(({ change }) => change === record.ref) ?? [];
+  if (requests.length === 0) return null;
+  return (
+    <Card
+      title="Who requested it, and why"
+      note={requests.some(({ exact }) => !exact) && MAY_HAVE_OTHERS}
+    >
+      <ul class="list">
+        {requests.map(({ ref, by, summary, reason }) => (
+          <li key={ref}>
+            <Named sub={`Reason: ${reason}`}>
+              <a href={recordHref(ref)}>
+                {by} requested: {summary}
+              </a>
+            </Named>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
 export function Changes({ record }: { readonly record: AuditRecord }): VNode | null {
   const changes = changesOf(record);
   if (changes.length === 0) return null;
@@ -73,7 +78,12 @@ export function Changes({ record }: { readonly record: AuditRecord }): VNode | n
   return (
     <Card title="What changed" note={`Secrets and the paths of URLs are hidden.${more}`}>
       <div class="rows">
-        <Rows label="Changes" columns={COLUMNS} rows={changes} keyOf={({ setting }) => setting} />
+        <Rows
+          label="Changes"
+          columns={COLUMNS}
+          rows={changes}
+          keyOf={(change) => JSON.stringify(change)}
+        />
       </div>
     </Card>
   );

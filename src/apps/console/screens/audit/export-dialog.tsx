@@ -4,9 +4,9 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type Query, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { ExportPlan } from '../../api/types.js';
-import { Dialog } from '../../components/dialog.js';
+import { Dialog, DialogFoot } from '../../components/dialog.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { Code, Notice } from '../../components/layout.js';
+import { Code } from '../../components/layout.js';
 import { counted } from '../../text/format.js';
 import { periodOf, wholeExport } from './export.js';
 import { Omissions } from './omissions.js';
@@ -102,12 +102,8 @@ export function ExportDialog(initial: Dates): VNode {
           {dateField('from', 'First day')}
           {dateField('to', 'Last day')}
         </div>
-        {error && (
-          <Notice tone="danger" title={error.message}>
-            {error.problem.detail}
-          </Notice>
-        )}
         {data && <Steps plan={data} period={period} />}
+        {error && <DialogFoot error={error} />}
       </div>
     </Dialog>
   );

@@ -12,7 +12,7 @@ import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 import { useNamedDevices } from '../devices/name-in-url.js';
 import { DeviceChoice, type NamedDevices } from '../devices/names.js';
-import { RECORD_COLUMNS, withSummaries } from './activity.js';
+import { recordColumns, withSummaries } from './activity.js';
 import { type SearchedPage, SearchStatus, useArchiveSearch } from './archive-search.js';
 import { oncePerChange } from './changes.js';
 import { periodOf } from './export.js';
@@ -52,6 +52,7 @@ function Filters(): VNode {
   const targets = [
     ...useNames('agent', target),
     ...useNames('user', target),
+    ...useNames('team', target),
     ...useNames('device', target),
   ];
   return (
@@ -66,7 +67,12 @@ function Filters(): VNode {
         placeholder="User or token"
         suggestions={initiators}
       />
-      <TextFilter name="target" label="Target" placeholder="Name or ID" suggestions={targets} />
+      <TextFilter
+        name="target"
+        label="Target"
+        placeholder="Team, name or ID"
+        suggestions={targets}
+      />
       <SelectFilter name="kind" label="Kind" choices={KINDS} />
       <SelectFilter name="decision" label="Decision" choices={DECISIONS} />
       <TextFilter name="from" label="From" type="date" />
@@ -159,7 +165,7 @@ export function AuditLog(): VNode {
           of={shown}
           isFixed={!isLive}
           label="Audit records"
-          columns={RECORD_COLUMNS}
+          columns={recordColumns(user ?? target)}
           keyOf={({ ref }) => ref}
           nextLabel="Older records"
           empty={

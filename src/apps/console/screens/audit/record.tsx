@@ -14,7 +14,7 @@ import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
 import { Summary as CallSummary } from '../call-summary.js';
 import { DecisionBadge, type RecordPage } from './activity.js';
-import { Changes } from './changes.js';
+import { Changes, Requests } from './changes.js';
 import { recordHref } from './feature.js';
 import { excerptsOf, type PolicyFile } from './policy-excerpts.js';
 import { fieldOf, initiator, sentenceOf } from './sentences.js';
@@ -157,6 +157,7 @@ export function RecordScreen({ params: { ref = '' } }: { readonly params: Params
                 </Notice>
               )}
               <Summary record={record} />
+              {record.kind === 'config.changed' && <Requests record={record} />}
               <Changes record={record} />
               {record.kind === 'decision.made' && <Explanation record={record} />}
               <Card title={`Record ${record.seq}`} note="As stored in the signed audit log.">

@@ -3,7 +3,7 @@ import { usualLengthMs } from '#actors/budgets/period-lengths.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { Budget } from '../../api/types.js';
 import type { Field } from '../../components/action.js';
-import { listIn, modelsField } from '../../components/list-field.js';
+import { modelsField, modelsIn } from '../../components/list-field.js';
 import { period as periodText, sentenceCase, type Unit } from '../../text/format.js';
 import { type Edit, edit } from '../policy/edit-flow.js';
 import { amountField, typedAmount } from './amount-field.js';
@@ -77,7 +77,7 @@ export function createBudget(): Edit {
         per,
         unit,
         limit: typedAmount(limit, unit as Unit),
-        models: listIn(models),
+        models: modelsIn(models),
         ...(per !== 'prompt' && { period, zone }),
       },
     }),
@@ -104,7 +104,7 @@ export function changeBudget(budget: Budget): Edit {
         zone,
         limit: amountIn(limit, unit),
         leadsMayAdd: amountIn(leads, unit),
-        models: models === undefined ? undefined : listIn(models),
+        models: models === undefined ? undefined : modelsIn(models),
       },
     }),
   });

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
-import { withQuery } from '../../api/client.js';
 import type { Budget } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { revokeToken } from '../agents/actions.js';
+import { keyHref } from '../api-keys/feature.js';
 import { killOfUnknownKind } from '../kill-list/actions.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { subjectKind } from './subject-kind.js';
@@ -18,9 +18,9 @@ export function StopSubject({ budget, subject }: Props): VNode | null {
   if (kind === 'all') return null;
   if (kind === 'root') return <ActionButton needs="admin" action={revokeToken(subject)} />;
   if (kind === 'key') {
-    // A key cannot be killed, but that screen revokes it.
+    // A key cannot be killed, but its page can revoke it.
     return (
-      <a class="button" href={withQuery('/console/api-keys', { q: subject })}>
+      <a class="button" href={keyHref(subject)}>
         Show API key
       </a>
     );

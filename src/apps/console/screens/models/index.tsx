@@ -161,6 +161,7 @@ function NoGateway(): VNode {
 }
 
 export { ListWarning } from './list-warning.js';
+export { ModelPicker } from './model-picker.js';
 export { LimitsCard };
 
 export function Models(): VNode {

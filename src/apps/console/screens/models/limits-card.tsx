@@ -10,16 +10,18 @@ import { View } from '../../components/view.js';
 
 type Limits = typeof effectiveLimits.TYPE;
 
-/** Without `user`, the card shows the limits of the signed-in user. */
-export function LimitsCard({ user }: { readonly user?: string }): VNode {
-  const limits = useResource<Limits>(
-    user === undefined ? '/me/limits' : withQuery('/limits', { user }),
-  );
+interface Props {
+  readonly user?: string;
+  /** The ID of an API key. */
+  readonly apiKey?: string;
+}
+
+/** Without a user or a key, the card shows the limits of the signed-in user. */
+export function LimitsCard({ user, apiKey: key }: Props): VNode {
+  const isOwn = (user ?? key) === undefined;
+  const limits = useResource<Limits>(isOwn ? '/me/limits' : withQuery('/limits', { user, key }));
   return (
-    <Card
-      title={user === undefined ? 'What I may use' : 'Limits and models'}
-      note={RESTRICTED_FURTHER}
-    >
+    <Card title={isOwn ? 'What I may use' : 'Limits and models'} note={RESTRICTED_FURTHER}>
       <View of={limits}>
         {(data) => (
           <div class="pad">

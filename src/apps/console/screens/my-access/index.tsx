@@ -13,12 +13,12 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import { lazyCard } from '../../lazy-card.js';
 import { counted } from '../../text/format.js';
+import type { ApiKeys } from '../api-keys/list.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { OwnFindings } from '../findings/index.js';
 import { OwnPosture } from '../fleet/posture.js';
 import type { LimitsCard } from '../models/limits-card.js';
-import type { ApiKeys } from '../people/api-keys.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { Usage } from '../spend/usage.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
@@ -158,6 +158,6 @@ export { BudgetsScreen } from './budgets.js';
 export { ConnectionsScreen } from './connections.js';
 export { LedTeamScreen } from './team.js';
 
-const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('people', 'ApiKeys');
+const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('api-keys', 'ApiKeys');
 
 const LazyLimits = lazyCard<ComponentProps<typeof LimitsCard>>('models', 'LimitsCard');

@@ -1,14 +1,19 @@
-import type { VNode } from 'preact';
+import type { ComponentProps, VNode } from 'preact';
 import { path } from '../../api/client.js';
 import type { UserStatus } from '../../api/types.js';
 import { type Action, REASON } from '../../components/action.js';
 import { DownloadButton } from '../../components/download-button.js';
 import { Facts, Notice, Tags } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
+import { lazyCard } from '../../lazy-card.js';
 import { counted } from '../../text/format.js';
+import type { StillListed } from '../teams/of-user.js';
 
-/** These have a screen of their own. Other credentials are listed with their user. */
 const ROTATED = ['device', 'gateway'];
+/** Other credentials are listed with their user. */
+const WITH_PAGE = [...ROTATED, 'api-key'];
+
+const LazyStillListed = lazyCard<ComponentProps<typeof StillListed>>('teams', 'StillListed');
 
 const kindText = (kind: string): string => kind.replace(/^api-/, 'API-').replaceAll('-', ' ');
 
@@ -48,6 +53,7 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
           Reason: reason,
         }}
       />
+      {of.stillListed && <LazyStillListed roles={of.stillListed} />}
       {unnamed.length > 0 && (
         <Notice tone="warning" title="Rotate the unnamed admin tokens that this user knew">
           Halos cannot tell who holds {unnamed.map(({ name }) => name).join(', ')}.
@@ -64,7 +70,7 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
                 {ROTATED.includes(kind) ? `Rotate ${kind}` : `Replace ${kindText(kind)}`}{' '}
                 <a
                   href={
-                    ROTATED.includes(kind)
+                    WITH_PAGE.includes(kind)
                       ? path`/console/${kind}s/${id}`
                       : path`/console/people/${owner}`
                   }

@@ -22,8 +22,9 @@ import { Forbidden, View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { lazyCard } from '../../lazy-card.js';
 import { sentenceCase } from '../../text/format.js';
+import type { ApiKeys } from '../api-keys/list.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
-import { Activity } from '../audit/activity.js';
+import { Activity, PolicyChanges } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { enroll } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
@@ -31,9 +32,9 @@ import { KillToggle } from '../kill-list/toggle.js';
 import { TeamLink } from '../links.js';
 import type { LimitsCard } from '../models/limits-card.js';
 import { Usage } from '../spend/usage.js';
+import type { AddToTeam } from '../teams/of-user.js';
 import { deprovision, Receipt, reinstate, signOut, tokenTags } from './actions.js';
 import { Agents } from './agents.js';
-import { ApiKeys } from './api-keys.js';
 import { hrefOf } from './feature.js';
 import { SESSIONS_CURSOR, SessionTable } from './sessions.js';
 
@@ -130,7 +131,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
       >
         <DeviceTable of={devices} whose="user" empty={<Empty title="No devices" />} />
       </Card>
-      <ApiKeys user={user} title="API keys" />
+      <LazyApiKeys user={user} title="API keys" />
       <Card title="Temporary access">
         <RequestTable of={requests} isOfOneUser empty={<Empty title="No grants or requests" />} />
       </Card>
@@ -142,12 +143,24 @@ function Holdings({ user }: { readonly user: string }): VNode {
         )}
       </Card>
       {may('auditor') && <Agents user={user} />}
-      <Activity filter={{ target: user }} />
+      <PolicyChanges target={user} />
+      <Activity filter={{ target: user }} omitsChanges />
     </>
   );
 }
 
-export { AllApiKeys, ApiKeys } from './api-keys.js';
+function TeamLinks({ teams }: { readonly teams: readonly Team[] }): VNode {
+  if (teams.length === 0) return <Tags names={[]} />;
+  return (
+    <span class="tags">
+      {teams.map(({ name }) => (
+        <span key={name} class="tag">
+          <TeamLink team={name} />
+        </span>
+      ))}
+    </span>
+  );
+}
 
 export function Person({ params }: { readonly params: Params }): VNode {
   const status = useResource<UserStatus>(path`/users/${params.user ?? ''}`);
@@ -159,6 +172,7 @@ export function Person({ params }: { readonly params: Params }): VNode {
   const teams = useResource<Listed<Team>>(withQuery('/teams', { user })).data?.items;
   const actions = data && (
     <>
+      {data.active && <LazyAddToTeam user={user} />}
       <KillToggle kind="user" id={user} />
       {data.active ? (
         <ActionButton needs="admin" action={deprovision(data)} />
@@ -184,7 +198,7 @@ export function Person({ params }: { readonly params: Params }): VNode {
               <Facts
                 of={{
                   Groups: <Tags names={listed?.groups ?? groups} />,
-                  Teams: teams && <Tags names={teams.map(({ name }) => name)} />,
+                  Teams: teams && <TeamLinks teams={teams} />,
                   'Paying team': teams?.[0] && <TeamLink team={teams[0].name} />,
                   Roles: <Tags names={listed?.roles ?? []} />,
                   'Admin tokens': tokenTags(adminTokens?.held),
@@ -210,4 +224,6 @@ export function Person({ params }: { readonly params: Params }): VNode {
   );
 }
 
+const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('api-keys', 'ApiKeys');
+const LazyAddToTeam = lazyCard<ComponentProps<typeof AddToTeam>>('teams', 'AddToTeam');
 const LazyLimits = lazyCard<ComponentProps<typeof LimitsCard>>('models', 'LimitsCard');

@@ -1,9 +1,11 @@
 /** The one flow of every change to the policy's files: a form, a preview, and a reason. */
+
 import type { VNode } from 'preact';
 import type { EditPreview, RequestedEdit } from '../../api/types.js';
 import { type Action, type Field, REASON, start, type Values } from '../../components/action.js';
 import { Code, Notice } from '../../components/layout.js';
 import { visible } from '../../text/format.js';
+import { FileDiff } from './file-diff.js';
 
 export type Edit = Action<EditPreview>;
 
@@ -12,8 +14,6 @@ interface EditForm extends Pick<Action, 'title' | 'target' | 'effect' | 'resolve
   /** The API's `change`. `changed` has only the values that differ from the initial ones. */
   readonly change: (values: Values, changed: Values) => object;
 }
-
-const LINE_TONES: Readonly<Record<string, string>> = { '+': 'ok', '-': 'danger', '@': 'muted' };
 
 /** `typed` fills the form again when the user goes back. */
 export function edit(form: EditForm, typed: Values = {}): Edit {
@@ -53,7 +53,13 @@ function confirmation(preview: EditPreview, change: object): Omit<Action<Request
   const isReadOnly = method === 'manual' || errors.length > 0;
   return {
     verb: method === 'write' ? 'Apply' : 'Open pull request',
-    subject: <Preview {...preview} />,
+    subject: <Effects {...preview} />,
+    preview: () => (
+      <>
+        <FileDiff {...preview} />
+        {errors.length === 0 && <Method {...preview} />}
+      </>
+    ),
     isReadOnly,
     fields: isReadOnly ? [] : [REASON],
     request: ({ reason }) => ({
@@ -74,23 +80,6 @@ function Sentences({ of }: { readonly of: readonly string[] }): VNode {
         <li key={text}>{visible(text)}</li>
       ))}
     </ul>
-  );
-}
-
-function Diff({ file, diff }: EditPreview): VNode {
-  // The caption replaces the first three lines: two names and a position.
-  const lines = visible(diff).trimEnd().split('\n').slice(3);
-  return (
-    <figure class="code file-diff" aria-label={`Changes to ${file}`}>
-      <figcaption>{file}</figcaption>
-      <pre>
-        {lines.map((line, at) => (
-          <span key={at} class={LINE_TONES[line.charAt(0)]}>
-            {line}
-          </span>
-        ))}
-      </pre>
-    </figure>
   );
 }
 
@@ -117,18 +106,29 @@ function Method({ method, file, whyManual, text, diff }: EditPreview): VNode {
   );
 }
 
-function Preview(preview: EditPreview): VNode {
-  const { errors, consequences } = preview;
+/** What stands in the way or is probably a mistake comes first, and then who is affected. */
+function Effects(preview: EditPreview): VNode {
+  const { errors, consequences, summary, denials = [], warnings = [] } = preview;
+  const others = consequences.filter((one) => !denials.includes(one) && !warnings.includes(one));
+  const notices = [
+    ['danger', 'This change cannot be made', errors],
+    ['danger', 'This change will deny calls', denials],
+    ['warning', 'Check this before you continue', warnings],
+  ] as const;
   return (
     <>
-      {errors.length > 0 && (
-        <Notice tone="danger" title="This change cannot be made">
-          <Sentences of={errors} />
-        </Notice>
-      )}
-      <Diff {...preview} />
-      {consequences.length > 0 && <Sentences of={consequences} />}
-      {errors.length === 0 && <Method {...preview} />}
+      <div role="alert" class="stack tight">
+        {notices.map(
+          ([tone, title, sentences]) =>
+            sentences.length > 0 && (
+              <Notice key={title} tone={tone} title={title}>
+                <Sentences of={sentences} />
+              </Notice>
+            ),
+        )}
+      </div>
+      <strong>{summary}</strong>
+      {others.length > 0 && <Sentences of={others} />}
     </>
   );
 }

@@ -9,5 +9,5 @@ export const policy: Feature = {
   label: 'Policy',
   icon: 'policy',
   needs: 'viewer',
-  screens: { [POLICY_HOME]: screen('PolicyScreen'), [`${POLICY_HOME}/:id`]: screen('OneRule') },
+  screens: { [POLICY_HOME]: screen('PolicyScreen'), '/console/policy/:id': screen('OneRule') },
 };

@@ -39,7 +39,7 @@ const grant = (): Edit =>
     change: (values) => ({ role: { action: 'grant', ...values } }),
   });
 
-const remove = (holder: RoleHolder): Edit =>
+export const removeRole = (holder: RoleHolder): Edit =>
   edit({
     title: `Remove the role ${holder.role}`,
     target: [holder.name],
@@ -52,7 +52,7 @@ const COLUMNS: readonly Column<RoleHolder>[] = [
   [
     'Actions',
     (holder) => (
-      <ActionButton needs="admin" action={remove(holder)}>
+      <ActionButton needs="admin" action={removeRole(holder)}>
         Remove
       </ActionButton>
     ),

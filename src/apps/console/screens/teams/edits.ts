@@ -1,12 +1,23 @@
 /** The forms that change `teams.yaml`. */
 
 import { get } from '../../api/client.js';
-import type { Team } from '../../api/types.js';
+import type { Team, TeamMember } from '../../api/types.js';
 import type { Field, Values } from '../../components/action.js';
-import { listField, listIn, listText, modelsField } from '../../components/list-field.js';
+import { linesField, linesIn, modelsField, modelsIn } from '../../components/list-field.js';
+import type { Listed } from '../../components/table.js';
 import { type Edit, edit } from '../policy/edit-flow.js';
+import { pastedNames } from './pasted-names.js';
+import { peopleField } from './people-picker.js';
 
-const LISTS = ['users', 'groups', 'agents', 'leads', 'models'] as const;
+type ListName = 'users' | 'groups' | 'agents' | 'leads' | 'models';
+
+/** What a form does to one of a team's lists. */
+interface ListChange {
+  readonly added?: readonly string[];
+  readonly removed?: readonly string[];
+}
+
+type ListChanges = Partial<Record<ListName, ListChange>>;
 
 const ORDER: Field = {
   name: 'order',
@@ -17,54 +28,130 @@ const ORDER: Field = {
   ],
 };
 
-function listFields(team?: Team): Field[] {
+const USERS = peopleField('users', 'Users', 'Find people, or paste a list of names.');
+
+function otherFields(team?: Team): Field[] {
   return [
-    listField('users', 'Users', 'Separate names with commas.', team?.users),
-    listField('groups', 'Groups', 'From your identity provider.', team?.groups),
-    listField('agents', 'Agents', 'Those that act for no user, such as CI jobs.', team?.agents),
-    listField('leads', 'Leads', 'They see its spend, and decide requests for more.', team?.leads),
+    peopleField('leads', 'Leads', 'They see its spend, and decide requests for more.', team?.leads),
     modelsField(team?.models),
+    linesField('groups', 'Groups', 'From your identity provider, one per line.', team?.groups),
+    linesField('agents', 'Agents', 'Those that act for no user, such as CI jobs.', team?.agents),
   ];
 }
 
-function listsIn(changed: Values): object {
-  const names = LISTS.filter((name) => name in changed);
-  return Object.fromEntries(names.map((name) => [name, listIn(changed[name])]));
+function difference(before: readonly string[] = [], after: readonly string[]): ListChange {
+  return {
+    added: after.filter((name) => !before.includes(name)),
+    removed: before.filter((name) => !after.includes(name)),
+  };
 }
 
-/** Keeps what another administrator has changed since the form was opened. */
-async function withLaterChanges(opened: Team, typed: Values): Promise<Values> {
-  const { items } = await get<{ items: Team[] }>('/teams');
-  const current = items.find(({ name }) => name === opened.name) ?? opened;
-  const merged = (key: (typeof LISTS)[number]): string[] => {
-    const before = opened[key] ?? [];
-    const both = [current[key] ?? [], listIn(typed[key])];
-    const isRemoved = (name: string) =>
-      before.includes(name) && both.some((one) => !one.includes(name));
-    return [...new Set(both.flat())].filter((name) => !isRemoved(name));
-  };
-  return Object.fromEntries(LISTS.map((key) => [key, listText(merged(key))]));
+/**
+ * The API takes whole lists. They are read just before the preview, which keeps what another
+ * administrator has changed since the form was opened.
+ */
+async function changedLists(name: string, changes: ListChanges): Promise<object> {
+  const team = (await get<Listed<Team>>('/teams')).items.find((one) => one.name === name);
+  const lists = Object.entries(changes)
+    .filter(([, { added = [], removed = [] }]) => added.length + removed.length > 0)
+    .map(([key, { added = [], removed = [] }]) => {
+      const kept = (team?.[key as ListName] ?? []).filter((one) => !removed.includes(one));
+      return [key, [...new Set([...kept, ...added])]];
+    });
+  return Object.fromEntries(lists);
+}
+
+interface TeamForm extends Pick<Edit, 'title' | 'target' | 'effect' | 'fields'> {
+  /** The team's name. If absent, the field `team` has it. */
+  readonly name?: string;
+  readonly changes: (values: Values) => ListChanges;
+}
+
+function updateTeam({ name: given, changes, ...form }: TeamForm): Edit {
+  return edit({
+    ...form,
+    resolve: async (values) => {
+      const name = given ?? values.team ?? '';
+      const team = { action: 'update', name, ...(await changedLists(name, changes(values))) };
+      return { change: JSON.stringify({ team }) };
+    },
+    change: ({ change = '{}' }) => JSON.parse(change),
+  });
 }
 
 export function createTeam(): Edit {
   return edit({
     title: 'Create a team',
-    fields: [{ name: 'name', label: 'Name' }, ...listFields(), ORDER],
-    change: ({ name, order }, changed) => ({
-      team: { action: 'create', name, first: order === 'first', ...listsIn(changed) },
+    fields: [{ name: 'name', label: 'Name' }, USERS, ...otherFields(), ORDER],
+    change: ({ name, order, users, leads, groups, agents, models }) => ({
+      team: {
+        action: 'create',
+        name,
+        first: order === 'first',
+        users: pastedNames(users),
+        leads: pastedNames(leads),
+        groups: linesIn(groups),
+        agents: linesIn(agents),
+        models: modelsIn(models),
+      },
     }),
   });
 }
 
 export function changeTeam(team: Team): Edit {
-  return edit({
+  return updateTeam({
     title: 'Edit this team',
+    name: team.name,
     target: [team.name],
-    fields: listFields(team),
-    resolve: (typed) => withLaterChanges(team, typed),
-    change: (_values, changed) => ({
-      team: { action: 'update', name: team.name, ...listsIn(changed) },
+    fields: otherFields(team),
+    changes: ({ leads, groups, agents, models }) => ({
+      leads: difference(team.leads, pastedNames(leads, team.leads)),
+      groups: difference(team.groups, linesIn(groups)),
+      agents: difference(team.agents, linesIn(agents)),
+      models: difference(team.models, modelsIn(models)),
     }),
+  });
+}
+
+export function addPeople({ name }: Team): Edit {
+  return updateTeam({
+    title: 'Add people to this team',
+    name,
+    target: [name],
+    fields: [{ ...USERS, rows: 6, isOptional: false }],
+    changes: ({ users }) => ({ users: { added: pastedNames(users) } }),
+  });
+}
+
+export function addToTeam(user: string, teams: readonly Team[]): Edit {
+  const choices = [
+    ['', 'Choose a team'] as const,
+    ...teams.map(({ name }) => [name, name] as const),
+  ];
+  return updateTeam({
+    title: 'Add this user to a team',
+    target: [user],
+    fields: [{ name: 'team', label: 'Team', choices, mustChoose: true }],
+    changes: () => ({ users: { added: [user] } }),
+  });
+}
+
+export function removeMember(name: string, { user, listedAs, groups }: TeamMember): Edit {
+  return updateTeam({
+    title: 'Remove this member',
+    name,
+    target: [user, `From the team ${name}`],
+    effect: groups.length > 0 && `They stay in the team as a member of ${groups.join(', ')}.`,
+    changes: () => ({ users: { removed: listedAs } }),
+  });
+}
+
+export function removeLead(name: string, user: string): Edit {
+  return updateTeam({
+    title: 'Remove this lead',
+    name,
+    target: [user, `From the team ${name}`],
+    changes: () => ({ leads: { removed: [user] } }),
   });
 }
 

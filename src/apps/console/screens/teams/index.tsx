@@ -1,105 +1,59 @@
-/** The teams of `teams.yaml`. */
+/** One team's page, and what other screens load from this folder. */
 
 import type { VNode } from 'preact';
-import { mapped, useResource } from '../../api/resource.js';
+import { withQuery } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
 import type { Team } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
-import { Badge, Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
-import { List } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import { Badge, Card, Empty, Facts, Notice, Page, Tags } from '../../components/layout.js';
+import type { Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
-import { Activity } from '../audit/activity.js';
+import { Activity, PolicyChanges } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { KillToggle } from '../kill-list/toggle.js';
-import { TeamLink } from '../links.js';
 import { PendingEdits } from '../policy/pending-edits.js';
+import { REPORT_POLL_MS } from '../spend/report.js';
 import { Usage } from '../spend/usage.js';
-import { changeTeam, createTeam, removeTeam } from './edits.js';
+import { DeniedCalls } from './denied-calls.js';
+import { changeTeam, removeTeam } from './edits.js';
 import { Limits } from './limits.js';
+import { Members } from './members.js';
 
-const statusBadge = ({ killed }: Team): VNode => (
-  <Badge tone={killed ? 'danger' : 'ok'}>{killed ? 'Killed' : 'Active'}</Badge>
-);
+export { TeamList } from './list.js';
+export { AddToTeam, StillListed } from './of-user.js';
 
-const COLUMNS: readonly Column<Team>[] = [
-  [
-    'Team',
-    ({ name }) => (
-      <Named>
-        <TeamLink team={name} />
-      </Named>
-    ),
-  ],
-  ['Status', statusBadge],
-  ['Groups', ({ groups }) => <Tags names={groups} />],
-  ['Users', ({ users }) => <Tags names={users} />],
-  ['Agents', ({ agents }) => <Tags names={agents} />],
-  ['Actions', ({ name }) => <KillToggle kind="team" id={name} />, 'actions'],
-];
-
-export function TeamList(): VNode {
-  const empty = (
-    <Empty icon="team" title="No teams yet">
-      A team shares budgets, models and kills.
-    </Empty>
-  );
-  return (
-    <Page
-      title="Teams"
-      lead="A caller can be in several teams. The first of them in teams.yaml pays."
-      actions={
-        <ActionButton needs="admin" look="primary" action={createTeam()}>
-          Create a team
-        </ActionButton>
-      }
-    >
-      <PendingEdits files={['teams.yaml']} />
-      <Card>
-        <List
-          of={useResource<Listed<Team>>('/teams')}
-          sorts={{ Team: ({ name }) => name, Status: ({ killed }) => Number(killed) }}
-          search={{
-            placeholder: 'Team, group or member',
-            textsOf: ({ name, groups, users, agents }) => [name, ...groups, ...users, ...agents],
-          }}
-          label="Teams"
-          columns={COLUMNS}
-          keyOf={({ name }) => name}
-          empty={empty}
-        />
-      </Card>
-    </Page>
-  );
-}
-
-function Members({ team }: { readonly team: Team }): VNode {
-  const { groups, users, agents, leads = [], models } = team;
+function Summary({ team }: { readonly team: Team }): VNode {
+  const { groups, unknownGroups, agents, leads = [], models } = team;
   return (
     <div class="pad">
       <Facts
         of={{
-          Groups: <Tags names={groups} />,
-          Users: <Tags names={users} />,
-          Agents: <Tags names={agents} />,
           Leads: <Tags names={leads} />,
           Models: models ? <Tags names={models} /> : 'All',
+          Groups: <Tags names={groups} />,
+          Agents: <Tags names={agents} />,
         }}
       />
+      {unknownGroups.length > 0 && (
+        <Notice tone="warning" title={`Halos knows no members of ${unknownGroups.join(', ')}`} />
+      )}
     </div>
   );
 }
 
 export function OneTeam({ params: { name = '' } }: { readonly params: Params }): VNode {
-  const all = useResource<Listed<Team>>('/teams');
-  const found = mapped(all, ({ items }) => items.filter((one) => one.name === name));
-  const team = found.data?.[0];
-  const missing = <Empty icon="search" title="teams.yaml has no team with this name" />;
+  const found = useResource<Listed<Team>>(
+    withQuery('/teams', { name, with: 'members' }),
+    REPORT_POLL_MS,
+  );
+  const team = found.data?.items.find((one) => one.name === name);
+  const missing = <Empty icon="search" title="No team has this name" />;
   return (
     <Page
       title={name}
       back={['Teams', '/console/teams']}
-      badge={team && statusBadge(team)}
+      badge={team?.killed && <Badge tone="danger">Killed</Badge>}
       actions={
         team && (
           <>
@@ -107,7 +61,7 @@ export function OneTeam({ params: { name = '' } }: { readonly params: Params }):
               Edit
             </ActionButton>
             <ActionButton needs="admin" action={removeTeam(team)}>
-              Remove
+              Remove team
             </ActionButton>
             <KillToggle kind="team" id={name} />
           </>
@@ -116,12 +70,17 @@ export function OneTeam({ params: { name = '' } }: { readonly params: Params }):
     >
       <PendingEdits files={['teams.yaml', 'budgets.yaml']} />
       <Card>
-        <View of={found}>{() => (team ? <Members team={team} /> : missing)}</View>
+        <View of={found} isFixed>
+          {() => (team ? <Summary team={team} /> : missing)}
+        </View>
       </Card>
+      {team && <Members team={team} />}
       {team && <Limits team={name} />}
       {team && <SubjectSpend subject={name} kind="team" />}
       <Usage scope={{ filter: { team: name } }} by="user" />
-      <Activity filter={{ target: name }} />
+      <DeniedCalls team={name} />
+      <PolicyChanges target={name} />
+      <Activity filter={{ target: name }} omitsChanges />
     </Page>
   );
 }

@@ -14,7 +14,9 @@ function Limit({ budget, team }: { readonly budget: Budget; readonly team: strin
   const whom = budget.per === 'team' ? 'the whole team' : 'each member';
   return (
     <li>
-      <Named sub={`${own ? 'Its own limit' : 'The default'} in ${budget.name}`}>
+      <Named
+        sub={`${own ? 'This team’s own limit' : 'The default'} in the budget “${budget.name}”`}
+      >
         {`${amount((own ?? budget).limit, budget.unit)} ${period(budget.period)} for ${whom}`}
       </Named>
       <ActionButton needs="admin" action={changeTeamLimit(budget, team)}>

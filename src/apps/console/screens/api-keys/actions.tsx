@@ -8,7 +8,7 @@ import type { ApiKey, Catalog } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import type { Action, Field } from '../../components/action.js';
 import { Facts } from '../../components/layout.js';
-import { listIn, modelsField } from '../../components/list-field.js';
+import { modelsField, modelsIn } from '../../components/list-field.js';
 import { Secret } from '../../components/secret.js';
 import { Time } from '../../components/time.js';
 import { lazyCard } from '../../lazy-card.js';
@@ -73,7 +73,8 @@ function audienceFields(catalogs: readonly Catalog[]): Field[] {
 const LazyListWarning = lazyCard<ComponentProps<typeof ListWarning>>('models', 'ListWarning');
 
 function listWarning(catalogs: readonly Catalog[]): NonNullable<Action['preview']> {
-  return ({ models }) => models && <LazyListWarning models={listIn(models)} catalogs={catalogs} />;
+  return ({ models }) =>
+    models && <LazyListWarning models={modelsIn(models)} catalogs={catalogs} />;
 }
 
 /** Without `user`, the dialog asks for one. */
@@ -104,7 +105,7 @@ export const create = (
       ttlSeconds: Number(days) * DAY_SECONDS,
       postureExempt: posture === 'exempt',
       ...limitIn(limit),
-      ...(models && { models: listIn(models) }),
+      ...(models && { models: modelsIn(models) }),
       ...(audience && { audiences: [audience] }),
     },
   }),
@@ -165,7 +166,7 @@ export const rotate = (
     body: {
       overlapSeconds: Number(overlapDays) * DAY_SECONDS,
       ...(days && { ttlSeconds: Number(days) * DAY_SECONDS }),
-      ...(models !== modelsField(key.models).initial && { models: listIn(models || '*') }),
+      ...(models !== modelsField(key.models).initial && { models: modelsIn(models || '*') }),
     },
   }),
   done: `Rotated ${key.name}`,
@@ -202,7 +203,7 @@ export const change = (key: ApiKey, catalogs: readonly Catalog[]): Action => ({
         expiresAt: new Date(nowMs() + Number(days) * DAY_SECONDS * 1_000).toISOString(),
       }),
       ...((models ?? '') !== (modelsField(key.models).initial ?? '') && {
-        models: listIn(models || '*'),
+        models: modelsIn(models || '*'),
       }),
     },
   }),

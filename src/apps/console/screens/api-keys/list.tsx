@@ -2,71 +2,35 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { DAY_SECONDS } from '#runtime/time/units.js';
 import { withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
-import { nowMs } from '../../clock.js';
 import { ActionButton } from '../../components/action.js';
-import { Badge, Card, Empty, Named, Page, Tags } from '../../components/layout.js';
+import { Card, Empty, Named, Page } from '../../components/layout.js';
 import { List, type Sorts, timeOf, WHOLE_ROWS } from '../../components/list.js';
 import type { Column, CursorName, Listed } from '../../components/table.js';
-import { Time } from '../../components/time.js';
+import { Day } from '../../components/time.js';
 import { period } from '../../text/format.js';
 import { budgetHref } from '../budgets/feature.js';
 import { UserLink } from '../links.js';
 import { REPORT_POLL_MS } from '../spend/report.js';
-import { change, create, dollars, revoke, rotate } from './api-key-actions.js';
+import { create, dollars } from './actions.js';
+import { keyHref } from './feature.js';
+import { KeyStatus, LastUsed, reachOf } from './status.js';
 
 const CURSOR = 'keys-cursor';
-const EXPIRES_SOON_MS = 14 * DAY_SECONDS * 1000;
-
-function Expiry({ expiresAt }: ApiKey): VNode {
-  const leftMs = Date.parse(expiresAt) - nowMs();
-  if (leftMs <= 0) return <Badge tone="warning">Expired</Badge>;
-  return (
-    <>
-      <Time at={expiresAt} />
-      {leftMs <= EXPIRES_SOON_MS && <Badge tone="warning">Soon</Badge>}
-    </>
-  );
-}
-
-function RejectedUse({ lastRejectedAt }: ApiKey): VNode | null {
-  if (!lastRejectedAt) return null;
-  return (
-    <div class="muted small">
-      Expired secret used <Time at={lastRejectedAt} />
-    </div>
-  );
-}
-
-/** Whether an application still has to get the newest secret. */
-function OldSecretUse({ oldSecret }: ApiKey): VNode | null {
-  if (!oldSecret) return null;
-  const { lastUsedAt, expiresAt } = oldSecret;
-  return (
-    <div class="muted small">
-      Old secret{' '}
-      {lastUsedAt ? (
-        <>
-          used <Time at={lastUsedAt} />
-        </>
-      ) : (
-        'unused'
-      )}
-      , ends <Time at={expiresAt} />
-    </div>
-  );
-}
+/** One user's keys share their screen with other cards. */
+const ROWS_OF_USER = 10;
 
 function Spend({ id, microusd = 0, budget }: ApiKey): VNode {
   const { may } = useSession();
   const text =
     budget && `${dollars(budget.used)} of ${dollars(budget.limit)} ${period(budget.period)}`;
   const link = budget && may('viewer') && <a href={budgetHref(budget.name, id)}>{text}</a>;
-  return <Named sub={link || text}>{dollars(microusd)}</Named>;
+  return (
+    <Named sub={text && <span class="nowrap">{link || text}</span>}>{dollars(microusd)}</Named>
+  );
 }
 
 const SORTS: Sorts<ApiKey> = {
@@ -75,15 +39,6 @@ const SORTS: Sorts<ApiKey> = {
   'Last used': ({ lastUsedOn }) => timeOf(lastUsedOn),
   'Last 30 days': ({ microusd }) => microusd,
 };
-
-const CREATED: Column<ApiKey> = [
-  'Created',
-  ({ createdAt, createdBy }) => (
-    <Named sub={`by ${createdBy}`}>
-      <Time at={createdAt} />
-    </Named>
-  ),
-];
 
 const OWNER: Column<ApiKey> = ['Owner', ({ user }) => <UserLink user={user} />];
 
@@ -97,51 +52,21 @@ function useKeys(user: string | undefined, name: CursorName): Resource<Listed<Ap
 
 const EMPTY = <Empty title="No API keys">A key lets a script or an application call models.</Empty>;
 
-function columns(whose: 'all' | 'user' | 'own', catalogs: readonly Catalog[]): Column<ApiKey>[] {
-  const needs = whose === 'own' ? undefined : 'admin';
+function columns(hasOwner: boolean, catalogs: readonly Catalog[]): Column<ApiKey>[] {
   return [
     [
       'Key',
-      ({ name, postureExempt }) => <Named sub={postureExempt && 'Posture exempt'}>{name}</Named>,
-    ],
-    ...(whose === 'all' ? [OWNER] : []),
-    [
-      'Audiences',
-      ({ audiences, models }) => (
-        <Named sub={models && `Only ${models.join(', ')}`}>
-          <Tags names={audiences} />
+      (key) => (
+        <Named>
+          <a href={keyHref(key.id)}>{key.name}</a> <KeyStatus of={key} />
         </Named>
       ),
     ],
-    ...(whose === 'all' ? [] : [CREATED]),
-    ['Expires', (key) => <Expiry {...key} />],
-    [
-      'Last used',
-      (key) => (
-        <>
-          <span class="nowrap">{key.lastUsedOn ?? 'No calls'}</span>
-          {key.needsSecret && (
-            <div>
-              <Badge tone="warning">Needs a new secret</Badge>
-            </div>
-          )}
-          <RejectedUse {...key} />
-          <OldSecretUse {...key} />
-        </>
-      ),
-    ],
-    ['Last 30 days', (key) => <Spend {...key} />],
-    [
-      'Actions',
-      (key) => (
-        <>
-          <ActionButton needs={needs} action={change(key, catalogs)} />
-          <ActionButton needs={needs} action={rotate(key, catalogs)} />
-          <ActionButton needs={needs} action={revoke(key)} />
-        </>
-      ),
-      'actions',
-    ],
+    ...(hasOwner ? [OWNER] : []),
+    ['Can call', (key) => reachOf(key, catalogs)],
+    ['Expires', ({ expiresAt }) => <Day at={expiresAt} />],
+    ['Last used', ({ lastUsedOn }) => <LastUsed on={lastUsedOn} />],
+    ['Last 30 days', (key) => <Spend {...key} />, 'usage'],
   ];
 }
 
@@ -164,10 +89,11 @@ export function ApiKeys({ user, title }: { readonly user: string; readonly title
     >
       <List
         of={useKeys(user, CURSOR)}
-        sorts={{ ...SORTS, Created: ({ createdAt }) => timeOf(createdAt) }}
+        sorts={SORTS}
         label="API keys"
         cursor={CURSOR}
-        columns={columns(isOwn ? 'own' : 'user', catalogs)}
+        pageRows={ROWS_OF_USER}
+        columns={columns(false, catalogs)}
         keyOf={({ id }) => id}
         empty={EMPTY}
       />
@@ -182,7 +108,7 @@ export function AllApiKeys(): VNode {
       title="API keys"
       lead="The keys of scripts and applications."
       actions={
-        <ActionButton needs="admin" action={create(undefined, true, catalogs)}>
+        <ActionButton needs="admin" look="primary" action={create(undefined, true, catalogs)}>
           Create an API key
         </ActionButton>
       }
@@ -197,7 +123,7 @@ export function AllApiKeys(): VNode {
             isOnServer: true,
           }}
           label="API keys"
-          columns={columns('all', catalogs)}
+          columns={columns(true, catalogs)}
           keyOf={({ id }) => id}
           empty={EMPTY}
         />

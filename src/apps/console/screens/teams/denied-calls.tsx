@@ -1,0 +1,54 @@
+import type { VNode } from 'preact';
+import { withQuery } from '../../api/client.js';
+import { mapped, useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
+import type { ActivityCall } from '../../api/types.js';
+import { Card, Empty, Named } from '../../components/layout.js';
+import { type Column, type Listed, Table } from '../../components/table.js';
+import { Time } from '../../components/time.js';
+import { CallerName, Outcome } from '../activity/calls.js';
+import { activityHref } from '../activity/feature.js';
+import { REPORT_POLL_MS } from '../spend/report.js';
+
+const TITLE = 'Denied and failed calls';
+const SHOWN = 5;
+
+const COLUMNS: readonly Column<ActivityCall>[] = [
+  [
+    'Called',
+    ({ requestId, model, tool, host, reason }) => (
+      <Named sub={reason}>
+        <a href={activityHref({ requestId })}>{model ?? tool ?? host ?? 'A call'}</a>
+      </Named>
+    ),
+  ],
+  ['Caller', (call) => <CallerName {...call} />],
+  ['Outcome', (call) => <Outcome {...call} />],
+  ['Time', ({ at }) => <Time at={at} />, 'number'],
+];
+
+/** From the call records, because a budget or a list of models denies without an audit record. */
+export function DeniedCalls({ team }: { readonly team: string }): VNode | null {
+  const mayRead = useSession().may('auditor');
+  const filter = { team, outcome: 'failed' };
+  const url = mayRead ? withQuery('/calls', { ...filter, limit: SHOWN }) : undefined;
+  const page = useResource<Listed<ActivityCall>>(url, REPORT_POLL_MS);
+  if (!mayRead) return null;
+  return (
+    <Card
+      title={TITLE}
+      note="Of the callers for whom this team pays."
+      actions={<a href={activityHref(filter)}>Open in Activity</a>}
+    >
+      <Table
+        of={mapped(page, ({ items }) => ({ items }))}
+        isFixed
+        label={TITLE}
+        cursor="denied-cursor"
+        columns={COLUMNS}
+        keyOf={({ requestId }) => requestId}
+        empty={<Empty title="No recent calls were denied" />}
+      />
+    </Card>
+  );
+}

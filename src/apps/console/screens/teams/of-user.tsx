@@ -1,0 +1,49 @@
+/** The changes of teams and roles that a person's page offers. */
+import type { VNode } from 'preact';
+import { listedRoleText } from '#actors/directory/listed-role-text.js';
+import { useResource } from '../../api/resource.js';
+import type { ListedRole, Team } from '../../api/types.js';
+import { ActionButton } from '../../components/action.js';
+import { Notice } from '../../components/layout.js';
+import type { Listed } from '../../components/table.js';
+import { removeRole } from '../policy/roles.js';
+import { addToTeam, removeLead } from './edits.js';
+
+export function AddToTeam({ user }: { readonly user: string }): VNode {
+  const all = useResource<Listed<Team>>('/teams').data?.items ?? [];
+  const others = all.filter(({ users }) => !users.includes(user));
+  return (
+    <ActionButton
+      needs="admin"
+      action={addToTeam(user, others)}
+      blocked={others.length === 0 && 'There is no other team. Create one under Teams.'}
+    >
+      Add to a team
+    </ActionButton>
+  );
+}
+
+export function StillListed({ roles }: { readonly roles: readonly ListedRole[] }): VNode {
+  return (
+    <Notice tone="warning" title="This user is still listed in the policy">
+      <div class="stack tight">
+        <p>That grants nothing now, but applies again if the name is reinstated or reused.</p>
+        {roles.map((one) => {
+          const { user, role, team = '' } = one;
+          const action =
+            role === 'lead'
+              ? removeLead(team, user)
+              : removeRole({ role, kind: 'user', name: user });
+          return (
+            <div key={`${user} ${role} ${team}`} class="spread">
+              <span>As {listedRoleText(one)}</span>
+              <ActionButton needs="admin" action={action}>
+                Remove
+              </ActionButton>
+            </div>
+          );
+        })}
+      </div>
+    </Notice>
+  );
+}

@@ -1,0 +1,23 @@
+import { distinct } from '../../components/list-field.js';
+
+/** As a mail program copies it: `Ann Lee <ann@example.com>`, with commas only within quotes. */
+const RECIPIENT = /(?:"[^"]*"\s*|[^,;\t<>"]*)<([^<>]*@[^<>]*)>/g;
+
+function namesInLine(line: string): string[] {
+  // Outlook separates recipients with semicolons, and leaves `Lee, Ann` without quotes.
+  const recipients = line.split(';').map((one) => one.replace(/^[^@"<]*(?=<)/, ''));
+  const parts = recipients.flatMap((one) => one.replace(RECIPIENT, '$1').split(/[,\t]/));
+  return parts.flatMap((part) => {
+    const words = part.trim().split(/\s+/);
+    return words.every((word) => word.includes('@')) ? words : part;
+  });
+}
+
+/**
+ * The user names in a list from an email, a spreadsheet or a chat. A line that is one of `kept` stays
+ * whole, so that opening a form and saving it changes no name.
+ */
+export function pastedNames(text = '', kept: readonly string[] = []): string[] {
+  const lines = distinct(text.split('\n'));
+  return distinct(lines.flatMap((line) => (kept.includes(line) ? line : namesInLine(line))));
+}

@@ -1,0 +1,73 @@
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Field, PickerProps } from '../../components/field.js';
+import { QUERY_LENGTH_MAX, useDebounced } from '../../components/filters.js';
+import { linesField } from '../../components/list-field.js';
+import { useNames } from '../../components/names.js';
+import { pastedNames } from './pasted-names.js';
+
+const NOT_ADDED = 'Choose a person below, or press Enter to add this name.';
+
+/** Finds users whom Halos knows, and adds each as a line. */
+function PeoplePicker({ text, onChange }: PickerProps): VNode {
+  const [part, setPart] = useState('');
+  const chosen = pastedNames(text);
+  const searched = useDebounced(part);
+  const found = useNames('user', searched).filter((user) => !chosen.includes(user));
+  const offered = searched === part ? found : [];
+  const add = (user: string): void => {
+    onChange(`${text.trim()}\n${user}`.trim());
+    setPart('');
+  };
+  const addOnEnter = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter') return;
+    // Enter would otherwise submit the form.
+    event.preventDefault();
+    // A suggestion only contains the text: ann@example.com would find joann@example.com.
+    if (part.trim() !== '') add(part.trim());
+  };
+  // The field has one line, so a pasted list goes straight below it.
+  const addPasted = (event: ClipboardEvent): void => {
+    const names = pastedNames(event.clipboardData?.getData('text'));
+    if (names.length < 2) return;
+    event.preventDefault();
+    add(names.join('\n'));
+  };
+  // A name that was typed but not added would be lost without notice.
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => input.current?.setCustomValidity(part.trim() && NOT_ADDED), [part]);
+  return (
+    <>
+      <input
+        type="search"
+        aria-label="Find a person"
+        placeholder="Find a person"
+        autocomplete="off"
+        maxLength={QUERY_LENGTH_MAX}
+        value={part}
+        onInput={(event) => setPart(event.currentTarget.value)}
+        onKeyDown={addOnEnter}
+        onPaste={addPasted}
+        ref={input}
+      />
+      {offered.length > 0 && (
+        <div class="row suggestions">
+          {offered.map((user) => (
+            <button key={user} type="button" onClick={() => add(user)}>
+              <span>+ {user}</span>
+            </button>
+          ))}
+        </div>
+      )}
+    </>
+  );
+}
+
+export function peopleField(
+  name: string,
+  label: string,
+  hint: string,
+  initial?: readonly string[],
+): Field {
+  return { ...linesField(name, label, hint, initial), rows: 3, Picker: PeoplePicker };
+}
