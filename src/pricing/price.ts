@@ -101,7 +101,7 @@ export class Price {
 
   /** Whether `cost` uses an estimated price for any part of this usage. */
   isEstimate(usage: Usage, priceOf?: (model: string) => Price | undefined): boolean {
-    // The tokens of a generated image are billed, but are not in the usage.
+    // A price entry has no rates for image tokens, and a provider may not report them all.
     const lacksImagePrice = usage.tools?.['image_generation'] && !this.hasTool('image_generation');
     if ((usage.hasUnpricedTokens || lacksImagePrice) && !this.isFree) return true;
     const isStepEstimate = (step: UsageStep): boolean => {

@@ -22,6 +22,8 @@ export interface Usage {
   readonly tier?: string;
   /** Calls of provider-run tools, by name, such as `web_search`. */
   readonly tools?: Readonly<Record<string, number>>;
+  /** The tokens of OpenAI's image tool, which another model bills. The other counts omit them. */
+  readonly images?: Usage;
   /** Where the provider reported that it ran the call, such as `us`. */
   readonly region?: string;
   /** The provider bills some of the tokens at a rate that a price entry has no key for. */
@@ -87,6 +89,7 @@ export class UsageReader {
   private region: string | undefined;
   private tier: string | undefined;
   private tools: Record<string, number> | undefined;
+  private images: Usage | undefined;
   private hasUnpricedTokens = false;
   private hasFinished = false;
 
@@ -102,12 +105,13 @@ export class UsageReader {
   get usage(): Usage | undefined {
     if (this.input === undefined || this.output === undefined) return undefined;
     const counts = this.dialect === 'anthropic' ? this.anthropicCounts() : this.openAiCounts();
-    const { tier, tools, region, fallbackModel } = this;
+    const { tier, tools, images, region, fallbackModel } = this;
     return Object.assign(
       counts,
       region === undefined ? undefined : { region },
       tier === undefined ? undefined : { tier },
       tools === undefined ? undefined : { tools },
+      images === undefined ? undefined : { images },
       fallbackModel === undefined ? undefined : { fallbackModel },
       this.hasUnpricedTokens ? { hasUnpricedTokens: true } : undefined,
     );
@@ -159,11 +163,28 @@ export class UsageReader {
     if (choice['finish_reason']) this.hasFinished = true;
     if (typeof body['service_tier'] === 'string') this.tier = body['service_tier'];
     if (Array.isArray(body['output'])) this.tools = toolCallsIn(body['output']);
+    if (body['tool_usage']) this.takeToolUsage(asObject(body['tool_usage']));
     // Two compatible providers put a streamed response's usage in nonstandard fields.
     const usage = body['usage'] ?? choice['usage'] ?? asObject(body['x_groq'])['usage'];
     if (usage === undefined || usage === null || !this.takeOpenAiCounts(asObject(usage))) return;
     // Some providers report running counts in every chunk.
     this.isFinal = this.usage !== undefined && (this.hasFinished || !('delta' in choice));
+  }
+
+  /** One output item can stand for several billed searches, or for none. */
+  private takeToolUsage({ web_search: search, image_gen: images }: Json): void {
+    const searches = count(asObject(search)['num_requests']);
+    if (searches !== undefined) {
+      const { web_search: _, ...others } = this.tools ?? {};
+      const tools = searches === 0 ? others : { ...others, web_search: searches };
+      this.tools = Object.keys(tools).length === 0 ? undefined : tools;
+    }
+    const { input_tokens: given, output_tokens: made, cached_tokens: cached } = asObject(images);
+    const input = count(given) ?? 0;
+    const output = count(made) ?? 0;
+    if (input + output === 0) return;
+    const cacheRead = Math.min(count(cached) ?? 0, input);
+    this.images = { input: input - cacheRead, cacheRead, cacheWrite: 0, cacheWrite1h: 0, output };
   }
 
   private takeOpenAiCounts(usage: Json): boolean {

@@ -264,6 +264,8 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/client/usage/running-calls.ts',
       'src/client/usage/outage-files.ts',
       'src/client/usage/process-files.ts',
+      // The kernel's table of connections.
+      'src/apps/gateway/http/send-queue.ts',
       // Audit archives and old call records, which are too large for documents.
       'src/actors/audit-retention/archive-files.ts',
       'src/actors/audit-retention/reading/cpu-tasks.ts',

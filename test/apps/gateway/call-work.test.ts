@@ -33,7 +33,7 @@ async function begin(t: Test, gatewayUrl: string, credential: string) {
   return { opened, response, copies };
 }
 
-t.test('with one provider, the body is released as soon as it is sent', async (t) => {
+t.test('with one provider, a large body is released as soon as it is sent', async (t) => {
   const providers = [{ name: 'anthropic', dialect: 'anthropic', url, keyFile: 'key' }];
   const models = MODELS.filter(({ name }) => name === 'claude');
   const gateway = await site.gateway(t, { config: { providers, models } });

@@ -20,10 +20,14 @@ export interface Outgoing {
 
 /** The body must already have been accepted as a `JsonObject`. */
 export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
-  const { cloud } = settings;
+  const { cloud, addBetas = [] } = settings;
   const rewrites = rewritesFor(settings, given);
   const { dropFields } = rewrites;
   const headers = keptHeaders(given.headers, cloud, rewrites);
+  // A route that takes no flags, such as Vertex's token count, gets none of these either.
+  if (addBetas.length > 0 && !isListed(rewrites.dropHeaders, 'anthropic-beta')) {
+    addFlags(headers, addBetas);
+  }
   const isRenamed = cloud?.type === 'bedrock' && cloud.inferenceProfile !== undefined;
   const isEdited = cloud?.type === 'vertex' || isRenamed || dropFields.length > 0;
   if (given.body === null || !isEdited) return { ...given, headers };
@@ -62,6 +66,17 @@ function keptFlags(header: string, { dropBetas, renameBetas }: AllRewrites): str
     .map((flag) => (Object.hasOwn(renameBetas, flag) ? (renameBetas[flag] as string) : flag))
     .filter((flag) => !isListed(dropBetas, flag));
   return [...new Set(flags)].join(',') || undefined;
+}
+
+/** Leaves one `anthropic-beta` header, with the client's flags first. */
+function addFlags(headers: string[], added: readonly string[]): void {
+  const flags = [...added];
+  for (let at = headers.length - 2; at >= 0; at -= 2) {
+    if (headers[at] !== 'anthropic-beta') continue;
+    const [, value = ''] = headers.splice(at, 2);
+    flags.unshift(...value.split(','));
+  }
+  headers.push('anthropic-beta', [...new Set(flags)].join(','));
 }
 
 /** Moves the API version into the body and the model into the path, which it returns. */

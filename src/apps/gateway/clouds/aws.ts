@@ -9,6 +9,12 @@ import type { TokenClient } from './token-client.js';
 type SignedRequest = Parameters<SignatureV4['presign']>[0];
 type Data = string | ArrayBuffer | ArrayBufferView;
 
+/**
+ * AWS's own headers, such as a guardrail's, which only the provider's settings can supply. Others
+ * stay unsigned, because a proxy or load balancer on the way may change them.
+ */
+const SIGNED_HEADER = /^x-amzn-/;
+
 export async function obtainAws(
   { region, profile }: CloudOf<'bedrock'>,
   url: string,
@@ -29,25 +35,36 @@ export async function obtainAws(
   return {
     token: credentials.sessionToken,
     expiresAtMs: credentials.expiration?.getTime(),
-    async headersFor({ method, host, path: target, body }, nowMs) {
+    async headersFor({ method, host, path: target, headers: all, body }, nowMs) {
       const { pathname: path, searchParams, hostname } = new URL(`https://${host}${target}`);
       const query = Object.fromEntries(
         [...searchParams.keys()].map((name) => [name, searchParams.getAll(name)]),
       );
-      // The client's headers stay unsigned, because a load balancer on the way may change them.
+      const signed = signedAmong(all);
       const request = {
         method,
         protocol: 'https:',
         hostname,
         path,
         query,
-        headers: { host },
+        headers: { host, ...signed },
         body,
       };
       const { headers } = await signer.sign(request, { signingDate: new Date(nowMs) });
-      return Object.entries(headers).flat();
+      return Object.entries(headers)
+        .filter(([name]) => !Object.hasOwn(signed, name))
+        .flat();
     },
   };
+}
+
+function signedAmong(headers: readonly string[]): Record<string, string> {
+  const signed: Record<string, string> = {};
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at] as string;
+    if (SIGNED_HEADER.test(name)) signed[name] = headers[at + 1] as string;
+  }
+  return signed;
 }
 
 /** Sends one of the SDK's requests to STS or IAM Identity Center. */

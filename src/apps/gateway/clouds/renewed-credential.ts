@@ -1,7 +1,7 @@
 /** Keeps one upstream server's credential fresh, with one request for all concurrent calls. */
-import type { Dispatcher } from 'undici';
 import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { KeyMask } from '../http/key-mask.js';
+import type { UpstreamHandlers as Handlers } from '../http/stale-retry.js';
 import {
   type Credential,
   CredentialError,
@@ -23,8 +23,6 @@ const OBTAIN_MS = 10_000;
 const PAUSE_MS = 2_000;
 /** AWS's 403 errors for a bad credential. They become 401, since no permission is missing. */
 const AWS_REJECTION = /^(ExpiredToken|UnrecognizedClient|InvalidSignature|InvalidClientTokenId)/;
-
-type Handlers = Dispatcher.DispatchHandlers;
 
 /** Times are monotonic. */
 interface Held {
@@ -116,6 +114,7 @@ export class RenewedCredential {
 function watching(handlers: Handlers, held: Held): Handlers {
   return {
     onConnect: (abort) => handlers.onConnect?.(abort),
+    onRequestSent: () => handlers.onRequestSent?.(),
     onResponseStarted: () => handlers.onResponseStarted?.(),
     onHeaders(status, raw, resume, text) {
       if (status === 401 || status === 403) held.isRejected = true;

@@ -17,6 +17,8 @@ export interface Adaptation extends Rewrites {
   readonly cloud?: Cloud | undefined;
   /** True applies the cloud's whole table, and false none of it. See `isHarmless`. */
   readonly adapt?: boolean | undefined;
+  /** Flags to send in `anthropic-beta`, in addition to the client's. */
+  readonly addBetas?: readonly string[] | undefined;
   /** Entries of the cloud's table that do not apply to this provider. */
   readonly keep?: readonly string[] | undefined;
 }

@@ -1,6 +1,6 @@
-/** Warns of a credential among an entry's plain headers, which no response is masked for. */
+/** Warns of headers that expose a credential, or that erase the client's beta flags. */
 import { SECRET_FORM } from '#audit/masking/secret-forms.js';
-import type { WrittenProvider, WrittenServer } from './upstream-file.js';
+import { setsBetaHeader, type WrittenProvider, type WrittenServer } from './upstream-file.js';
 
 const SECRET_NAME = /(?:auth|authorization|cookie|credentials?|key|password|secret|token)$/i;
 /** An authentication scheme, a password in a URL, or a vendor's token format. */
@@ -12,13 +12,20 @@ const SECRET_LENGTH_MIN = 8;
 
 export function headerWarnings(written: WrittenProvider | WrittenServer): string[] {
   const owner = `${'dialect' in written ? 'provider' : 'MCP server'} ${written.name}`;
-  return Object.entries(written.headers ?? {})
+  const warnings = Object.entries(written.headers ?? {})
     .filter(([name, value]) => looksSecret(name, String(value)))
     .map(
       ([name]) =>
         `The header ${name} of ${owner} looks like a credential. Move it to ` +
         'headerFiles, whose values are masked in responses.',
     );
+  if ('dialect' in written && setsBetaHeader(written)) {
+    warnings.push(
+      `The header anthropic-beta of ${owner} erases the flags that clients send, so their calls ` +
+        'can fail. Move its flags to addBetas, which keeps the client’s.',
+    );
+  }
+  return warnings;
 }
 
 function looksSecret(name: string, value: string): boolean {

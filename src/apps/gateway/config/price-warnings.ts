@@ -4,7 +4,7 @@ import { toolName } from '../models/request/request-content.js';
 import { isPattern, type ModelTable } from './model-table.js';
 
 /** Provider-run tools whose only cost is tokens, which every response reports. */
-const TOKENS_ONLY = /^(advisor|web_fetch|mcp|tool_search|programmatic_tool_calling)/;
+const TOKENS_ONLY = /^(advisor|web_fetch|mcp|tool_search|programmatic_tool_calling|multi_agent)/;
 /** Provider-run tools with a fee per call. Responses report these calls too. */
 const FEE_PER_CALL = /^(web_search|file_search|code_interpreter|image_generation)/;
 /** Endpoints whose tokens cost more than the list price, at least for current models. */
@@ -42,7 +42,11 @@ export function priceWarnings(table: ModelTable, pricesFile = 'The catalog'): st
     for (const tool of [...providerTools.map(toolName), ...searches]) {
       const priced = FEE_PER_CALL.exec(tool)?.[1];
       if (priced !== undefined && !price.hasTool(priced)) {
-        warnings.add(`${pricesFile} has no ${priced} price for ${name}, so it is not charged.`);
+        const result =
+          priced === 'image_generation'
+            ? 'only its reported tokens are charged'
+            : 'it is not charged';
+        warnings.add(`${pricesFile} has no ${priced} price for ${name}, so ${result}.`);
       } else if (priced === undefined && !TOKENS_ONLY.test(tool) && !price.isFree) {
         warnings.add(`Responses do not report the fees of ${tool}, so they are not charged.`);
       }

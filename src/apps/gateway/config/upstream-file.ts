@@ -83,6 +83,7 @@ export const provider = object({
   url: optional(upstreamUrl),
   cloud: optional(cloudSettings),
   ...connection,
+  addBetas: optional(array(betaFlag)),
   dropBetas: optional(array(matching(/^(?=.)[\w.-]*\*?$/, 'one beta flag, or a prefix and *'))),
   renameBetas: optional(record(betaFlag, betaFlag)),
   dropFields: optional(array(fieldPath)),
@@ -145,10 +146,21 @@ function providerConflict(written: WrittenProvider): string | undefined {
     (one) => one && isListed(dropped, one),
   );
   if (header !== undefined) return `dropHeaders cannot include ${header}`;
+  if (written.addBetas !== undefined) {
+    if (written.dialect !== 'anthropic') return 'addBetas needs the dialect anthropic';
+    if (setsBetaHeader(written) || isListed(dropped, 'anthropic-beta')) {
+      return 'addBetas cannot be used if headers, headerFiles or dropHeaders has anthropic-beta';
+    }
+  }
   const needed = dropFields?.find((field) => NEEDED_FIELD.test(field));
   if (needed !== undefined) return `dropFields cannot include ${needed}`;
   const credential = keyFile ? keyHeaderOf(written) : cloud && 'authorization';
   return headerConflict(written, [credential], cloud && CLOUD_OWN_HEADER);
+}
+
+export function setsBetaHeader({ headers, headerFiles }: WrittenProvider): boolean {
+  const names = Object.keys({ ...headers, ...headerFiles });
+  return names.some((header) => header.toLowerCase() === 'anthropic-beta');
 }
 
 export function keyHeaderOf({ keyHeader, dialect, cloud }: WrittenProvider): string {

@@ -38,9 +38,9 @@ export interface SecretFiles {
 /** By each SDK's convention, an OpenAI base URL includes `/v1` and an Anthropic one does not. */
 export async function providerOf(written: WrittenProvider, files: SecretFiles): Promise<Provider> {
   const { name, dialect, outputLimit, priceFactor, keyFile } = written;
-  const { renameBetas, dropBetas, dropFields, adapt, keep, stallTimeout } = written;
+  const { addBetas, renameBetas, dropBetas, dropFields, adapt, keep, stallTimeout } = written;
   const dropHeaders = written.dropHeaders?.map((header) => header.toLowerCase());
-  const rewrites = { renameBetas, dropBetas, dropFields, dropHeaders, adapt, keep };
+  const rewrites = { addBetas, renameBetas, dropBetas, dropFields, dropHeaders, adapt, keep };
   let { cloud } = written;
   if (cloud?.type === 'vertex' && cloud.credentialsFile !== undefined) {
     cloud = { ...cloud, credentialsFile: resolve(files.directory, cloud.credentialsFile) };

@@ -11,6 +11,8 @@ import { TokenClient } from '../clouds/token-client.js';
 import { type ClientRequest, requestHeaders } from './headers.js';
 import { KeyMask } from './key-mask.js';
 import { pausableConnector } from './pausable-connector.js';
+import { StaleRetry, type UpstreamHandlers } from './stale-retry.js';
+import { watchingUploads } from './upload-watch.js';
 
 /** A header whose value is a secret, which changes with its file. */
 export interface SecretHeader {
@@ -40,14 +42,20 @@ interface Forwarded {
   readonly credential: string;
   /** Headers that are sent with these values instead of the client's. */
   readonly replaced?: readonly (readonly [name: string, value: string])[] | undefined;
+  /** Allows one retry after a stale pooled connection, and is called before that retry. */
+  readonly onRetry?: (() => void) | undefined;
 }
 
-/** Follows no redirect and repeats no request. */
+type UpstreamRequest = Outgoing & { readonly method: Dispatcher.HttpMethod };
+
+/** Follows no redirect, and repeats a request only with `onRetry`. */
 export class Upstream {
   /** Hides the tokens that are obtained at run time. */
   private readonly obtained: KeyMask | undefined;
   private masked: { readonly keys: string | null; readonly mask: KeyMask } | undefined;
   private readonly pool: Pool;
+  /** Keeps no connection open, because a retry must not meet another stale one. */
+  private readonly retryPool: Pool;
   private readonly tokens: TokenClient | undefined;
   private readonly renewed: RenewedCredential | undefined;
   private readonly isAdapted: boolean;
@@ -61,16 +69,19 @@ export class Upstream {
     clock: Clock = systemClock,
   ) {
     const url = new URL(settings.url);
-    const { cloud, proxy, renameBetas, dropBetas, dropFields, dropHeaders } = settings;
+    const { cloud, proxy, addBetas, renameBetas, dropBetas, dropFields, dropHeaders } = settings;
     const connect = proxy && proxyConnector(proxy);
     // Disable undici's five-minute timeouts; `Admission` ends idle calls instead.
     const timeouts = { headersTimeout: 0, bodyTimeout: 0 };
-    this.pool = new Pool(url.origin, { ...timeouts, connect: pausableConnector(connect) });
+    const options = { ...timeouts, connect: watchingUploads(pausableConnector(connect)) };
+    this.pool = new Pool(url.origin, options);
+    this.retryPool = new Pool(url.origin, { ...options, pipelining: 0 });
     this.host = url.host;
     this.path = url.pathname.replace(/\/+$/, '');
     this.query = url.searchParams;
     this.search = url.search;
-    this.isAdapted = (cloud ?? renameBetas ?? dropBetas ?? dropFields ?? dropHeaders) !== undefined;
+    this.isAdapted =
+      (cloud ?? addBetas ?? renameBetas ?? dropBetas ?? dropFields ?? dropHeaders) !== undefined;
     const source = settings.key === null ? credentialSource(settings) : undefined;
     if (source === undefined) return;
     this.obtained = new KeyMask();
@@ -98,8 +109,8 @@ export class Upstream {
    */
   forward(
     request: ClientRequest,
-    { path, body, credential, replaced }: Forwarded,
-    handlers: Dispatcher.DispatchHandlers,
+    { path, body, credential, replaced, onRetry }: Forwarded,
+    handlers: UpstreamHandlers,
   ): void {
     const { settings, renewed } = this;
     const { key, keyHeader } = settings;
@@ -119,33 +130,34 @@ export class Upstream {
     const target = (`${this.path}${sent.path}` || '/') + search;
     const options = { method, path: target, headers: sent.headers, body: sent.body };
     if (renewed === undefined) {
-      this.dispatch(options, handlers);
+      this.send(options, handlers, onRetry);
       return;
     }
     renewed.authorize({ ...options, host: this.host }, handlers).then(
-      ([all, watched]) => this.dispatch({ ...options, headers: all }, watched),
+      ([all, watched]) => this.send({ ...options, headers: all }, watched, onRetry),
       (error: Error) => handlers.onError?.(error),
     );
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.pool.destroy(), this.tokens?.close()]);
+    await Promise.all([this.pool.destroy(), this.retryPool.destroy(), this.tokens?.close()]);
   }
 
-  /** undici keeps a buffer until its response ends, so it gets an iterable that empties itself. */
-  private dispatch(
-    request: Outgoing & { readonly method: Dispatcher.HttpMethod },
-    handlers: Dispatcher.DispatchHandlers,
+  private send(
+    request: UpstreamRequest,
+    handlers: UpstreamHandlers,
+    onRetry: Forwarded['onRetry'],
   ): void {
-    if (!request.body?.length) {
-      this.pool.dispatch(request, handlers);
+    if (onRetry === undefined) {
+      dispatch(this.pool, request, handlers);
       return;
     }
-    const unsent = [request.body];
-    // undici documents iterable bodies, but its types omit them.
-    const body = { [Symbol.iterator]: () => unsent.splice(0).values() } as unknown as Readable;
-    const headers = [...request.headers, 'content-length', String(request.body.length)];
-    this.pool.dispatch({ ...request, headers, body }, handlers);
+    const bodyBytes = request.body?.length ?? 0;
+    const retry = (): void => {
+      onRetry();
+      dispatch(this.retryPool, request, new StaleRetry(handlers, bodyBytes));
+    };
+    dispatch(this.pool, request, new StaleRetry(handlers, bodyBytes, retry));
   }
 
   /** The client cannot override a parameter of the configured URL. */
@@ -163,6 +175,19 @@ export class Upstream {
     const pairs = [this.search.slice(1), ...given.filter(passes)].filter((pair) => pair !== '');
     return pairs.length === 0 ? '' : `?${pairs.join('&')}`;
   }
+}
+
+/** undici keeps a buffer until its response ends, so it gets an iterable that empties itself. */
+function dispatch(pool: Pool, request: UpstreamRequest, handlers: UpstreamHandlers): void {
+  if (!request.body?.length) {
+    pool.dispatch(request, handlers);
+    return;
+  }
+  const unsent = [request.body];
+  // undici documents iterable bodies, but its types omit them.
+  const body = { [Symbol.iterator]: () => unsent.splice(0).values() } as unknown as Readable;
+  const headers = [...request.headers, 'content-length', String(request.body.length)];
+  pool.dispatch({ ...request, headers, body }, handlers);
 }
 
 /** Removes every header of that name, and appends one. */

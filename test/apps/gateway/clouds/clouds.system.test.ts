@@ -74,6 +74,31 @@ const azureToken = getBearerTokenProvider(
   'https://ai.azure.com/.default',
 );
 
+t.test('Bedrock’s own headers are signed, and those for a proxy are not', async (t) => {
+  const guardrail = 'x-amzn-bedrock-guardrailidentifier';
+  const metadata = 'x-amzn-bedrock-request-metadata';
+  const settings = {
+    headers: { [guardrail]: 'ours', 'x-proxy': 'a' },
+    headerFiles: { [metadata]: keyFile },
+  };
+  const gateway = await site.gateway(t, {
+    config: configOf({ ...PROVIDERS.bedrock, ...settings }),
+  });
+  const headers = { [guardrail]: 'none' };
+  t.equal((await gateway.call(credential, { ...MESSAGE, headers })).status, 200);
+  matches(t, cloud.last.headers, { [guardrail]: 'ours', [metadata]: CLOUD_KEY, 'x-proxy': 'a' });
+  t.notMatch(cloud.last.headers.authorization, 'x-proxy');
+});
+
+t.test('Vertex’s token count gets no added flags', async (t) => {
+  const config = configOf({ ...PROVIDERS.vertex, adapt: true, addBetas: ['ours'] });
+  const gateway = await site.gateway(t, { config });
+  await gateway.call(credential, MESSAGE);
+  t.equal(cloud.last.headers['anthropic-beta'], 'ours');
+  await gateway.call(credential, { ...MESSAGE, path: `${PATHS.messages}/count_tokens` });
+  t.equal(cloud.last.headers['anthropic-beta'], undefined);
+});
+
 t.test('URL, body and authentication match those of the vendors’ SDKs', async (t) => {
   // With this short lifetime, Azure's library does not reuse tokens from its process-wide cache.
   cloud.lifetimeSeconds = 120;

@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import Anthropic from '@anthropic-ai/sdk';
 import { betaTool } from '@anthropic-ai/sdk/helpers/beta/json-schema';
 import t, { type Test } from 'tap';
-import { PATHS, requestFor } from '#test/fixtures/gateway/client.js';
+import { open, PATHS, requestFor, streamOf } from '#test/fixtures/gateway/client.js';
 import { event } from '#test/fixtures/gateway/replies.js';
 import { GatewaySite } from '#test/fixtures/gateway/site.js';
 import { type ProviderCall, StandIn } from '#test/fixtures/gateway/stand-in.js';
 import { matches, rejectsWith } from '#test/fixtures/match.js';
+import { SWEEP_MS, skippingClock } from '../fixtures/two-providers.js';
 
 const STEPS = 4;
 const BEDROCK_FIELDS = ['model', 'max_tokens', 'messages', 'tools', 'stream'];
@@ -50,7 +51,9 @@ async function setUp(t: Test, names = ['anthropic', 'aws'], settings: object = {
   ];
   const served = { maxInputTokens: 10_000, providers: names.map((name) => ({ name })) };
   const models = ['claude', 'free'].map((name) => ({ name, ...served }));
-  const gateway = await site.gateway(t, { config: { providers, models } });
+  const { clock, pass } = skippingClock();
+  const limits = { sweepMs: SWEEP_MS };
+  const gateway = await site.gateway(t, { config: { providers, models }, clock, limits });
   const { credential } = await site.device();
   vendor.calls.length = 0;
   bedrock.calls.length = 0;
@@ -63,7 +66,13 @@ async function setUp(t: Test, names = ['anthropic', 'aws'], settings: object = {
   };
   const send = (more: object, headers = {}) =>
     gateway.call(credential, { path: PATHS.messages, body: requestFor('messages', more), headers });
-  return { send, client: new Anthropic({ apiKey: credential, baseURL: gateway.url }) };
+  return {
+    send,
+    pass,
+    gateway,
+    credential,
+    client: new Anthropic({ apiKey: credential, baseURL: gateway.url }),
+  };
 }
 
 for (const names of [['aws'], ['anthropic', 'aws']]) {
@@ -115,6 +124,56 @@ t.test(
       t.equal(bedrock.calls.length > 0, 'future_field' in more);
       vendor.onCall = (call) => call.finish();
       t.equal((await send(more)).status, 200);
+    }
+  },
+);
+
+t.test('a streamed thread is replayed after an overload that comes late', async (t) => {
+  const { client, pass } = await setUp(t);
+  vendor.onCall = async (call) => {
+    if (vendor.calls.length === 1) return respond(call, 'msg');
+    call.send(event({ type: 'ping' }));
+    await pass(0);
+    await pass(5_000);
+    return call.response.end(event({ type: 'error', error: { type: 'overloaded_error' } }));
+  };
+  const inputSchema = { type: 'object' } as const;
+  const tools = [betaTool({ name: 'note', description: 'Notes.', inputSchema, run: () => 'ok' })];
+  const messages = [{ role: 'user' as const, content: 'Count.' }];
+  const request = { model: 'claude', max_tokens: 50, messages, tools, stream: true };
+  t.equal((await client.beta.messages.toolRunner(request).runUntilDone()).stop_reason, 'end_turn');
+  t.equal(vendor.calls[1]?.json.thread.type, 'continue');
+  t.equal(bedrock.calls[0]?.json.messages.length, 3);
+});
+
+t.test('a thread without output gets its status after a minute', async (t) => {
+  const { gateway, credential, pass } = await setUp(t);
+  const arriving = vendor.next();
+  const thread = { type: 'continue', previous_message_id: 'msg_2' };
+  const opening = open(gateway.url, credential, streamOf('messages', { thread }));
+  const call = await arriving;
+  call.send(event({ type: 'ping' }));
+  await pass(60_000);
+  t.equal((await opening).status, 200);
+  call.finish();
+  await (await opening).ended;
+});
+
+t.test(
+  '`addBetas` adds to the flags that reach a provider, and `headers` erases them',
+  async (t) => {
+    const { send } = await setUp(t, ['aws'], { addBetas: ['ours', 'both'], dropBetas: ['old'] });
+    await send({}, { 'anthropic-beta': 'theirs, old, both' });
+    t.equal(bedrock.last.headers['anthropic-beta'], 'theirs,both,ours');
+    await send({});
+    t.equal(bedrock.last.headers['anthropic-beta'], 'ours,both');
+    const headers = { 'Anthropic-Beta': 'ours' };
+    const { gateway } = await setUp(t, ['aws'], { headers });
+    const warnings = gateway.inner.config.warnings.filter((one) => one.includes('anthropic-beta'));
+    matches(t, warnings, [/of provider aws erases .* addBetas/]);
+    for (const more of [{ headers }, { dropHeaders: ['anthropic-beta'] }, { dialect: 'openai' }]) {
+      const settings = { addBetas: ['ours'], ...more };
+      await rejectsWith(t, setUp(t, ['aws'], settings), { message: /addBetas (cannot|needs)/ });
     }
   },
 );

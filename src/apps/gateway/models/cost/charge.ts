@@ -1,12 +1,14 @@
 /** What a call holds and is charged, in each unit that a budget can have. Pure. */
 import { isSameModel } from '#policy/names/aliases.js';
-import type { Price } from '#pricing/price.js';
+import { Price } from '#pricing/price.js';
 import { inputTokens, type Usage } from '#pricing/usage.js';
 import { BYTES_PER_TOKEN } from '../request/input-size.js';
 import type { ModelRequest } from '../request/model-request.js';
 
 /** Reasoning is billed but can be hidden, so an unfinished call is also metered by its time. */
 const TOKENS_PER_SECOND = 50;
+/** For an image model without a price: the highest list prices among OpenAI's image models. */
+const IMAGE_ESTIMATE = new Price({ input: 10, cacheRead: 2.5, output: 40 }, 'openai');
 
 export interface Charge {
   readonly microusd: number;
@@ -147,14 +149,24 @@ function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Char
     hasUnpricedTokens: usage.hasUnpricedTokens,
   } as Usage;
   const priceOf = (model: string) => priceOfReported(request, model);
-  const charge = Object.assign(chargeOf(price.cost(whole, priceOf), usage, isEstimated), {
+  const images = imageCost(request, usage);
+  const microusd = price.cost(whole, priceOf) + images;
+  const charge = Object.assign(chargeOf(microusd, usage, isEstimated), {
     tier: price.tierName(whole, priceOf),
-    toolMicrousd: price.toolCost(whole),
+    toolMicrousd: price.toolCost(whole) + images,
   });
   // OpenAI publishes no price for its search route.
   const isGuess =
-    (endpoint.tool !== undefined && !price.isFree) || price.isEstimate(whole, priceOf);
+    (endpoint.tool !== undefined && !price.isFree) ||
+    images > 0 ||
+    price.isEstimate(whole, priceOf);
   return isGuess ? { ...charge, isPriceEstimated: true } : charge;
+}
+
+/** A fee per image in the model's price entry takes the place of the image tokens. */
+function imageCost({ price, imagePrice }: ModelRequest, { images }: Usage): number {
+  if (images === undefined || price.isFree || price.hasTool('image_generation')) return 0;
+  return (imagePrice ?? IMAGE_ESTIMATE).cost(images);
 }
 
 /** A provider may report a model under another spelling, such as its dated name. */

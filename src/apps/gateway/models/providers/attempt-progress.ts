@@ -19,8 +19,10 @@ export class AttemptProgress {
   firstByteMs: number | undefined;
   /** The provider failed after its first output. */
   isBroken = false;
-  /** Undefined until the request is written to a connection. */
+  /** Undefined until the request has a connection. Timeouts count from then. */
   private sentAtMs: number | undefined;
+  /** Undefined until the request's last byte has left. Charges count from then. */
+  private uploadedAtMs: number | undefined;
   /** When the provider last sent anything. */
   private heardAtMs: number | undefined;
   /** When the output last grew, plus the time since then in which the gateway was not reading. */
@@ -44,6 +46,17 @@ export class AttemptProgress {
     return this.sentAtMs !== undefined;
   }
 
+  /** Whether the provider can have the whole request. Output or usage proves that it has. */
+  get isUploaded(): boolean {
+    const { uploadedAtMs, reader } = this;
+    return uploadedAtMs !== undefined || reader.generatedBytes > 0 || !!reader.usage.usage;
+  }
+
+  /** The provider stopped reading the request, or dropped it. Its size alone can cause that. */
+  get isTurnedAway(): boolean {
+    return this.isSent && (this.isDropped || !this.isUploaded);
+  }
+
   get elapsedMs(): number {
     return this.sentAtMs === undefined ? 0 : this.clock.monotonicMs() - this.sentAtMs;
   }
@@ -63,6 +76,16 @@ export class AttemptProgress {
     this.waitingSinceMs = this.sentAtMs;
   }
 
+  onUploaded(): void {
+    this.uploadedAtMs = this.clock.monotonicMs();
+  }
+
+  /** The connection was stale, so the request waits for a new one. */
+  onRetry(): void {
+    this.sentAtMs = undefined;
+    this.uploadedAtMs = undefined;
+  }
+
   onFirstByte(): void {
     this.hasFirstByte = true;
   }
@@ -72,7 +95,9 @@ export class AttemptProgress {
     this.firstByteMs = this.elapsedMs;
   }
 
-  onConnectionLost(): void {
+  /** `isUploadLost`: part of the request never left, even if all of it was written. */
+  onConnectionLost(isUploadLost: boolean): void {
+    if (isUploadLost) this.uploadedAtMs = undefined;
     this.isDropped = this.status === 0 && !this.hasFirstByte;
   }
 
@@ -109,7 +134,8 @@ export class AttemptProgress {
 
   current(): Progress {
     const { usage, generatedBytes } = this.reader;
-    const { elapsedMs } = this;
+    const { uploadedAtMs } = this;
+    const elapsedMs = uploadedAtMs === undefined ? 0 : this.clock.monotonicMs() - uploadedAtMs;
     return { usage: usage.usage, isFinal: usage.isFinal, generatedBytes, elapsedMs };
   }
 
@@ -122,7 +148,7 @@ export class AttemptProgress {
     if (!this.isBilled(isIdle)) return NO_CHARGE;
     const { meter } = this;
     const progress = this.current();
-    const workedMs = (this.heardAtMs ?? 0) - (this.sentAtMs ?? 0);
+    const workedMs = Math.max(0, (this.heardAtMs ?? 0) - (this.uploadedAtMs ?? Infinity));
     const elapsedMs = isIdle ? workedMs : progress.elapsedMs;
     const assumed = this.isBroken ? continuedUsage(this.request, meter.continued) : undefined;
     return meter.charge({ ...progress, usage: progress.usage ?? assumed, elapsedMs }, aheadTokens);
@@ -135,7 +161,7 @@ export class AttemptProgress {
 
   private isBilled(isIdle: boolean): boolean {
     const { status, reader } = this;
-    if (!this.isSent || this.request.endpoint.isFree) return false;
+    if (!this.isUploaded || this.request.endpoint.isFree) return false;
     const { usage, generatedBytes, elapsedMs } = this.current();
     if (isIdle && status === 0) return false;
     if (this.isDropped) return elapsedMs >= MAYBE_BILLED_AFTER_MS;

@@ -8,6 +8,8 @@ export interface Delivery {
   readonly hasOutput: boolean;
   /** The client is waiting, and has received nothing of this provider's response. */
   readonly canMove: boolean;
+  /** The provider stopped reading the request, or dropped it without a response. */
+  readonly isTurnedAway: boolean;
 }
 
 export class AttemptReport {
@@ -44,9 +46,13 @@ export class AttemptReport {
   }
 
   /** Once the client has output, a failure costs it a retry. */
-  failed(failure: ProviderFailure, { hasOutput, canMove }: Delivery): NextStep {
+  failed(failure: ProviderFailure, { hasOutput, canMove, isTurnedAway }: Delivery): NextStep {
     const { scope } = failure;
     this.reported = 'end';
+    if (isTurnedAway && scope === 'model') {
+      // One large request can provoke this, so it takes a second caller to show an outage.
+      return this.failover.failed({ ...failure, scope: 'caller' }, canMove);
+    }
     const isBroken = hasOutput && scope !== 'account';
     return this.failover.failed(isBroken ? { ...STREAM_BROKEN, scope } : failure, canMove);
   }

@@ -101,7 +101,8 @@ export class Forwarder {
       if (!request.endpoint.isFree) checkpoint = this.checkpointOf(call, relay);
       const { credential } = pass.presented;
       const { endpoint, body } = request;
-      upstream.forward(call.request, { path: endpoint.path, body, credential }, relay);
+      const forwarded = { path: endpoint.path, body, credential, onRetry: relay.onRetry };
+      upstream.forward(call.request, forwarded, relay);
     });
   }
 

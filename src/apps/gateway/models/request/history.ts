@@ -45,6 +45,11 @@ export function requireStoredThread(
   if (origin && !supports(origin.provider, 'thread')) throw threadNotFound(origin.provider);
 }
 
+export function continuesThread(body: JsonObject): boolean {
+  const thread = body.get('thread');
+  return isRecord(thread) && thread['type'] !== 'create';
+}
+
 function threadNotFound({ name }: Provider): Rejection {
   const message = `The provider ${name} stores no threads: send the whole conversation.`;
   return new Rejection('thread_not_found', message);

@@ -10,7 +10,7 @@ import { quoted, Rejection } from '../../errors.js';
 import { invalid, type JsonObject } from '../../http/json-object.js';
 import { unpriced } from '../cost/unpriced.js';
 import type { Endpoint } from '../endpoints.js';
-import { prepareHistory } from './history.js';
+import { continuesThread, prepareHistory } from './history.js';
 import { inputSize } from './input-size.js';
 import { type FallbackAttempt, NO_FALLBACKS, prepareFallbacks } from './refusal-fallbacks.js';
 import { type Content, inspectContent, toolName } from './request-content.js';
@@ -55,6 +55,8 @@ export interface ModelRequest {
   readonly isStored: boolean;
   /** The provider that has the stored context to which the request refers. */
   readonly storedAt: string | undefined;
+  /** It has only the new messages of a thread. */
+  readonly continuesThread: boolean;
   /** Set if it has encrypted reasoning that `ForeignReasoning` could omit. */
   readonly reasoningMark?: string | undefined;
   readonly providerTools: ReadonlySet<string>;
@@ -65,6 +67,8 @@ export interface ModelRequest {
   /** Those of them that reach the provider under the name that the client wrote. */
   readonly toolModels: readonly string[];
   readonly otherPrices: ReadonlyMap<string, Price>;
+  /** The price of the model that the image tool names, if the gateway has one. */
+  readonly imagePrice: Price | undefined;
   readonly fallbacks: readonly FallbackAttempt[];
 }
 
@@ -161,11 +165,13 @@ export function prepareRequest(
     likelyInputTokens: Math.min(input.likely, inputMax),
     isStored: endpoint.name === 'responses' ? body.get('store') !== false : !!body.get('thread'),
     storedAt: stored.find(content.storedContexts[0] ?? content.storedItems.at(-1))?.provider,
+    continuesThread: continuesThread(body),
     providerTools,
     impliedTools: impliedTool === undefined ? undefined : { [impliedTool]: 1 },
     otherModels: [...otherModels.keys(), ...fallbacks.named],
     toolModels: [...otherModels.keys()],
     otherPrices,
+    imagePrice: imagePriceOf(otherModels, modelNamed),
     fallbacks: fallbacks.attempts,
   };
 }
@@ -188,6 +194,23 @@ function advisorPrices(
     prices.set(name, price);
   }
   return prices;
+}
+
+/** Unlike an advisor, an image model need not be configured. */
+function imagePriceOf(
+  otherModels: Content['otherModels'],
+  modelNamed: RequestContext['modelNamed'],
+): Price | undefined {
+  const names = [...otherModels].filter(([, tool]) => tool === 'image_generation');
+  // The reported tokens are one sum, which cannot be divided among several models.
+  if (names[0] === undefined || names.length > 1) return undefined;
+  try {
+    const { price, fallback } = modelNamed(names[0][0]);
+    return fallback ? undefined : price;
+  } catch (error) {
+    if (error instanceof Rejection) return undefined;
+    throw error;
+  }
 }
 
 /** Enables the usage event. Returns true if the client had not requested it itself. */

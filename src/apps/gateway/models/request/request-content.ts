@@ -122,6 +122,7 @@ export function inspectContent(body: JsonObject): Content {
   for (const [key, tool] of TOOL_FIELDS) {
     if (listOf(body.get(key)).length > 0) content.providerTools.add(tool);
   }
+  if (isEnabled(body.get('multi_agent'))) content.providerTools.add('multi_agent');
   addModel(body.get('moderation'), 'moderation', content);
   // Tool results become input.
   if (content.providerTools.size > 0) content.isUnbounded = true;
@@ -132,6 +133,11 @@ export function inspectContent(body: JsonObject): Content {
 export function toolName(type: string): string {
   const name = type.replace(VERSION_SUFFIX, '');
   return name === 'mcp_toolset' ? 'mcp_servers' : name;
+}
+
+/** A setting of an unknown form counts as enabled. */
+function isEnabled(setting: unknown): boolean {
+  return setting !== undefined && !(isRecord(setting) && setting['enabled'] === false);
 }
 
 function visitParts(parts: unknown, content: Content): void {

@@ -4,7 +4,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import { adapterOf } from '../../http/coding-agents.js';
-import type { Endpoint } from '../endpoints.js';
+import type { ModelRequest } from '../request/model-request.js';
 
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
@@ -23,7 +23,7 @@ export class ClientStream {
 
   constructor(
     private readonly response: ServerResponse,
-    private readonly endpoint: Endpoint,
+    private readonly request: Pick<ModelRequest, 'endpoint' | 'continuesThread'>,
     private readonly onText: ((text: string) => void) | undefined,
     isWithheld: boolean,
   ) {
@@ -62,10 +62,12 @@ export class ClientStream {
       if (head !== undefined) this.release();
       return;
     }
-    if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS) this.writeHead();
+    // A thread moves only if its client replays it, which takes an error status, not an event.
+    const needsStatus = this.request.continuesThread;
+    if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS && !needsStatus) this.writeHead();
     if (!response.headersSent || (head !== undefined && !this.canMove)) return;
     const event = this.canMove ? adapterOf(response.req)?.keepAliveEvent : undefined;
-    response.write(this.endpoint.name === 'messages' ? PING : (event ?? COMMENT));
+    response.write(this.request.endpoint.name === 'messages' ? PING : (event ?? COMMENT));
   }
 
   /** Sends what is withheld, because the call stays with this provider after all. */

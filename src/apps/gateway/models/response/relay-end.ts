@@ -108,13 +108,13 @@ export class RelayEnd {
     this.cut(reason);
   }
 
-  /** The provider bills the call anyway, so it may finish and report its usage. */
+  /** A provider that has the request bills it anyway, so it may finish and report its usage. */
   onClientClosed(): void {
     const { attempt, call, host } = this.parts;
     if (this.isFinished) return;
     this.isClientGone = true;
     this.giveUp();
-    if (!attempt.isSent) {
+    if (!attempt.isUploaded) {
       this.cut(undefined);
     } else if (call.request.isStream) {
       this.draining = host.clock.schedule(() => this.cut(undefined), host.drainMs);
@@ -143,7 +143,8 @@ export class RelayEnd {
     const { state, attempt, client } = this.parts;
     const hasOutput = state.transfer === 'streamed' && attempt.reader.generatedBytes > 0;
     const isWithheld = client.canMove && state.transfer !== 'passed';
-    return { hasOutput, canMove: isWithheld && !hasOutput && !this.isClientGone };
+    const canMove = isWithheld && !hasOutput && !this.isClientGone;
+    return { hasOutput, canMove, isTurnedAway: attempt.isTurnedAway };
   }
 
   private takeStep(next: NextStep): void {

@@ -4,9 +4,10 @@
  * none of this one's events reach the client. `relay-state.ts` has the states.
  */
 
-import type { Dispatcher } from 'undici';
 import { Rejection } from '../../errors.js';
 import { responseHead } from '../../http/headers.js';
+import type { UpstreamHandlers } from '../../http/stale-retry.js';
+import { lostUploadOf } from '../../http/upload-watch.js';
 import type { Charge, Progress } from '../cost/charge.js';
 import type { Metered } from '../cost/meter.js';
 import { AttemptProgress } from '../providers/attempt-progress.js';
@@ -21,7 +22,7 @@ import { StreamRelay } from './stream-relay.js';
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
 
-export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResources {
+export class Relay implements UpstreamHandlers, Metered, RelayResources {
   private readonly parts: RelayParts;
   private readonly end: RelayEnd;
   private readonly body: BodyRelay;
@@ -32,6 +33,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResourc
   /** The call has used up its holds, and waits for another. */
   private isPaused = false;
   private readonly onClose = (): void => this.onClientClosed();
+  readonly onRetry = (): void => this.parts.attempt.onRetry();
 
   constructor(host: RelayHost, call: RelayOptions) {
     const { request, response, failover } = call;
@@ -40,7 +42,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResourc
       call,
       state: { phase: 'open', transfer: 'buffered', headers: [] },
       attempt: new AttemptProgress(request, call.meter, host.clock),
-      client: new ClientStream(response, request.endpoint, call.onText, failover.hasOthers),
+      client: new ClientStream(response, request, call.onText, failover.hasOthers),
     };
     this.end = new RelayEnd(this.parts, this);
     this.body = new BodyRelay(this.parts, this.end, () => this.resumeOnDrain());
@@ -93,6 +95,12 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResourc
     this.parts.call.onProgress();
   }
 
+  onRequestSent(): void {
+    if (this.end.isFinished) return;
+    this.parts.attempt.onUploaded();
+    this.parts.call.onProgress();
+  }
+
   onResponseStarted(): void {
     this.parts.attempt.onFirstByte();
   }
@@ -142,7 +150,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered, RelayResourc
     if (this.end.isFinished) return;
     const { attempt } = this.parts;
     this.stream?.flush();
-    attempt.onConnectionLost();
+    attempt.onConnectionLost(lostUploadOf(error) !== undefined);
     this.end.fail(connectionError(error, attempt.isSent));
   }
 

@@ -1,0 +1,68 @@
+/** Repeats a request once if its pooled connection was lost before the server had received it. */
+import type { Dispatcher } from 'undici';
+import { systemClock, type Timer } from '#runtime/time/clock.js';
+import { lostUploadOf, RESET_WITHIN_MS } from './upload-watch.js';
+
+/** A closed connection shows within one round trip, and its probe takes another. */
+const KEPT_MS = 2 * RESET_WITHIN_MS;
+/** Linux's largest send buffer by default. A larger write completes only on a live connection. */
+const KEPT_BYTES_MAX = 4 * 1024 * 1024;
+
+export interface UpstreamHandlers extends Dispatcher.DispatchHandlers {
+  /** The request is written in full. undici calls it, but its types omit it. */
+  onRequestSent?(): void;
+}
+
+export class StaleRetry implements UpstreamHandlers {
+  private timer: Timer | undefined;
+  private hasFailed = false;
+
+  /** `repeat` keeps the request's body in memory, so it is dropped as soon as possible. */
+  constructor(
+    private readonly handlers: UpstreamHandlers,
+    private readonly bodyBytes: number,
+    private repeat?: (() => void) | undefined,
+  ) {}
+
+  onConnect(abort: (error?: Error) => void): void {
+    this.handlers.onConnect?.(abort);
+  }
+
+  onRequestSent(): void {
+    // undici also calls this after a failed write, when the next try may have begun.
+    if (this.hasFailed) return;
+    if (this.bodyBytes > KEPT_BYTES_MAX) this.drop();
+    if (this.repeat !== undefined) this.timer = systemClock.schedule(() => this.drop(), KEPT_MS);
+    this.handlers.onRequestSent?.();
+  }
+
+  onResponseStarted(): void {
+    this.drop();
+    this.handlers.onResponseStarted?.();
+  }
+
+  onHeaders(status: number, raw: Buffer[], resume: () => void, text: string): boolean {
+    return this.handlers.onHeaders?.(status, raw, resume, text) ?? true;
+  }
+
+  onData(chunk: Buffer): boolean {
+    return this.handlers.onData?.(chunk) ?? true;
+  }
+
+  onComplete(trailers: string[] | null): void {
+    this.handlers.onComplete?.(trailers);
+  }
+
+  onError(error: Error): void {
+    const { repeat } = this;
+    this.hasFailed = true;
+    this.drop();
+    if (repeat !== undefined && lostUploadOf(error)?.isReused) repeat();
+    else this.handlers.onError?.(error);
+  }
+
+  private drop(): void {
+    this.timer?.cancel();
+    this.repeat = undefined;
+  }
+}
