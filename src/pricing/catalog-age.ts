@@ -35,7 +35,7 @@ export function signsOfAge(replacement: Replacement): string[] {
 /** The publisher may drop a retired model, but not one whose predecessors it still lists. */
 export function lostSuccessors(
   { id, models }: CatalogData[number],
-  before: PriceCatalog,
+  before: Pick<PriceCatalog, 'models'>,
 ): string[] {
   const keyOf = (name: string): string => parseModelName(name).key;
   const listed = models.map((model) => model.id);
@@ -57,15 +57,23 @@ export function undoneChange(
   const current = before.all(provider).find(({ id }) => id === model);
   const given = data.find(({ id }) => id === provider)?.models.find(({ id }) => id === model);
   if (current === undefined || given === undefined) return undefined;
-  const since = lastChangeOf(current, now);
-  if (since > lastChangeOf(given, now)) {
-    return `lacks the price that ${provider}/${model} has had since ${since}`;
-  }
-  if (predatesRelease) return undefined;
+  const lost = lostDatedPrice(provider, current, given, now);
+  if (lost !== undefined || predatesRelease) return lost;
   const bundled = new PriceCatalog().listedEntry(provider, model, now);
   const price = after.listedEntry(provider, model, now);
   if (bundled === undefined || !isDeepStrictEqual(bundled, price)) return undefined;
   return `returns ${provider}/${model} to its price before the last update`;
+}
+
+export function lostDatedPrice(
+  provider: string,
+  current: ModelInfo,
+  given: ModelInfo,
+  now: Date,
+): string | undefined {
+  const since = lastChangeOf(current, now);
+  if (since <= lastChangeOf(given, now)) return undefined;
+  return `lacks the price that ${provider}/${current.id} has had since ${since}`;
 }
 
 /** The day on which the model's present price began, or an empty string. */

@@ -19,7 +19,13 @@ export interface CatalogFile {
   readonly providers: CatalogData;
   /** Halos has been upgraded since, so the bundled prices may be newer than these. */
   readonly predatesRelease: boolean;
+  /** When an update last changed a price. */
   readonly updatedAtMs?: number | undefined;
+}
+
+/** `installed` is undefined for the bundled catalog. */
+export function catalogDateMs(installed: CatalogFile | undefined): number {
+  return installed?.updatedAtMs ?? Date.parse(BUNDLED_CATALOG.publishedAt);
 }
 
 export function catalogPath(pricesPath: string): string {

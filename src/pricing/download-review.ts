@@ -1,6 +1,7 @@
 /**
- * Chooses the prices that a gateway accepts from an unattended download. Each is compared with the
- * installed catalog, never with an earlier download, so small changes cannot add up. Pure.
+ * Chooses the prices that a gateway accepts from an unattended download. The size of a change is
+ * measured from the installed catalog, never from an earlier download, so small changes cannot add
+ * up. Pure.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
@@ -10,7 +11,8 @@ import { broadRules } from './catalog-changes.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
 import type { CatalogFile } from './catalog-file.js';
 import { CATALOG_PROVIDERS, REQUIRED_PROVIDERS } from './catalog-providers.js';
-import { type PriceChange, priceDoubts } from './price-doubts.js';
+import { LastDownload } from './last-download.js';
+import { droppedPrices, type PriceChange, priceDoubts } from './price-doubts.js';
 import { sampleTimes } from './price-periods.js';
 import { PriceCatalog } from './published-prices.js';
 
@@ -24,6 +26,10 @@ export interface ReviewBasis {
   readonly installed: CatalogFile | undefined;
   /** What was last accepted. A skipped or missing model keeps these prices. */
   readonly previous: CatalogData;
+  /** The `added` of that download. */
+  readonly previouslyAdded?: readonly string[] | undefined;
+  /** Another source supplied `previous`, so the models that this one lacks are dropped. */
+  readonly isNewSource?: boolean;
   readonly nowMs: number;
 }
 
@@ -32,33 +38,45 @@ export interface ReviewedPrices {
   readonly providers: CatalogData;
   /** One reason for each model or provider that was skipped. */
   readonly skipped: readonly string[];
+  /** The listed models that the installed catalog lacks. They show whether later data is newer. */
+  readonly added?: readonly string[] | undefined;
 }
 
 /** Throws an `Error` if the data as a whole is unusable. */
 export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPrices {
-  const review = new Review(basis);
-  const providers = CATALOG_PROVIDERS.map((id) => ({ id, models: review.modelsOf(id, source) }));
+  const review = new Review(basis, source);
+  const providers = CATALOG_PROVIDERS.map((id) => ({ id, models: review.modelsOf(id) }));
   return {
     providers: providers.filter(({ models }) => models.length > 0),
     skipped: review.skipped,
+    added: review.last.added,
   };
 }
 
 class Review {
   readonly skipped: string[] = [];
+  readonly last: LastDownload;
   private readonly before: PriceCatalog;
 
-  constructor(private readonly basis: ReviewBasis) {
-    this.before = new PriceCatalog(basis.installed?.providers, basis.nowMs);
+  constructor(
+    private readonly basis: ReviewBasis,
+    private readonly source: unknown,
+  ) {
+    const { installed, previous, previouslyAdded, nowMs } = basis;
+    this.before = new PriceCatalog(installed?.providers, nowMs);
+    this.last = new LastDownload(this.before, previous, previouslyAdded, source, new Date(nowMs));
   }
 
-  modelsOf(id: string, source: unknown): ModelInfo[] {
-    const previous = this.basis.previous.find((one) => one.id === id)?.models ?? [];
+  modelsOf(id: string): ModelInfo[] {
+    const { source, basis } = this;
+    const previous = [...this.last.modelsOf(id)];
     try {
       const [listing] = parseCatalogData(source, [id], (reason) => this.skipped.push(reason));
-      if (listing === undefined) return previous;
+      if (listing === undefined) return basis.isNewSource ? [] : previous;
       this.requireCurrent(listing);
-      return this.accepted(listing, previous);
+      this.last.requireCurrent(listing);
+      const isListed = (model: ModelInfo) => listing.models.some((one) => one.id === model.id);
+      return this.accepted(listing, basis.isNewSource ? previous.filter(isListed) : previous);
     } catch (error) {
       if (REQUIRED_PROVIDERS.includes(id)) throw error;
       this.skipped.push(`${id}: ${(error as Error).message}`);
@@ -103,7 +121,7 @@ class Review {
     for (const model of new Map(listing.models.map((one) => [one.id, one])).values()) {
       try {
         const changes = this.changesOf(id, model, after);
-        const [doubt] = changes.flatMap((change) =>
+        const [doubt = this.doubtSinceLast(id, model, after)] = changes.flatMap((change) =>
           this.doubtsOf(change, listing, after, families),
         );
         if (doubt !== undefined) this.skipped.push(doubt);
@@ -153,11 +171,26 @@ class Review {
     if (change.before.cacheRead !== undefined && change.after?.cacheRead === undefined) {
       doubts.push(`${provider}/${model} has lost its price for cached input`);
     }
+    doubts.push(...droppedDoubts(change));
     // A provider can withdraw a price that it had announced.
     if (this.seemsNewer(listing)) return doubts;
     const predatesRelease = this.basis.installed?.predatesRelease ?? false;
     const undone = undoneChange(change, { data: [listing], before, after, predatesRelease, now });
     return undone === undefined ? doubts : [...doubts, `the data ${undone}`];
+  }
+
+  private doubtSinceLast(
+    provider: string,
+    given: ModelInfo,
+    catalog: PriceCatalog,
+  ): string | undefined {
+    const { id: model } = given;
+    const before = this.last.entryOf(provider, model);
+    if (before === undefined) return undefined;
+    const after = catalog.listedEntry(provider, model, new Date(this.basis.nowMs));
+    const undone = this.last.undoneChange(provider, given, after);
+    if (undone !== undefined) return `the data ${undone}`;
+    return droppedDoubts({ provider, model, before, after })[0];
   }
 
   /** Repeats, because one broad rule can hide another. */
@@ -170,4 +203,11 @@ class Review {
       }
     }
   }
+}
+
+/** Calls that need such a price would be undercharged, estimated or rejected. */
+function droppedDoubts(change: PriceChange): string[] {
+  const dropped = droppedPrices(change);
+  if (dropped.length === 0) return [];
+  return [`${change.provider}/${change.model} has lost its prices for ${dropped.join(', ')}`];
 }

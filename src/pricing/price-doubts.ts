@@ -29,6 +29,21 @@ export function priceDoubts(
   });
 }
 
+/** The optional parts of `before` that `after` lacks, such as `longContext` or `tiers.flex`. */
+export function droppedPrices({ before, after }: Pick<PriceChange, 'before' | 'after'>): string[] {
+  if (before === undefined || after === undefined) return [];
+  const kept = optionalParts(after);
+  return optionalParts(before).filter((part) => !kept.includes(part));
+}
+
+function optionalParts({ longContext, tiers = {}, tools = {} }: PriceEntry): string[] {
+  return [
+    ...(longContext === undefined ? [] : ['longContext']),
+    ...Object.keys(tiers).map((tier) => `tiers.${tier}`),
+    ...Object.keys(tools).map((tool) => `tools.${tool}`),
+  ];
+}
+
 /** Every price of an entry, by a path such as `tiers.flex.input`. */
 export function pricesIn(entry: object, prefix = ''): Map<string, number> {
   return new Map(

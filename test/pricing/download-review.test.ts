@@ -4,6 +4,7 @@ import { dependencyVersion } from '#cli/program/version.js';
 import { type CatalogData, parseCatalogData } from '#pricing/catalog-data.js';
 import { BUNDLED_CATALOG, CATALOG_PACKAGE } from '#pricing/catalog-file.js';
 import { reviewDownload } from '#pricing/download-review.js';
+import { movedPrices } from '#pricing/price-moves.js';
 import { PriceCatalog } from '#pricing/published-prices.js';
 import { listedModel, priceData } from '../fixtures/gateway/price-data.js';
 import { matches } from '../fixtures/match.js';
@@ -18,7 +19,7 @@ const inputOf = (download: CatalogData, model: string) =>
   new PriceCatalog([], nowMs).withDownload(download).price('anthropic', model)?.entry.input;
 const from = (day: string | undefined, input: number) => ({
   ...(day && { constraint: { type: 'start_date', start_date: day } }),
-  prices: { input_mtok: input, output_mtok: 20, cache_read_mtok: 0.5 },
+  prices: { input_mtok: input, output_mtok: 20, cache_read_mtok: 0.5, web_searches_kcount: 10 },
 });
 
 t.test('the bundled catalog’s date belongs to its version', async (t) => {
@@ -32,7 +33,6 @@ t.test('small changes cannot add up, and a skipped model keeps its last good pri
   matches(t, second.skipped, [
     /input price of anthropic.claude-opus-4-8 changes from \$5 to \$0.2/,
   ]);
-  t.strictSame(review(priceData(), first.providers), { providers: [], skipped: [] });
 });
 
 t.test('one doubtful entry is skipped, and the others apply', async (t) => {
@@ -82,4 +82,60 @@ t.test('older data is rejected, but newer data can withdraw an announced price',
   t.throws(() => after(), /older than the installed catalog/);
   matches(t, after(latest).skipped, [/has had since 2026-09-01/]);
   t.equal(inputOf(after(latest, listedModel('claude-opus-10', 3)).providers, KNOWN), 4);
+});
+
+t.test('only data with further models can undo the last download', async (t) => {
+  const dated = listedModel(KNOWN, 5, { prices: [from(undefined, 4), from('2026-12-01', 3)] });
+  const first = review(priceData(dated));
+  for (const [data, reason] of [
+    [priceData(), /returns anthropic.claude-opus-4-8 to its price before the last download/],
+    [priceData(listedModel(KNOWN, 4)), /has had since 2026-12-01/],
+  ] as const) {
+    const { providers, skipped } = review(data, first.providers);
+    matches(t, skipped, [reason]);
+    t.equal(inputOf(providers, KNOWN), 3);
+  }
+  t.equal(inputOf(review(priceData(listedModel(NEW, 3)), first.providers).providers, KNOWN), 5);
+});
+
+t.test('a model that newer data withdraws does not block later downloads', async (t) => {
+  let last = review(priceData(listedModel(NEW, 3)));
+  const next = (data: unknown, isNewSource = false) => {
+    const previous = { previous: last.providers, previouslyAdded: last.added };
+    return reviewDownload(data, { installed: undefined, nowMs, isNewSource, ...previous });
+  };
+  t.throws(() => next(priceData()), /older than the last download/);
+  const newer = priceData(listedModel('claude-haiku-9', 1));
+  t.equal(inputOf(next(newer, true).providers, NEW), undefined, 'a new source drops it');
+  last = next(newer);
+  t.strictSame(next(newer), last);
+});
+
+t.test('a model that loses a tier, its long context or a tool keeps its prices', async (t) => {
+  const { prices } = from(undefined, 3);
+  const long = { ...prices, input_mtok: { base: 3, tiers: [{ start: 200_000, price: 6 }] } };
+  const flex = [{ when: { service_tier: 'flex' }, prices: { input_mtok: 2 } }];
+  const full = priceData(listedModel(NEW, 3, { prices: long, price_variants: flex }));
+  const bare = priceData(
+    listedModel(NEW, 2, { prices: { ...prices, input_mtok: 2, web_searches_kcount: null } }),
+  );
+  const installed = { providers: parseCatalogData(full), predatesRelease: false };
+  const reason = /claude-opus-9 has lost its prices for longContext, tiers.flex, tools.web_search/;
+  const sinceInstalled = reviewDownload(bare, { installed, previous: [], nowMs });
+  matches(t, sinceInstalled, { providers: [], skipped: [reason] });
+  const sinceDownload = review(bare, review(full).providers);
+  matches(t, sinceDownload.skipped, [reason]);
+  t.equal(inputOf(sinceDownload.providers, NEW), 3);
+});
+
+t.test('a change is described by the prices that moved', async (t) => {
+  const modelOf = (more: object) =>
+    parseCatalogData(priceData(listedModel(NEW, 5, more)))[0]!.models.at(-1)!;
+  const raised = modelOf({ prices: [from(undefined, 4), from('2027-02-01', 6)] });
+  matches(
+    t,
+    movedPrices(modelOf({}), raised),
+    /^input \$5 -> \$4, input from 2027-02-01 none -> \$6,/,
+  );
+  matches(t, movedPrices(undefined, modelOf({})), /^new model: input \$5, output \$20, /);
 });

@@ -106,8 +106,9 @@ const reportStatus = defineRoute({
       lastAtMs: Date.parse(lastAt),
       ...feature,
     }));
-    const { datedAt, ...status } = call.body.prices ?? {};
-    const prices = datedAt && { datedAtMs: Date.parse(datedAt), ...status };
+    const { datedAt, checkedAt, ...status } = call.body.prices ?? {};
+    const checked = checkedAt && { checkedAtMs: Date.parse(checkedAt) };
+    const prices = datedAt && { datedAtMs: Date.parse(datedAt), ...checked, ...status };
     await ask(catalogs).noteStatus({
       gateway,
       identity,

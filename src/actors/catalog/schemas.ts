@@ -87,7 +87,8 @@ export const priceStatus = fields({
     ['bundled', 'installed', 'downloaded'],
     'The release, `halo prices update`, or `priceUpdates`.',
   ),
-  datedAt: time('When the catalog was published, installed or downloaded.'),
+  datedAt: time('When the prices last changed. A download without a change leaves it as it is.'),
+  checkedAt: optional(time('When the last download succeeded.')),
   automatic: yesOrNo('Whether `priceUpdates` is set.'),
   failures: count('Downloads that have failed in a row.'),
   error: optional(opaque(STATUS_LIMITS.reason, 'Why the last one failed.')),
@@ -128,6 +129,10 @@ export const reportedStatus = fields({
 
 export const rejectedFeature = fields({
   ...rejection,
+  kind: word(
+    [...FEATURE_KINDS, 'route'],
+    'A provider-run tool, a tier or model without a price, a field, or a missing route.',
+  ),
   models: array(name('A model that it was requested with.')),
   callers: array(name('A user or an agent.')),
   setting: optional(name('The setting that allows it, if there is one.')),

@@ -17,10 +17,7 @@ export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Cloc
   const stopping = new AbortController();
   let last = '';
   let dueMs = 0;
-  const timer = repeat(clock, CHECK_MS, async () => {
-    const body = JSON.stringify(statusOf(gateway, clock.wallMs()));
-    if (body === last && clock.monotonicMs() < dueMs) return;
-    last = body;
+  const send = async (body: string): Promise<number> => {
     const { status } = await calls.call('PUT', '/api/v1/catalog/status', {
       body,
       headers: gateway.process.headers(),
@@ -29,6 +26,19 @@ export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Cloc
       needsRoute: true,
       signal: stopping.signal,
     });
+    return status;
+  };
+  const timer = repeat(clock, CHECK_MS, async () => {
+    const report = statusOf(gateway, clock.wallMs());
+    const body = JSON.stringify(report);
+    if (body === last && clock.monotonicMs() < dueMs) return;
+    last = body;
+    let status = await send(body);
+    // Release 1.5 rejects `checkedAt`.
+    if (status === 422 && report.prices?.checkedAt !== undefined) {
+      const prices = { ...report.prices, checkedAt: undefined };
+      status = await send(JSON.stringify({ ...report, prices }));
+    }
     dueMs = clock.monotonicMs() + (status === 200 ? REFRESH_MS : RETRY_MS);
   });
   return {
@@ -39,13 +49,14 @@ export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Cloc
   };
 }
 
-function statusOf({ prices, config, modelState: { gaps } }: Gateway, nowMs: number): object {
+function statusOf({ prices, config, modelState: { gaps } }: Gateway, nowMs: number) {
   const rejected = gaps.rejected.map(({ lastAtMs, ...feature }) => ({
     lastAt: new Date(lastAtMs),
     ...feature,
   }));
   if (prices.status === undefined) return { rejected };
-  const { datedAtMs, ...status } = prices.status;
+  const { datedAtMs, checkedAtMs, ...status } = prices.status;
   const estimated = gaps.estimatedUnder(config.models.at(nowMs));
-  return { prices: { datedAt: new Date(datedAtMs), estimated, ...status }, rejected };
+  const checkedAt = checkedAtMs === undefined ? undefined : new Date(checkedAtMs);
+  return { prices: { datedAt: new Date(datedAtMs), checkedAt, estimated, ...status }, rejected };
 }

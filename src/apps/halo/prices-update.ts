@@ -8,8 +8,14 @@ import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, printable, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { planUpdate } from '#pricing/catalog-changes.js';
-import { catalogPath, catalogText, readCatalogFile, saveCatalog } from '#pricing/catalog-file.js';
-import { type PriceChange, pricesIn } from '#pricing/price-doubts.js';
+import {
+  catalogDateMs,
+  catalogPath,
+  catalogText,
+  readCatalogFile,
+  saveCatalog,
+} from '#pricing/catalog-file.js';
+import { droppedPrices, type PriceChange, pricesIn } from '#pricing/price-doubts.js';
 import { type Prices, readPrices } from '#pricing/price-file.js';
 import { parsePriceSource } from '#pricing/price-source.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -39,9 +45,12 @@ export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> 
   );
   const isRejected = doubts.length > 0 && !isForced;
   const saved = !isRejected && !isDryRun;
-  if (saved) await saveCatalog(file, catalogText(merged, now.toISOString()));
+  // A source that has stopped changing must not make its prices look current.
+  const datedAt = (changes.length === 0 ? new Date(catalogDateMs(current)) : now).toISOString();
+  if (saved) await saveCatalog(file, catalogText(merged, datedAt));
   const lines = [
     changes.length === 0 ? 'No price changes.' : changesText(changes, prices),
+    changes.length === 0 && `The prices are still those of ${datedAt.slice(0, 10)}.`,
     ...skipped.map(({ provider, reason }) => `Skipped ${provider}: ${printable(reason)}.`),
     ...doubts.slice(0, DOUBTS_SHOWN).map((doubt) => `Implausible: ${printable(doubt)}.`),
     doubts.length > DOUBTS_SHOWN && `And ${doubts.length - DOUBTS_SHOWN} more; see --json.`,
@@ -75,8 +84,10 @@ function explained<Result>(source: string, work: () => Result): Result {
 
 function changesText(changes: readonly PriceChange[], { byModel }: Prices): string {
   const note = (change: PriceChange): string => {
+    const dropped = droppedPrices(change);
     const notes = [
       change.before === undefined ? 'new' : otherChanges(change),
+      dropped.length > 0 && `drops ${dropped.join(', ')}`,
       byModel.has(change.model) && 'the price file overrides it',
     ];
     return notes.filter(Boolean).join('; ');

@@ -1,4 +1,5 @@
 /** `halo prices update`, from a mock publisher and from files. */
+
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -8,6 +9,7 @@ import { findProvider } from '@pydantic/genai-prices';
 import t, { type Test } from 'tap';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
 import { runHalo } from '#apps/halo/program.js';
+import { BUNDLED_CATALOG } from '#pricing/catalog-file.js';
 import { CATALOG_PROVIDERS } from '#pricing/catalog-providers.js';
 import { containing, matches } from '../../fixtures/match.js';
 
@@ -177,8 +179,10 @@ t.test('the gateway warns of another release’s file, and rejects a damaged one
   const { update, saved, config } = setUp(t);
   matches(t, await update(JSON.stringify(CATALOG_PROVIDERS.map(bundled))), {
     code: 0,
-    text: /^No price changes.\nSaved/,
+    text: /^No price changes.\nThe prices are still those of \S+\nSaved/,
   });
+  const { updatedAt } = JSON.parse(readFileSync(saved, 'utf8'));
+  t.equal(Date.parse(updatedAt), Date.parse(BUNDLED_CATALOG.publishedAt), 'it keeps its date');
   const text = readFileSync(saved, 'utf8');
   writeFileSync(saved, JSON.stringify({ ...JSON.parse(text), bundled: '0.0.1' }));
   matches(t, (await config()).warnings, [/price-catalog.json is from another release/]);

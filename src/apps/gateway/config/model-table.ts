@@ -1,5 +1,7 @@
 /** The models of a configuration: those that it names, and those that its patterns match. */
+
 import { isDeepStrictEqual } from 'node:util';
+import type { ModelInfo } from '@pydantic/genai-prices';
 import { ALIAS_SUFFIX } from '#client/catalog.js';
 import { isSameModel, parseModelName } from '#policy/names/aliases.js';
 import type { CatalogData } from '#pricing/catalog-data.js';
@@ -161,6 +163,11 @@ export class ModelTable extends Map<string, Model> {
 
   get usesCatalog(): boolean {
     return this.catalog !== undefined;
+  }
+
+  /** The model's entry in the catalog, without any download. */
+  installedModel(provider: string, id: string): ModelInfo | undefined {
+    return this.catalog?.all(provider).findLast((model) => model.id === id);
   }
 
   /** From now on, `at` returns tables with these prices. Running calls keep their table. */

@@ -9,13 +9,14 @@ import {
   secretSetting,
   yamlSettings,
 } from '#policy/changes/settings.js';
-import type { CatalogData } from '#pricing/catalog-data.js';
 import { CATALOG_FILE } from '#pricing/catalog-file.js';
+import { movedPrices } from '#pricing/price-moves.js';
 import { VersionQueue } from '#runtime/collections/version-queue.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { GatewayConfig } from './config.js';
 import { offered } from './model.js';
+import type { ModelTable } from './model-table.js';
 
 /** Shorter than the time between two reloads, so that no version is missed. */
 const POLL_MS = 250;
@@ -49,11 +50,11 @@ export function reportSettings(
   let last: readonly unknown[] = [];
   const timer = repeat(clock, POLL_MS, () => {
     const config = current();
-    const { download } = config.models.at(clock.wallMs());
-    const now = [config, download, ...config.keyFiles.map(({ key }) => key)];
+    const models = config.models.at(clock.wallMs());
+    const now = [config, models.download, ...config.keyFiles.map(({ key }) => key)];
     if (now.some((one, at) => one !== last[at])) {
       queue.add({
-        settings: gatewaySettings(config, download),
+        settings: gatewaySettings(config, models),
         commit: commitWith(writtenFiles(config.sources)),
       });
     }
@@ -75,10 +76,7 @@ function writtenFiles(sources: GatewayConfig['sources']): { path: string; text: 
   );
 }
 
-function gatewaySettings(
-  { sources, keyFiles, mcp, models }: GatewayConfig,
-  download: CatalogData,
-): Setting[] {
+function gatewaySettings({ sources, keyFiles, mcp }: GatewayConfig, models: ModelTable): Setting[] {
   const [configPath = ''] = sources.keys();
   const keys = keyFiles.map(({ path, key }) =>
     secretSetting(`keys: ${relative(dirname(configPath), path)}`, key),
@@ -87,7 +85,7 @@ function gatewaySettings(
   const files = writtenFiles(sources).flatMap(({ path, text }) =>
     yamlSettings(basename(path), text),
   );
-  // These change with `halo prices update`, and with an upgrade.
+  // These change with `halo prices update`, with a download, and with an upgrade.
   const prices = [...models.values()]
     .flatMap(offered)
     .filter(({ priceSource }) => priceSource === 'catalog')
@@ -98,12 +96,15 @@ function gatewaySettings(
         .map(([kind, rate]) => `${kind} ${JSON.stringify(rate)}`)
         .join(', '),
     }));
-  return boundedSettings([...keys, ...files, ...prices, ...download.flatMap(downloadedPrices)]);
+  return boundedSettings([...keys, ...files, ...prices, ...downloadedPrices(models)]);
 }
 
-function downloadedPrices({ id: provider, models }: CatalogData[number]): Setting[] {
-  return models.map(({ id, match, prices, price_variants: variants = [] }) => ({
-    name: `price catalog: downloaded ${provider}/${id}`,
-    value: JSON.stringify([prices, variants, { match }].flat()),
-  }));
+/** Also covers announced prices, and the models that no entry of `gateway.yaml` lists yet. */
+function downloadedPrices(table: ModelTable): Setting[] {
+  return table.download.flatMap(({ id: provider, models }) =>
+    models.map((model) => ({
+      name: `price catalog: downloaded ${provider}/${model.id}`,
+      value: movedPrices(table.installedModel(provider, model.id), model),
+    })),
+  );
 }

@@ -1,9 +1,11 @@
 /** With `priceUpdates`, downloads prices daily and gives them to the active model table. */
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import { STATUS_LIMITS } from '#client/catalog.js';
-import { BUNDLED_CATALOG } from '#pricing/catalog-file.js';
+import type { CatalogData } from '#pricing/catalog-data.js';
+import { BUNDLED_CATALOG, catalogDateMs } from '#pricing/catalog-file.js';
 import type { DownloadTask } from '#pricing/cpu-tasks.js';
 import type { ReviewedPrices } from '#pricing/download-review.js';
 import type { Log } from '#runtime/log/log.js';
@@ -22,7 +24,10 @@ const TASK_MS = 120_000;
 
 export interface PriceStatus {
   readonly source: 'bundled' | 'installed' | 'downloaded';
+  /** When the prices last changed. */
   readonly datedAtMs: number;
+  /** When the last download succeeded. */
+  readonly checkedAtMs: number | undefined;
   readonly automatic: boolean;
   readonly failures: number;
   readonly error: string | undefined;
@@ -51,11 +56,11 @@ export class PriceUpdates {
   get status(): PriceStatus | undefined {
     const { config, download, failure } = this;
     if (!config.models.usesCatalog) return undefined;
-    const installedAtMs = config.catalog?.updatedAtMs;
-    const installed = installedAtMs === undefined ? 'bundled' : 'installed';
+    const installed = config.catalog?.updatedAtMs === undefined ? 'bundled' : 'installed';
     return {
       source: download === undefined ? installed : 'downloaded',
-      datedAtMs: download?.atMs ?? installedAtMs ?? Date.parse(BUNDLED_CATALOG.publishedAt),
+      datedAtMs: changedAtMsOf(download) ?? catalogDateMs(config.catalog),
+      checkedAtMs: download?.atMs,
       automatic: config.priceUpdates !== false,
       failures: failure?.count ?? 0,
       error: failure?.reason,
@@ -98,10 +103,13 @@ export class PriceUpdates {
     if (source === false || !models.usesCatalog || !this.isDue()) return;
     const isObsolete = (): boolean => this.isClosed || digests !== this.digests;
     try {
-      const { providers, skipped: all } = await this.runTask(source);
+      const { providers, added, skipped: all } = await this.runTask(source);
       if (isObsolete()) return;
       const skipped = all.slice(0, STATUS_LIMITS.skipped).map(shortened);
-      const download = { providers, skipped, atMs: clock.wallMs(), ...digests };
+      const atMs = clock.wallMs();
+      const isSame = isDeepStrictEqual(pricesIn(providers), pricesIn(this.download?.providers));
+      const changedAtMs = isSame ? changedAtMsOf(this.download) : atMs;
+      const download = { providers, added, skipped, atMs, changedAtMs, ...digests };
       // Saved first, so that a restart never changes prices.
       await saveDownload(this.path, download);
       if (isObsolete()) return;
@@ -147,9 +155,9 @@ export class PriceUpdates {
       source,
       setupDir: dirname(configPath),
       installed: this.config.catalog,
-      // A new source must be able to undo what a bad one added.
-      previous:
-        this.download?.sourceDigest === this.digests.sourceDigest ? this.download.providers : [],
+      previous: this.download?.providers ?? [],
+      previouslyAdded: this.download?.added,
+      isNewSource: this.download?.sourceDigest !== this.digests.sourceDigest,
       nowMs: this.clock.wallMs(),
     };
     const deadline = new AbortController();
@@ -161,6 +169,21 @@ export class PriceUpdates {
       timer.cancel();
     }
   }
+}
+
+/** Undefined if the prices are those of the installed catalog, and so have its age. */
+function changedAtMsOf(download: Download | undefined): number | undefined {
+  if (download === undefined || download.providers.length === 0) return undefined;
+  return Math.min(download.changedAtMs ?? download.atMs, download.atMs);
+}
+
+/** By model, because neither a new order nor a new context window is a new price. */
+function pricesIn(data: CatalogData = []): Map<string, unknown> {
+  return new Map(
+    data.flatMap(({ id, models }) =>
+      models.map((model) => [`${id}/${model.id}`, [model.prices, model.price_variants]] as const),
+    ),
+  );
 }
 
 function digestOf(value: unknown): string {

@@ -1,5 +1,5 @@
 /** The last accepted download, which a gateway keeps in `--usage-dir` for its next start. */
-import { array, assert, literal, number, string, type } from 'superstruct';
+import { array, assert, literal, number, optional, string, type } from 'superstruct';
 import { hasCode, readText } from '#cli/files/private-file.js';
 import { parseCatalogData } from '#pricing/catalog-data.js';
 import { saveCatalog } from '#pricing/catalog-file.js';
@@ -12,6 +12,8 @@ const FORMAT = 1;
 
 export interface Download extends ReviewedPrices {
   readonly atMs: number;
+  /** When a download first had these prices. Release 1.5 did not save it. */
+  readonly changedAtMs?: number | undefined;
   /** Identifies the installed catalog that it was compared with. It applies to no other. */
   readonly catalogDigest: string;
   readonly sourceDigest: string;
@@ -20,9 +22,11 @@ export interface Download extends ReviewedPrices {
 const savedFile = type({
   format: literal(FORMAT),
   atMs: number(),
+  changedAtMs: optional(number()),
   catalogDigest: string(),
   sourceDigest: string(),
   skipped: array(string()),
+  added: optional(array(string())),
   providers: array(type({ id: string() })),
 });
 

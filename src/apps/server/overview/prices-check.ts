@@ -1,6 +1,7 @@
 /** The overview's problems about outdated prices. */
 import { calls, type SpendReport } from '#actors/calls/contract.js';
 import { catalogs, type ProcessPrices } from '#actors/catalog/contract.js';
+import { PRICES_OUTDATED_WEEKS } from '#client/catalog.js';
 import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { MICROUSD_PER_DOLLAR, roundedText } from '#runtime/text/dollars.js';
@@ -26,19 +27,59 @@ const cache = new WeakMap<Ask, { readonly atMs: number; readonly report: SpendRe
 
 export async function checkPrices(context: Context): Promise<{ problems: Problem[] }> {
   const all = await context.ask(catalogs).prices();
+  const nowMs = context.clock.wallMs();
+  const failing = all.filter((prices) => keepsFailing(prices, nowMs));
+  const outdated = all.filter((prices) => !failing.includes(prices) && isOutdated(prices, nowMs));
   return {
-    problems: [...failingUpdates(all, context.clock.wallMs()), ...(await estimates(all, context))],
+    problems: [
+      ...failingUpdates(failing),
+      ...frozenSources(outdated),
+      ...(await estimates(all, context)),
+    ],
   };
 }
 
-function failingUpdates(all: readonly ProcessPrices[], nowMs: number): Problem[] {
-  const failing = all.filter(({ failures, source, datedAtMs }) => {
-    const isRecent = source === 'downloaded' && nowMs - datedAtMs < LASTING.ageMs;
-    return failures >= LASTING.failures && !isRecent;
-  });
-  const [oldest] = failing.sort((one, other) => one.datedAtMs - other.datedAtMs);
+/** A 1.5 gateway reports its last download as `datedAtMs`. */
+function keepsFailing(prices: ProcessPrices, nowMs: number): boolean {
+  const { failures, source, datedAtMs, checkedAtMs = datedAtMs } = prices;
+  const isRecent = source === 'downloaded' && nowMs - checkedAtMs < LASTING.ageMs;
+  return failures >= LASTING.failures && !isRecent;
+}
+
+function isOutdated({ source, datedAtMs }: ProcessPrices, nowMs: number): boolean {
+  return source === 'downloaded' && nowMs - datedAtMs >= PRICES_OUTDATED_WEEKS * 7 * DAY_MS;
+}
+
+function oldestOf(all: readonly ProcessPrices[]): ProcessPrices | undefined {
+  return all.toSorted((one, other) => one.datedAtMs - other.datedAtMs)[0];
+}
+
+function dayOf({ datedAtMs }: ProcessPrices): string {
+  return new Date(datedAtMs).toISOString().slice(0, 10);
+}
+
+function frozenSources(outdated: readonly ProcessPrices[]): Problem[] {
+  const oldest = oldestOf(outdated);
   if (oldest === undefined) return [];
-  const day = new Date(oldest.datedAtMs).toISOString().slice(0, 10);
+  return [
+    {
+      code: 'prices_outdated',
+      severity: 'warning',
+      title: `Prices have not changed for ${PRICES_OUTDATED_WEEKS} weeks${onHosts(outdated)}`,
+      detail:
+        `Gateway ${oldest.name} downloads prices, but still has those of ${dayOf(oldest)}. ` +
+        'Its source may no longer be updated.',
+      nextStep:
+        'If priceUpdates names a mirror, check that the mirror still syncs. Otherwise upgrade ' +
+        'Halos, because the publisher may have moved to a new file.',
+    },
+  ];
+}
+
+function failingUpdates(failing: readonly ProcessPrices[]): Problem[] {
+  const oldest = oldestOf(failing);
+  if (oldest === undefined) return [];
+  const day = dayOf(oldest);
   return [
     {
       code: 'price_updates_failing',

@@ -7,7 +7,7 @@ import { contextWindowOf } from '#apps/gateway/models/current-models.js';
 import { PriceUpdates } from '#apps/gateway/prices/price-updates.js';
 import { DOWNLOAD_FILE } from '#apps/gateway/prices/saved-download.js';
 import { parseCatalogData } from '#pricing/catalog-data.js';
-import { CATALOG_FILE, catalogText } from '#pricing/catalog-file.js';
+import { BUNDLED_CATALOG, CATALOG_FILE, catalogText } from '#pricing/catalog-file.js';
 import { silentLog } from '#runtime/log/log.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
@@ -94,7 +94,7 @@ t.test('a download supplies only prices, daily, and outlasts failures and restar
     t.equal(input(), 3);
   }
   t.equal(mirror.calls.length, 3, 'a retry waits');
-  mirror.onCall = (call) => call.reply(200, priceData(listedModel(KNOWN, 2)));
+  mirror.onCall = (call) => call.reply(200, priceData(listedModel(KNOWN, 2), listedModel(NEW, 3)));
   time.nowMs += HOUR_MS;
   await updates.updateIfDue();
   matches(t, updates.status, { failures: 0, datedAtMs: time.nowMs });
@@ -124,6 +124,33 @@ t.test('a download follows the setting and the installed catalog', async (t) => 
   await updating;
   t.equal(input(), 4, 'what was compared with another catalog does not apply');
   matches(t, updates.status, { source: 'installed', datedAtMs: Date.parse('2026-12-01') });
+});
+
+t.test('prices have the date of their last change, not of their download', async (t) => {
+  const { mirror, time, start } = await setUp(t);
+  const statusAfter = async (data: unknown) => {
+    mirror.onCall = (call) => call.reply(200, data);
+    time.nowMs += DAY_MS;
+    const { updates } = await start();
+    await updates.updateIfDue();
+    return updates.status;
+  };
+  const datedAtMs = Date.parse(BUNDLED_CATALOG.publishedAt);
+  matches(t, await statusAfter(priceData()), { source: 'downloaded', datedAtMs });
+  matches(t, await statusAfter(DATA), { datedAtMs: time.nowMs });
+  const unchanged = { datedAtMs: time.nowMs, checkedAtMs: time.nowMs + DAY_MS };
+  matches(t, await statusAfter(DATA), unchanged);
+});
+
+t.test('an older source does not replace the prices of a newer one', async (t) => {
+  const { mirror, start } = await setUp(t);
+  const { updates, input, reload } = await start();
+  await updates.updateIfDue();
+  mirror.onCall = (call) => call.reply(200, priceData(listedModel(KNOWN, 6)));
+  await reload(`${mirror.url}/frozen`);
+  await updates.updateIfDue();
+  matches(t, updates.status, { error: /older than the last download.*claude-opus-9/ });
+  t.equal(input(), 3);
 });
 
 t.test('a source needs TLS and has no password', async (t) => {

@@ -65,7 +65,14 @@ t.test('estimates are reported until both gateways have downloaded the prices', 
   }
   for (const download of await downloads) {
     statuses.push(...(await callBoth(credential)));
-    download.reply(200, priceData(listedModel(NEW, 1), listedModel('claude-opus-4-8', 500)));
+    download.reply(
+      200,
+      priceData(
+        listedModel(NEW, 1),
+        listedModel('claude-opus-4-8', 500),
+        listedModel('claude-haiku-4-5', 2),
+      ),
+    );
   }
   const areUpdated = async () => {
     statuses.push(...(await callBoth(credential)));
@@ -83,6 +90,10 @@ t.test('estimates are reported until both gateways have downloaded the prices', 
   const isAudited = async () =>
     JSON.stringify(await get('/audit?kind=config.changed')).includes(`downloaded anthropic/${NEW}`);
   await eventually(isAudited, WITHIN_MS, 'the audit event');
+  const events = JSON.stringify(await get('/audit?kind=config.changed'));
+  matches(t, events, /input \$1 -> \$2, output \$5 -> \$20/);
+  matches(t, events, /"before":"input 1, output 5,/);
+  matches(t, events, /"after":"input 2, output 20,/);
 });
 
 t.test('the System screen shows the catalog and the rejected features', async (t) => {

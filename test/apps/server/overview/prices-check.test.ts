@@ -41,3 +41,16 @@ t.test('one process’s failures are reported once they last', async (t) => {
   t.strictSame(await codesFor({ failures: 2, datedAtMs }), []);
   t.strictSame(await codesFor({ failures: 9 }), []);
 });
+
+t.test('a source without a change for six weeks is reported, unless it is failing', async (t) => {
+  const aged = (days: number) => ({
+    datedAtMs: Date.now() - days * DAY_MS,
+    checkedAtMs: Date.now(),
+  });
+  t.strictSame(await codesFor(aged(42)), ['prices_outdated']);
+  t.strictSame(await codesFor(aged(41)), []);
+  t.strictSame(await codesFor({ ...aged(99), source: 'bundled' }), []);
+  t.strictSame(await codesFor({ ...aged(9), failures: 3 }), [], 'a download succeeded today');
+  const failing = { ...aged(50), checkedAtMs: Date.now() - 3 * DAY_MS, failures: 3 };
+  t.strictSame(await codesFor(failing), ['price_updates_failing']);
+});

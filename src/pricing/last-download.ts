@@ -1,0 +1,89 @@
+/** Keeps older data from replacing the prices of the last accepted download. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import type { ModelInfo } from '@pydantic/genai-prices';
+import { isRecord } from '#runtime/json.js';
+import { lostDatedPrice, lostSuccessors } from './catalog-age.js';
+import type { CatalogData } from './catalog-data.js';
+import { CATALOG_PROVIDERS } from './catalog-providers.js';
+import type { PriceEntry } from './price-file.js';
+import type { PriceCatalog } from './published-prices.js';
+
+export class LastDownload {
+  /** The new data's models that the installed catalog lacks, as `provider/model`. */
+  readonly added: string[];
+  private readonly addedBefore: ReadonlySet<string>;
+  /** The data has no date, but catalogs grow. Newer data may withdraw a model or a price. */
+  private readonly isSuperseded: boolean;
+  private readonly catalog: PriceCatalog;
+
+  /** Release 1.5 saved no `addedBefore`, so the accepted models stand in for it. */
+  constructor(
+    private readonly installed: PriceCatalog,
+    private readonly accepted: CatalogData,
+    addedBefore: readonly string[] | undefined,
+    source: unknown,
+    private readonly now: Date,
+  ) {
+    this.added = addedModels(installed, source);
+    this.addedBefore = new Set(addedBefore ?? addedModels(installed, accepted));
+    this.catalog = installed.withDownload(accepted);
+    const gained = this.added.filter((name) => !this.addedBefore.has(name)).length;
+    const lost = this.addedBefore.size - (this.added.length - gained);
+    this.isSuperseded = gained > 0 && gained >= lost;
+  }
+
+  modelsOf(provider: string): readonly ModelInfo[] {
+    return this.accepted.find(({ id }) => id === provider)?.models ?? [];
+  }
+
+  /** Undefined unless the last download had prices of its own for the model. */
+  entryOf(provider: string, model: string): PriceEntry | undefined {
+    const isAccepted = this.modelsOf(provider).some(({ id }) => id === model);
+    return isAccepted ? this.catalog.listedEntry(provider, model, this.now) : undefined;
+  }
+
+  /** Throws if the listing lacks the newest models that the last download added. */
+  requireCurrent(listing: CatalogData[number]): void {
+    if (this.isSuperseded) return;
+    const withdrawn = this.modelsOf(listing.id)
+      .map(({ id }) => id)
+      .filter((id) => this.addedBefore.has(`${listing.id}/${id}`))
+      .filter((id) => !this.added.includes(`${listing.id}/${id}`));
+    const [sign] = lostSuccessors(listing, { models: () => withdrawn });
+    if (sign === undefined) return;
+    // The provider keeps these models, so the next download is compared with them too.
+    this.added.push(...withdrawn.map((id) => `${listing.id}/${id}`));
+    throw new Error(`it is older than the last download: it ${sign}`);
+  }
+
+  /** Why `given`, whose present prices are `entry`, seems older than the model's last download. */
+  undoneChange(
+    provider: string,
+    given: ModelInfo,
+    entry: PriceEntry | undefined,
+  ): string | undefined {
+    const last = this.modelsOf(provider).find(({ id }) => id === given.id);
+    if (last === undefined || this.isSuperseded) return undefined;
+    const isUndone =
+      !isDeepStrictEqual(entry, this.entryOf(provider, given.id)) &&
+      isDeepStrictEqual(entry, this.installed.listedEntry(provider, given.id, this.now));
+    if (isUndone) return `returns ${provider}/${given.id} to its price before the last download`;
+    return lostDatedPrice(provider, last, given, this.now);
+  }
+}
+
+/** Includes invalid and doubtful entries, which would otherwise look new in every download. */
+function addedModels(installed: PriceCatalog, data: unknown): string[] {
+  const providers = recordsIn(data);
+  const names = CATALOG_PROVIDERS.flatMap((provider) => {
+    const known = new Set(installed.ids(provider));
+    const models = recordsIn(providers.find(({ id }) => id === provider)?.['models']);
+    const ids = models.map(({ id }) => String(id)).filter((id) => !known.has(id));
+    return ids.map((id) => `${provider}/${id}`);
+  });
+  return [...new Set(names)];
+}
+
+function recordsIn(list: unknown): Readonly<Record<string, unknown>>[] {
+  return Array.isArray(list) ? list.filter(isRecord) : [];
+}
