@@ -15,6 +15,18 @@ export interface RejectedFeature {
   readonly lastAtMs: number;
 }
 
+/**
+ * Release 1.5 rejects a report with another kind, and shares the stored list. So a missing route is
+ * reported and stored as a field whose name is its path.
+ */
+export function rejectedRoute(path: string): Pick<RejectedFeature, 'kind' | 'name' | 'model'> {
+  return { kind: 'field', name: path, model: '(none)' };
+}
+
+export function isRoute({ kind, name }: RejectedFeature): boolean {
+  return kind === 'field' && name.startsWith('/');
+}
+
 /** Newest first, with one entry for each feature, model and caller. */
 export function recentRejections(
   all: readonly RejectedFeature[],

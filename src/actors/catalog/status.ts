@@ -1,5 +1,6 @@
 /** The state of each gateway process's prices, and one list of the features that any rejected. */
 import {
+  isRoute,
   REJECTIONS_KEPT_MS,
   type RejectedFeature,
   recentRejections,
@@ -83,12 +84,13 @@ export async function listPrices(
 export async function listRejected(store: Store, nowMs: number): Promise<FeatureSummary[]> {
   const [document] = await store.documents([REJECTED_KEY]);
   const all = recentRejections(fromJson(document?.body ?? '[]') as RejectedFeature[], nowMs);
-  return all.flatMap((first) => {
+  return all.flatMap((first): FeatureSummary | [] => {
     const { kind, name, lastAtMs } = first;
     const same = all.filter((one) => one.kind === kind && one.name === name);
     if (same[0] !== first) return [];
     const models = [...new Set(same.map(({ model }) => model))];
     const callers = [...new Set(same.map(({ caller }) => caller))];
+    if (isRoute(first)) return { kind: 'route', name, lastAtMs, models: [], callers };
     return {
       kind,
       name,

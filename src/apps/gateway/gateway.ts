@@ -33,6 +33,7 @@ import { ConnectionClient } from './mcp/connection-client.js';
 import { McpRoutes } from './mcp/mcp-routes.js';
 import { GatewayMetrics } from './metrics.js';
 import { HookWatch, reporter } from './models/coding-agents/hook-watch.js';
+import { noteMissingRoute } from './models/missing-routes.js';
 import { ModelRoutes } from './models/model-routes.js';
 import { ModelState } from './models/model-state.js';
 import type { FailingProvider } from './models/providers/provider-health.js';
@@ -132,6 +133,8 @@ export class Gateway {
     this.egress = new EgressProxy({ ...parts, admission, recorder, metrics, egress, resolve });
     this.listener = new Listener({
       routes: this.routes,
+      onUnrouted: (request, path) =>
+        noteMissingRoute(admission, this.modelState.gaps, request, path),
       notReady: () => admission.reasonsNotReady,
       serverUrl: () => this.serverUrl,
       onRejected: (code) => metrics.rejected(code),

@@ -32,7 +32,9 @@ async function sdkCalls(directory: string, url: string, apiKey: string) {
   const anthropic = new (await load('@anthropic-ai/sdk')).Anthropic({ apiKey, baseURL: url });
   const { generateText } = await load('ai');
   const gpt = (await load('@ai-sdk/openai')).createOpenAI(options)(GPT);
-  const claude = (await load('@ai-sdk/anthropic')).createAnthropic(options)(CLAUDE);
+  const { createAnthropic } = await load('@ai-sdk/anthropic');
+  // With the base URL of Anthropic's own SDK, this one calls `/messages`.
+  const claude = createAnthropic({ apiKey, baseURL: url })(CLAUDE);
   const prompt = 'Is this spam?';
   const messages = [{ role: 'user', content: prompt }];
   return {

@@ -60,11 +60,11 @@ const BEARER = /^bearer(?: +|$)/i;
 const VALID_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 const VALID_NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
 
-/** The credential in `Authorization`, or else in `x-api-key`. */
+/** The credential in `Authorization`, or else in `x-api-key` or Azure's `api-key`. */
 export function presentedBy(request: IncomingMessage, audience: string): Presented {
-  const { authorization, 'x-api-key': apiKey } = request.headers;
+  const { authorization, 'x-api-key': apiKey, 'api-key': azureKey } = request.headers;
   // A client whose token variable is set but empty sends the scheme alone.
-  const credential = authorization?.replace(BEARER, '') || String(apiKey ?? '');
+  const credential = authorization?.replace(BEARER, '') || String(apiKey || (azureKey ?? ''));
   return { credential, audience, clientAddress: forwardedFor(request) };
 }
 

@@ -24,6 +24,8 @@ export type Handler = (request: IncomingMessage, response: ServerResponse) => Pr
 export interface ListenerOptions {
   /** By method and path, such as `GET /v1/models`. */
   readonly routes: ReadonlyMap<string, Handler>;
+  /** Awaited before a request without a route is rejected. */
+  readonly onUnrouted: (request: IncomingMessage, path: string) => Promise<void>;
   /** Why the gateway should get no traffic; empty if it is ready. */
   readonly notReady: () => readonly string[];
   /** Where users reach the Halos server. */
@@ -87,8 +89,12 @@ export class Listener {
     if (this.isDraining) response.shouldKeepAlive = false;
     this.busy += 1;
     try {
-      if (handler === undefined) this.probe(request, response, path);
-      else await handler(request, response);
+      if (handler === undefined) {
+        await this.options.onUnrouted(request, path);
+        this.probe(request, response, path);
+      } else {
+        await handler(request, response);
+      }
     } catch (error) {
       const rejection = this.rejectionFor(error);
       this.options.onRejected(rejection.code);
@@ -133,6 +139,6 @@ export class Listener {
 }
 
 function dialectOf({ headers }: IncomingMessage, path: string): Dialect {
-  const isAnthropic = path.startsWith('/v1/messages') || 'anthropic-version' in headers;
+  const isAnthropic = /^(\/v1)?\/messages/.test(path) || 'anthropic-version' in headers;
   return isAnthropic ? 'anthropic' : 'openai';
 }

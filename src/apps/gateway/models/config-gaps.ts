@@ -1,6 +1,10 @@
-/** What calls needed and the configuration lacked: features and exact prices. */
+/** What calls needed and the configuration lacked: features, routes and exact prices. */
 import { STATUS_LIMITS } from '#client/catalog.js';
-import { type RejectedFeature, recentRejections } from '#client/rejected-features.js';
+import {
+  type RejectedFeature,
+  recentRejections,
+  rejectedRoute,
+} from '#client/rejected-features.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { Pass } from '../admission/pass.js';
 import type { Model } from '../config/model.js';
@@ -34,14 +38,8 @@ export class ConfigGaps {
     if (model === undefined || pass === undefined) return;
     if (rejection?.feature !== undefined) {
       const { kind, name } = rejection.feature;
-      const latest = {
-        kind,
-        name: PLAIN_NAME.test(name) ? name : '(invalid name)',
-        model: model.name,
-        caller: pass.caller.user ?? pass.caller.agent ?? 'unknown',
-        lastAtMs: this.clock.wallMs(),
-      };
-      this.rejected = recentRejections([latest, ...this.rejected], latest.lastAtMs);
+      const shown = PLAIN_NAME.test(name) ? name : '(invalid name)';
+      this.add({ kind, name: shown, model: model.name }, pass);
     }
     // No update can supply a price for the search route.
     if (!charge?.isPriceEstimated || charge.microusd === 0 || endpoint.tool !== undefined) return;
@@ -50,8 +48,18 @@ export class ConfigGaps {
     this.estimated.set(models.download, names);
   }
 
+  noteRoute(route: string, pass: Pass): void {
+    this.add(rejectedRoute(route), pass);
+  }
+
   /** The models whose calls needed an estimate under this table's prices. */
   estimatedUnder({ download }: ModelTable): string[] {
     return [...(this.estimated.get(download) ?? [])];
+  }
+
+  private add(feature: Omit<RejectedFeature, 'caller' | 'lastAtMs'>, { caller }: Pass): void {
+    const lastAtMs = this.clock.wallMs();
+    const latest = { caller: caller.user ?? caller.agent ?? 'unknown', lastAtMs, ...feature };
+    this.rejected = recentRejections([latest, ...this.rejected], lastAtMs);
   }
 }

@@ -49,13 +49,18 @@ export class ModelRoutes {
     const { config, clock } = this.options;
     const canSearch = servesSearchRoute(config.models.declared);
     const served = ENDPOINTS.filter(({ name }) => canSearch || name !== 'search');
-    const calls = served.map((endpoint): [string, Handler] => [
-      `POST /v1${endpoint.path}`,
-      async (request, response) => {
+    const calls = served.flatMap((endpoint) => {
+      const handler: Handler = async (request, response) => {
         const models = config.models.at(clock.wallMs());
         await this.serve({ endpoint, request, response, models, startMs: clock.monotonicMs() });
-      },
-    ]);
+      };
+      // Vercel's SDK adds no `/v1` to the base URL that Anthropic's own clients use.
+      const prefixes = endpoint.name === 'messages' ? ['/v1', ''] : ['/v1'];
+      return prefixes.map((prefix): [string, Handler] => [
+        `POST ${prefix}${endpoint.path}`,
+        handler,
+      ]);
+    });
     const list: Handler = (request, response) => listModels(this.options, request, response);
     return [...calls, ['GET /v1/models', list], ['GET /v1/models/*', list]];
   }

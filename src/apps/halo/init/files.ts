@@ -8,7 +8,7 @@ import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
 import { mintSecret } from '#identity/secrets.js';
 import type { Random } from '#runtime/random.js';
 import { cloudLines, STALL_LINE } from './clouds.js';
-import { GATEWAY_PATHS } from './gateway-paths.js';
+import { REPORTED_PATHS, SERVED_PATHS, UNVERSIONED_PATH } from './gateway-paths.js';
 import type { Installation } from './installation.js';
 import { policyFiles } from './policy-files.js';
 import { SHUTDOWN_GRACE, serviceFiles } from './services.js';
@@ -222,11 +222,23 @@ const OUTAGE_BODIES = {
   api: JSON.stringify({ status: 503, code: 'server_unreachable', title: OUTAGE }),
 };
 
+function pathLines(paths: readonly string[], perLine: number): string {
+  const lines: string[] = [];
+  for (let at = 0; at < paths.length; at += perLine) {
+    lines.push(`\t\tpath ${paths.slice(at, at + perLine).join(' ')}`);
+  }
+  return lines.join('\n');
+}
+
 function caddyfile(domain: string): string {
   return `# TLS for \`halo up\`. Point ${domain} at this machine, then run: caddy run
 ${domain} {
 	@gateway {
-${GATEWAY_PATHS.map((path) => `\t\tpath ${path}`).join('\n')}
+${pathLines(SERVED_PATHS, 1)}
+		# Vercel's AI SDK calls Anthropic's API without /v1.
+		path ${UNVERSIONED_PATH}
+		# The gateway lacks these routes, and lists their callers on the console's System screen.
+${pathLines(REPORTED_PATHS, 4)}
 	}
 	# HALOS_HOST is set only by compose.yaml.
 	reverse_proxy @gateway {$HALOS_HOST:127.0.0.1}:8100 {
@@ -245,7 +257,7 @@ ${GATEWAY_PATHS.map((path) => `\t\tpath ${path}`).join('\n')}
 
 	# While Halos is down, each client gets an error in the format that it shows.
 	handle_errors {
-		@anthropic path /v1/messages*
+		@anthropic path /v1/messages* ${UNVERSIONED_PATH}
 		@openai path /v1/chat/* /v1/responses* /v1/embeddings /v1/models* /v1/alpha/*
 		@mcp path /mcp/*
 		@browser header Accept *text/html*
