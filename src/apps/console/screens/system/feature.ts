@@ -25,6 +25,7 @@ export const system: Feature = {
     audit_sink_failing: open,
     delivery_failing: open,
     prices_estimated: open,
+    prices_outdated: open,
     price_updates_failing: open,
   },
 };

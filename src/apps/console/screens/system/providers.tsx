@@ -22,13 +22,19 @@ const KINDS = {
   tier: 'Service tier',
   model: 'Model without a price',
   field: 'Request field',
+  route: 'Route',
 };
 
-function Updates({ automatic, error, skipped }: Prices): VNode {
+function Updates({ automatic, checkedAt, error, skipped }: Prices): VNode {
   if (!automatic) return <Named sub="Set priceUpdates in gateway.yaml">Off</Named>;
   return (
     <>
       {error ? <Badge tone="danger">Failing</Badge> : <Badge tone="ok">Daily</Badge>}
+      {checkedAt && (
+        <div class="small">
+          Downloaded <Time at={checkedAt} />
+        </div>
+      )}
       {error && <div class="small">{error}</div>}
       {skipped.length > 0 && (
         <details>
@@ -46,7 +52,10 @@ function Updates({ automatic, error, skipped }: Prices): VNode {
 
 const PRICES: readonly Column<Prices>[] = [
   ['Gateway', ({ name, host }) => <Named sub={host}>{name}</Named>],
-  ['Date', ({ datedAt, source }) => <Named sub={SOURCES[source]}>{datedAt.slice(0, 10)}</Named>],
+  [
+    'Last changed',
+    ({ datedAt, source }) => <Named sub={SOURCES[source]}>{datedAt.slice(0, 10)}</Named>,
+  ],
   ['Updates', (prices) => <Updates {...prices} />],
   ['Estimated models', ({ estimated }) => <Tags names={estimated} />],
 ];
