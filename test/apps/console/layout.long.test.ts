@@ -176,7 +176,8 @@ async function startRollout(demo: HaloServer, token: string): Promise<string> {
   const before = readFileSync(file, 'utf8');
   const save = (current: string): void => {
     const rollout = { steps: [{ share: 0.1, for: '1h', gate: 'manual' }] };
-    writeFileSync(file, `${before}  - ${JSON.stringify({ id: 'reviewer', current, rollout })}\n`);
+    const release = { id: 'reviewer', current, metrics: { errors: { tolerance: 0.1 } }, rollout };
+    writeFileSync(file, `${before}  - ${JSON.stringify(release)}\n`);
   };
   save('prompt-v1');
   await eventually(async () => JSON.stringify(await get('/releases')).includes('reviewer'), 60_000);

@@ -8,8 +8,8 @@ import { matches } from '../../fixtures/match.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
 const PASTED =
-  `"Lee, Cy" <Cy@vendor.example>; 'dee@vendor.example' <dee@vendor.example>; fay@vendor.example\r\n` +
-  '\ngus@vendor.example\tcy@vendor.example,';
+  `"Lee, Cy" <Cy@vendor.example>; 'dee@vendor.example' <dee@vendor.example>; ` +
+  'fay@vendor.example\r\n\ngus@vendor.example\tcy@vendor.example,';
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
   const setup = await NewSetup.init(t, ['anthropic']);

@@ -14,8 +14,8 @@ function namesInLine(line: string): string[] {
 }
 
 /**
- * The user names in a list from an email, a spreadsheet or a chat. A line that is one of `kept` stays
- * whole, so that opening a form and saving it changes no name.
+ * The user names in a list from an email, a spreadsheet or a chat. A line that is one of `kept`
+ * stays whole, so that opening a form and saving it changes no name.
  */
 export function pastedNames(text = '', kept: readonly string[] = []): string[] {
   const lines = distinct(text.split('\n'));
