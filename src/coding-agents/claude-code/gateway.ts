@@ -1,25 +1,21 @@
 /** Claude Code's requests, and the errors that it shows to its user. */
 
-import { isRecord } from '#runtime/json.js';
 import { type CloudRequest, TOOL_SEARCH_BETA } from '../parts/cloud-rewrite.js';
 import type { GatewayPart } from '../parts/gateway.js';
 import { sampleCall } from './sample-call.js';
+import { isAutomaticTurn, unnamedCallOf } from './turns.js';
 
 const USER_AGENT = /^claude-(cli|code)\//;
 /** Failed Dependency. Claude Code neither retries it nor takes it for a failed login. */
 const SHOWN_STATUS = 424;
-/** Begins the message with which it reports that a background task or a sub-agent has ended. */
-const WAKE_UP = /^(?:<system-reminder>\s*\[SYSTEM NOTIFICATION|<task-notification>)/;
-/** In the user agent of a turn from `/loop` or `ScheduleWakeup`, whose text looks like a user's. */
-const SCHEDULED = /\bworkload\/cron\b/;
 const HOOKED_TOOLS = /^(?:Bash|Read|Write|Edit|Glob|Grep)$/;
 
 export const gateway: GatewayPart = {
   isSender: (headers) => USER_AGENT.test(headers['user-agent'] ?? ''),
   sessionHeaders: ['x-claude-code-session-id'],
   promptIdOf: (headers) => headers['x-claude-code-prompt-id'],
-  isAutomaticTurn: (headers, body) =>
-    SCHEDULED.test(headers['user-agent'] ?? '') || isWakeUp(body.get('messages')),
+  isAutomaticTurn,
+  unnamedCallOf,
 
   statusOf({ code, status }) {
     // Claude Code responds to this 401 by showing why its credential helper failed.
@@ -51,14 +47,6 @@ export const gateway: GatewayPart = {
   ],
   sampleCall,
 };
-
-/** After a denied wake-up, the user's next message follows it in the same turn, and comes last. */
-function isWakeUp(messages: unknown): boolean {
-  const turn = Array.isArray(messages) && messages.findLast((one) => one?.role === 'user');
-  const content = isRecord(turn) ? turn['content'] : undefined;
-  const last = Array.isArray(content) ? content.at(-1)?.text : content;
-  return typeof last === 'string' && WAKE_UP.test(last);
-}
 
 function isOwnRequest({ headers }: CloudRequest): boolean {
   return headers.some((value, at) => {

@@ -1,17 +1,15 @@
 /** Codex's requests, and the errors and budgets that it shows to its user. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { isRecord, parseObject } from '#runtime/json.js';
+import { isRecord } from '#runtime/json.js';
 import type { BudgetGauge, ConversationItem, GatewayPart } from '../parts/gateway.js';
 import { LITE_HEADER, sampleCall } from './sample-call.js';
+import { isAutomaticTurn, TURN_HEADER, turnOf } from './turns.js';
 
-const TURN_HEADER = 'x-codex-turn-metadata';
 /** Codex retries every other status, or replaces its message. */
 const SHOWN_STATUS = 400;
 /** Upgrade Required. After it, Codex replaces a WebSocket connection with HTTP. */
 const NO_WEBSOCKET = 426;
 const SESSION_ID = /^[0-9a-f-]{36}$/;
-/** The next turn of a `/goal`, or an automation that its schedule has started. */
-const AUTOMATIC_TRIGGER = /^(?:goal|automation_\w+_scheduled)$/;
 /** Codex has two bars for budgets. */
 const WINDOWS = ['primary', 'secondary'];
 const HOOKED_TOOLS = /^(?:exec_command|shell_command|apply_patch)$/;
@@ -37,10 +35,9 @@ export const gateway: GatewayPart = {
     return turn['root_turn_id'] ?? turn['turn_id'];
   },
   remoteUrlOf,
-  isAutomaticTurn(headers) {
-    const { turn_trigger: trigger } = turnOf(headers);
-    return typeof trigger === 'string' && AUTOMATIC_TRIGGER.test(trigger);
-  },
+  isAutomaticTurn,
+  // Each turn has an ID, so such a call belongs to a tool of the current turn.
+  unnamedCallOf: () => ({ origin: 'continuation' }),
   // Such as the thread that names a session.
   isSideThread(headers) {
     const { thread_source: source = 'user' } = turnOf(headers);
@@ -83,11 +80,6 @@ export const gateway: GatewayPart = {
   ],
   sampleCall,
 };
-
-function turnOf(headers: IncomingHttpHeaders): Readonly<Record<string, unknown>> {
-  const text = headers[TURN_HEADER];
-  return (typeof text === 'string' && parseObject(text)) || {};
-}
 
 /** As `halod` does, this prefers `origin` to the first remote. */
 function remoteUrlOf(headers: IncomingHttpHeaders): string | undefined {

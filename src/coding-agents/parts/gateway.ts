@@ -12,6 +12,25 @@ export interface GatewayError {
 /** A tool call or a tool result in the conversation that a model call carries. */
 export type ConversationItem = Readonly<Record<string, unknown>>;
 
+export interface RequestBody {
+  get(key: string): unknown;
+}
+
+/** What caused a call that has no prompt ID. */
+export type UnnamedCall =
+  /** A message that the user has typed, which `id` identifies within the session. */
+  | { readonly origin: 'user'; readonly id: string }
+  /** A command that runs as the sub-agent `id`. Either the user or the model has started it. */
+  | { readonly origin: 'command'; readonly id: string }
+  /** The sub-agent `id`, which the sub-agent or teammate `parent` has started. */
+  | { readonly origin: 'delegation'; readonly id: string; readonly parent: string }
+  /** A message of another agent. */
+  | { readonly origin: 'agent' }
+  /** A turn that is already running. */
+  | { readonly origin: 'continuation' }
+  /** A message that would be the user's in a version that sends no prompt IDs. */
+  | { readonly origin: 'unknown' };
+
 /** How much of one budget is used. */
 export interface BudgetGauge {
   readonly percent: number;
@@ -36,8 +55,10 @@ export interface GatewayPart {
   promptIdOf(headers: IncomingHttpHeaders): unknown;
   /** The Git remote of the repository in which it works. */
   remoteUrlOf?(headers: IncomingHttpHeaders): string | undefined;
-  /** Whether it began this turn without a message of the user, to continue earlier work. */
-  isAutomaticTurn(headers: IncomingHttpHeaders, body: { get(key: string): unknown }): boolean;
+  /** Whether this turn, which has a new prompt ID, began without a message of the user. */
+  isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody): boolean;
+  /** For a call without a prompt ID. If the result is undefined, no cap per prompt applies. */
+  unnamedCallOf?(headers: IncomingHttpHeaders, body: RequestBody): UnnamedCall | undefined;
   /** Whether the call is in a thread of its own, outside the user's conversation. */
   isSideThread?(headers: IncomingHttpHeaders): boolean;
 

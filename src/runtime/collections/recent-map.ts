@@ -12,6 +12,11 @@ export class RecentMap<Key, Value> {
     return this.newer.get(key) ?? this.older.get(key);
   }
 
+  delete(key: Key): void {
+    this.newer.delete(key);
+    this.older.delete(key);
+  }
+
   set(key: Key, value: Value): void {
     if (this.newer.size >= this.size) {
       this.older = this.newer;

@@ -12,14 +12,19 @@ const VERSION =
 
 export function originOf(request: IncomingMessage): CallOrigin {
   const { headers } = request;
-  const agent = codingAgentOf(request);
-  const version = VERSION.exec(headers['user-agent'] ?? '')?.[1];
   const named = headers['x-halo-repository'];
   return {
-    client: agent && version ? `${agent}/${version}` : agent,
+    client: clientOf(request),
     repository: typeof named === 'string' ? reportedName(named) : repositoryOf(request),
     promptId: promptIdOf(headers),
   };
+}
+
+/** The coding agent with its version, such as `codex/0.177.3`. */
+export function clientOf(request: IncomingMessage): string | undefined {
+  const agent = codingAgentOf(request);
+  const version = agent && VERSION.exec(request.headers['user-agent'] ?? '')?.[1];
+  return version ? `${agent}/${version}` : agent;
 }
 
 function repositoryOf({ headers }: IncomingMessage): string | undefined {

@@ -12,7 +12,6 @@ import { clientSession } from '../http/client-session.js';
 import { adapterOf } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import type { Handler } from '../http/listener.js';
-import { promptIdOf } from '../http/prompt-id.js';
 import { isAllowed, modelRejection } from './allowed-models.js';
 import { reportCall } from './call-report.js';
 import type {
@@ -141,9 +140,7 @@ export class ModelRoutes {
     const session = clientSession(request);
     // A search quotes a part of the conversation, but is not a turn of it.
     if (call.endpoint.tool === undefined) hooks.observe(pass.caller, session, parsed);
-    const id = promptIdOf(request.headers);
-    const prompt =
-      id && state.prompts.rootOf(`${identity}\n${session}`, id, parsed, request.headers);
+    const prompt = state.prompts.rootOf(identity, request, parsed);
     return { session: `${identity}\n${model.name}\n${session ?? ''}`, prompt, ...call };
   }
 

@@ -1,31 +1,86 @@
 /**
- * Coding agents start turns without a message of the user, each with a new prompt ID, for example
- * when a background task ends. A loop of these would never reach a cap, so such a turn counts
- * toward the session's last real prompt.
+ * Finds the prompt that a model call counts toward. Coding agents start turns without a message of
+ * the user, with a new prompt ID or with none, for example when another agent sends a message. A
+ * loop of these would never reach a cap, so such a turn counts toward the session's last prompt.
  */
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import type { RequestBody, UnnamedCall } from '#coding-agents/parts/gateway.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
-import type { JsonObject } from '../../http/json-object.js';
+import { clientOf } from '../../calls/call-origin.js';
+import { clientSession } from '../../http/client-session.js';
+import { adapterOf } from '../../http/coding-agents.js';
+import { promptIdFrom, promptIdOf } from '../../http/prompt-id.js';
 
 /** About 5 MB each. Only running prompts and their sessions need an entry. */
 const ENTRIES_MAX = 20_000;
 
+interface LastPrompt {
+  readonly root: string;
+  /** Whether the client has sent a prompt ID in this session, and so names its user's messages. */
+  readonly hasIds: boolean;
+}
+
 export class PromptChains {
   /** The prompt that each ID counts toward. */
   private readonly roots = new RecentMap<string, string>(ENTRIES_MAX);
-  private readonly lastBySession = new RecentMap<string, string>(ENTRIES_MAX);
+  private readonly lastBySession = new RecentMap<string, LastPrompt>(ENTRIES_MAX);
 
-  /** `session` must include the caller. Only the first call with an ID reads `body`. */
-  rootOf(session: string, id: string, body: JsonObject, headers: IncomingHttpHeaders = {}): string {
-    const key = `${session}\n${id}`;
-    let root = this.roots.get(key);
-    if (root === undefined) {
-      const isAutomatic = ALL_GATEWAY_PARTS.some((part) => part.isAutomaticTurn(headers, body));
-      root = (isAutomatic ? this.lastBySession.get(session) : undefined) ?? id;
-      const isAside = ALL_GATEWAY_PARTS.some((part) => part.isSideThread?.(headers));
-      if (isAutomatic || !isAside) this.lastBySession.set(session, root);
+  /** Undefined if no cap applies. Only the first call with an ID reads `body`. */
+  rootOf(caller: string, request: IncomingMessage, body: RequestBody): string | undefined {
+    const { headers } = request;
+    const sessionId = clientSession(request);
+    // Another version, which can resume the session, may send no prompt IDs.
+    const session = `${caller}\n${sessionId}\n${clientOf(request)}`;
+    const id = promptIdOf(headers);
+    if (id === undefined) {
+      const call = sessionId && adapterOf(request)?.unnamedCallOf?.(headers, body);
+      return call ? this.rootOfUnnamed(call, session, sessionId) : undefined;
     }
+    return this.cached(session, id, () => {
+      const isAutomatic = ALL_GATEWAY_PARTS.some((part) => part.isAutomaticTurn(headers, body));
+      const root = (isAutomatic ? this.lastBySession.get(session)?.root : undefined) ?? id;
+      const isAside = ALL_GATEWAY_PARTS.some((part) => part.isSideThread?.(headers));
+      if (isAutomatic || !isAside) this.lastBySession.set(session, { root, hasIds: true });
+      return root;
+    });
+  }
+
+  private rootOfUnnamed(call: UnnamedCall, session: string, sessionId: string): string | undefined {
+    const last = this.lastBySession.get(session);
+    const setLast = (root: string): string => {
+      this.lastBySession.set(session, { root, hasIds: last?.hasIds ?? false });
+      return root;
+    };
+    switch (call.origin) {
+      case 'user':
+        return setLast(promptIdFrom(`${call.id}.${sessionId}`));
+      case 'command':
+        // A typed command must pass after a stopped prompt, and a model must not get a cap for each
+        // command that it starts. The commands after one prompt therefore share a second cap.
+        return this.cached(session, promptIdFrom(call.id), () =>
+          promptIdFrom(`commands.${last?.root ?? call.id}`),
+        );
+      case 'delegation':
+        return this.cached(session, promptIdFrom(call.id), () => {
+          const ofParent = this.roots.get(`${session}\n${promptIdFrom(call.parent)}`);
+          return ofParent ?? last?.root ?? promptIdFrom(call.id);
+        });
+      case 'agent':
+        // A teammate in a session of its own has no earlier prompt.
+        return setLast(last?.root ?? sessionId);
+      case 'continuation':
+        return last?.root;
+      case 'unknown':
+        if (last?.hasIds) return setLast(last.root);
+        this.lastBySession.delete(session);
+        return undefined;
+    }
+  }
+
+  private cached(session: string, id: string, findRoot: () => string): string {
+    const key = `${session}\n${id}`;
+    const root = this.roots.get(key) ?? findRoot();
     this.roots.set(key, root);
     return root;
   }

@@ -1,0 +1,80 @@
+/**
+ * Who started a turn of Claude Code. Nothing marks a user's own text, but Claude Code frames every
+ * message from another source, and gives a prompt ID to each message that a user types.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isRecord } from '#runtime/json.js';
+import type { RequestBody, UnnamedCall } from '../parts/gateway.js';
+
+/** In the user agent of a turn from `/loop` or `ScheduleWakeup`, whose text looks like a user's. */
+const WORKLOAD = /\bworkload\//;
+/** The beginnings of messages from background tasks, sessions, teammates and plugins. */
+const FRAMES = [
+  /^(?:<system-reminder>\s*)?\[(?:SYSTEM NOTIFICATION|[A-Z -]{1,80}NOT USER INPUT\])/,
+  /^<(?:task-notification|cross-session-message|teammate-message)[ >]/,
+  /^(?:Another Claude session|A peer session|The coordinator|The \S+ plugin) sent a message.*:\n/,
+];
+/** A user's `@name` message has a teammate's frame. */
+const FROM_USER = '<teammate-message teammate_id="user"';
+/** The output of a slash command, which precedes the next message in the same turn. */
+const COMMAND_OUTPUT = '<local-command-stdout>';
+/** What Claude Code adds to a teammate's conversation without a frame. */
+const INSERTED = /^(?:\w+ hook feedback:|Base directory for this skill:|Output token limit hit)/;
+/** Titles, `/btw`, `/recap` and compaction. Users start many of these, and none can loop. */
+const SINGLE_CLASSES: readonly unknown[] = ['auxiliary', 'compaction'];
+
+export function isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody): boolean {
+  if (WORKLOAD.test(headers['user-agent'] ?? '')) return true;
+  const texts = lastTexts(body);
+  // A command such as `/code-review` runs in the background, and its result starts the turn.
+  return isFramed(texts.at(-1)) && !texts.at(-2)?.startsWith(COMMAND_OUTPUT);
+}
+
+export function unnamedCallOf(
+  headers: IncomingHttpHeaders,
+  body: RequestBody,
+): UnnamedCall | undefined {
+  const { 'x-claude-code-request-class': kind, 'x-claude-code-agent-id': agent } = headers;
+  // The variable that turns off the class also turns off prompt IDs.
+  if (kind === undefined || SINGLE_CLASSES.includes(kind)) return undefined;
+  if (typeof agent === 'string' && headers['x-claude-code-agent-type'] !== 'teammate') {
+    const parent = headers['x-claude-code-parent-agent-id'];
+    if (typeof parent === 'string') return { origin: 'delegation', id: agent, parent };
+    return { origin: 'command', id: agent };
+  }
+  const texts = lastTexts(body);
+  const last = texts.at(-1);
+  if (isFramed(last)) return { origin: 'agent' };
+  if (agent === undefined) return { origin: last === undefined ? 'continuation' : 'unknown' };
+  if (last === undefined || INSERTED.test(last) || 'x-claude-code-context-compacted' in headers) {
+    return { origin: 'continuation' };
+  }
+  // The message's position identifies it, also in a retry.
+  return { origin: 'user', id: `${messagesOf(body).length}.${texts.length}.${agent}` };
+}
+
+function isFramed(text = ''): boolean {
+  return !text.startsWith(FROM_USER) && FRAMES.some((frame) => frame.test(text));
+}
+
+function messagesOf(body: RequestBody): readonly unknown[] {
+  const messages = body.get('messages');
+  return Array.isArray(messages) ? messages : [];
+}
+
+/**
+ * The blocks of the last user turn without its reminders. A block without text is undefined. After
+ * a denied call, the next message joins the same turn, so only the last block is new.
+ */
+function lastTexts(body: RequestBody): (string | undefined)[] {
+  const turn = messagesOf(body).findLast((one) => isRecord(one) && one['role'] === 'user');
+  const content = isRecord(turn) ? turn['content'] : undefined;
+  const blocks: unknown[] = Array.isArray(content) ? content.map((one) => one?.text) : [content];
+  return blocks
+    .map((text) => (typeof text === 'string' ? text : undefined))
+    .filter((text = '') => isFramed(text) || !isReminder(text));
+}
+
+function isReminder(text: string): boolean {
+  return text.startsWith('<system-reminder>') && text.trimEnd().endsWith('</system-reminder>');
+}
