@@ -1,6 +1,7 @@
 /** `halod budget`: shows the user's budgets, asks for more, and changes the cap per prompt. */
 
 import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
+import type { accessRequest } from '#actors/requests/schemas.js';
 import type { ownBudget } from '#apps/server/self-service/schemas.js';
 import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
@@ -16,11 +17,14 @@ export type OwnBudget = typeof ownBudget.TYPE;
 
 export type OwnLimits = typeof effectiveLimits.TYPE;
 
+type AccessRequest = typeof accessRequest.TYPE;
+
 interface OwnBudgets {
   readonly items: readonly OwnBudget[];
   readonly needsTeam: boolean;
   /** Absent from a server of release 1.5 or older. */
   readonly limits: OwnLimits;
+  readonly deniedRequests: readonly AccessRequest[];
 }
 
 const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * DAY_MS };
@@ -48,9 +52,10 @@ export async function budgetCommand(
     throw new UsageError(`specify an amount, as in \`halod budget ${action} ${example}\``);
   }
   const device = await deviceOf(given, console, host);
-  const { items: own = [] } = await fetchBudgets(device);
+  const { items: own = [], deniedRequests = [] } = await fetchBudgets(device);
   if (action === 'list') {
-    console.out(own.length === 0 ? 'No budget applies to you.\n' : factsText(own.map(budgetRow)));
+    const rows = [...own.map(budgetRow), ...deniedRequests.map(denialRow)];
+    console.out(own.length === 0 ? 'No budget applies to you.\n' : factsText(rows));
     return EXIT_DONE;
   }
   const change = action === 'request' ? requestMore : setCap;
@@ -71,6 +76,12 @@ export function budgetRow(usage: OwnBudget): [string, string] {
   const reset =
     resetAt === undefined ? '' : `, resets ${resetAt.slice(0, 16).replace('T', ' ')} UTC`;
   return ['budget', `${budget.name}${whose}: ${spent} of ${most} used${models}${reset}`];
+}
+
+function denialRow({ item, raise, decision }: AccessRequest): [string, string] {
+  const amount = roundedText(raise?.amount ?? 0, raise?.unit ?? '');
+  const denial = `${decision?.by} on ${decision?.at.slice(0, 10)}: ${decision?.reason}`;
+  return ['request', `${amount} more in ${item} was denied by ${denial}`];
 }
 
 async function requestMore(

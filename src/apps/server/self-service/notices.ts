@@ -1,7 +1,7 @@
 /**
  * The messages that a coding agent shows when its user sends a prompt. The server lists all that
- * apply now, and the device shows each `id` once until it expires. None quotes a request's reason,
- * because a client may pass the text to its model.
+ * apply now, and the device shows each `id` once until it expires. None quotes a requester's
+ * reason, because a client may pass the text to its model. A denial quotes its approver's.
  */
 import { agents } from '#actors/agents/contract.js';
 import { rollingMs } from '#actors/budgets/periods.js';
@@ -24,6 +24,8 @@ const LAST_WARNING_AT = 0.95;
 const TOTAL_WARNING_MS = 90 * DAY_MS;
 /** A user's newest requests, among which recent decisions are. */
 const OWN_REQUESTS_MAX = 20;
+/** How long `halod budget` explains a denied request. */
+const DENIAL_LISTED_MS = 7 * DAY_MS;
 /** Covers a long weekend, and an overnight task that begins on the last day. */
 const SIGN_IN_WARNING_MS = 5 * DAY_MS;
 const LAST_HOURS_MS = 4 * HOUR_MS;
@@ -114,8 +116,21 @@ function decisionNotice(request: RequestInfo, nowMs: number): Notice | undefined
   if (raise === undefined || decision === undefined || status !== decision.status) return undefined;
   const expiresAtMs = decision.atMs + DAY_MS;
   if (expiresAtMs <= nowMs) return undefined;
-  const text = `${decision.by} ${decision.status} your request for ${raiseText(request)}:`;
+  const reason = status === 'denied' ? ` (“${decision.reason}”)` : '';
+  const text = `${decision.by} ${status} your request for ${raiseText(request)}${reason}:`;
   return { id: `decided ${id}`, text, path: `/console/approvals/requests/${id}`, expiresAtMs };
+}
+
+/** The user's latest request for each budget, if it was denied recently. */
+export async function deniedRaises(ask: Ask, user: string, nowMs: number): Promise<RequestInfo[]> {
+  const own = await ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX });
+  const raises = own.filter(({ raise }) => raise !== undefined);
+  return raises.filter(
+    (request) =>
+      request === raises.find(({ item }) => item === request.item) &&
+      request.status === 'denied' &&
+      nowMs - (request.decision?.atMs ?? 0) < DENIAL_LISTED_MS,
+  );
 }
 
 function raiseText({ item, raise }: RequestInfo): string {

@@ -18,6 +18,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { limitsOf } from '../limits/routes.js';
+import { deniedRaises } from './notices.js';
 import { needsTeam, type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
 import { ownBudget } from './schemas.js';
 
@@ -59,11 +60,14 @@ const listOwnBudgets = defineRoute({
   answers: [
     {
       status: 200,
-      description: 'In the order of `budgets.yaml`.',
+      description:
+        'In the order of `budgets.yaml`. `deniedRequests` has the latest request for each ' +
+        'budget, if it was denied in the last seven days.',
       body: fields({
         items: array(ownBudget),
         needsTeam: optional(yesOrNo('Paid model calls are denied until the caller is in a team.')),
         limits: optional(effectiveLimits),
+        deniedRequests: optional(array(accessRequest)),
       }),
     },
   ],
@@ -74,9 +78,15 @@ const listOwnBudgets = defineRoute({
     const caller = as.by.type === 'device' ? { user, device: as.by.id } : { user };
     // Devices get their limits here, because existing proxies already pass this route.
     const limits = context.settings.isAwaited ? undefined : await limitsOf(ask, caller);
+    const denied = await deniedRaises(ask, user, context.clock.wallMs());
     return {
       status: 200,
-      info: { items, limits, ...((await needsTeam(ask, items)) && { needsTeam: true }) },
+      info: {
+        items,
+        limits,
+        ...(denied.length > 0 && { deniedRequests: denied }),
+        ...((await needsTeam(ask, items)) && { needsTeam: true }),
+      },
     };
   },
 });
