@@ -2,6 +2,16 @@
 # test and commit. For anything else, the client asks its user. See docs/guides/profiles.md.
 # Install sandbox-everyday.consent.json on each laptop first. Then copy this file to profiles.yaml
 # in the policy directory, or merge it into yours.
+
+# The keys that the consent file lists.
+consent:
+  claude-code:
+    - sandbox.filesystem.allowWrite
+    - sandbox.network.allowedDomains
+    - sandbox.network.allowLocalBinding
+  codex:
+    - sandbox_workspace_write.network_access
+    - sandbox_workspace_write.writable_roots
 versions:
   v1:
     base:
@@ -12,14 +22,14 @@ versions:
         sandbox:
           enabled: true
           filesystem:
-            # Only package caches. Their parents, such as ~/.cache and ~/.cargo, also hold programs
-            # that run outside the sandbox. If uvx starts your MCP servers, remove ~/.cache/uv.
+            # Only package caches, which halod creates. Do not add ~/.npm/_npx, ~/.cache/pnpm or a
+            # parent such as ~/.cargo: they hold programs that run outside the sandbox. So does
+            # ~/.cache/uv if you use uvx, as for MCP servers. Remove it then.
             allowWrite:
               - ~/.npm/_cacache
               - ~/.npm/_logs
               - ~/.yarn/berry
               - ~/.cache/yarn
-              - ~/.cache/pnpm
               - ~/.local/share/pnpm/store
               - ~/.bun/install/cache
               - ~/.cache/node-gyp
@@ -31,7 +41,6 @@ versions:
               - ~/.cargo/git
               - ~/.m2/repository
               - ~/Library/Caches/Yarn
-              - ~/Library/Caches/pnpm
               - ~/Library/pnpm/store
               - ~/Library/Caches/node-gyp
               - ~/Library/Caches/pip
@@ -52,7 +61,6 @@ versions:
             - ~/.npm/_logs
             - ~/.yarn/berry
             - ~/.cache/yarn
-            - ~/.cache/pnpm
             - ~/.local/share/pnpm/store
             - ~/.bun/install/cache
             - ~/.cache/node-gyp
@@ -64,7 +72,6 @@ versions:
             - ~/.cargo/git
             - ~/.m2/repository
             - ~/Library/Caches/Yarn
-            - ~/Library/Caches/pnpm
             - ~/Library/pnpm/store
             - ~/Library/Caches/node-gyp
             - ~/Library/Caches/pip

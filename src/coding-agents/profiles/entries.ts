@@ -91,3 +91,10 @@ export function valueIn(settings: Settings, path: Path): unknown {
 export function problemText(client: ProfileAgent, { path, message }: Problem): string {
   return `${[client, ...path].join('.').slice(0, KEY_LENGTH_MAX)} ${message}`;
 }
+
+/** Whether a list of dotted keys has this key, or a section that contains it. */
+export function listsKey(keys: unknown, path: Path): boolean {
+  return (
+    Array.isArray(keys) && path.some((_, at) => keys.includes(path.slice(0, at + 1).join('.')))
+  );
+}

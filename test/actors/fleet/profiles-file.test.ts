@@ -105,7 +105,8 @@ t.test('the everyday sandbox profile needs exactly what its consent file lists',
   const warnings = consent.flatMap(([client, keys]) =>
     keys.map((key) => new RegExp(`^warning.*${client}.${key} .*consent`)),
   );
-  matches(t, read(shipped('yaml')).issues, warnings);
+  t.strictSame(read(shipped('yaml')).issues, []);
+  matches(t, read(shipped('yaml').replace(/^consent:\n(?: .*\n)+/m, '')).issues, warnings);
 });
 
 t.test('a merge that leaves no model or no version is rejected', async (t) => {

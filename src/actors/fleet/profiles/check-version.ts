@@ -1,7 +1,7 @@
 /** Validates one version of `profiles.yaml`: each key, and what its layers leave when merged. */
 
 import { PROFILE_AGENTS, type ProfileAgent } from '#coding-agents/names.js';
-import { entriesOf, problemText } from '#coding-agents/profiles/entries.js';
+import { entriesOf, listsKey, problemText } from '#coding-agents/profiles/entries.js';
 import { type Layer, mergeLayers } from '#coding-agents/profiles/merge.js';
 import {
   type ClientSettings,
@@ -20,30 +20,41 @@ const CONFLICTING: readonly unknown[] = ['models', 'highest', 'lowest'];
 
 type Path = readonly string[];
 
+/** The keys that the laptops' consent files are said to list. Only those files permit anything. */
+type DeclaredConsent = { readonly [Client in ProfileAgent]?: readonly string[] | undefined };
+
 export function checkVersion(
   yaml: YamlReader,
   name: string,
   version: ProfileVersion,
-  teams: Teams,
+  { teams, consent }: { readonly teams: Teams; readonly consent: DeclaredConsent },
 ): void {
   const root = ['versions', name];
   if (Buffer.byteLength(JSON.stringify([version.base, ...version.teams])) > VERSION_BYTES_MAX) {
     yaml.atPath(root, `the version ${name} is larger than 256 KB`);
     return;
   }
-  checkKeys(yaml, [...root, 'base'], version.base);
-  for (const [team, settings] of version.teams) checkKeys(yaml, [...root, 'teams', team], settings);
+  checkKeys(yaml, [...root, 'base'], version.base, consent);
+  for (const [team, settings] of version.teams)
+    checkKeys(yaml, [...root, 'teams', team], settings, consent);
   for (const client of PROFILE_AGENTS) checkMerges(yaml, root, { version, client, teams });
 }
 
-function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void {
+function checkKeys(
+  yaml: YamlReader,
+  root: Path,
+  settings: ClientSettings,
+  consent: DeclaredConsent,
+): void {
   for (const client of PROFILE_AGENTS) {
     const { entries, problems } = entriesOf(client, settings[client]);
     for (const problem of problems) {
       yaml.atPath([...root, client, ...problem.path], problemText(client, problem));
     }
     for (const { path } of entries.filter(({ rule, value }) => !rule.isSafe(value))) {
-      const message = 'applies only on devices whose consent file lists it';
+      if (listsKey(consent[client], path)) continue;
+      const message =
+        'applies only on devices whose consent file lists it. If yours do, add it to `consent`';
       yaml.warnAt([...root, client, ...path], problemText(client, { path, message }));
     }
     for (const { key, message } of PROFILE_PARTS[client].warningsOf?.(settings[client] ?? {}) ??

@@ -43,6 +43,7 @@ const file = object({
   release: optional(name),
   pilot: defaulted(array(name), []),
   enforceVersions: defaulted(flag, false),
+  consent: optional(orEmpty(object(perAgent(PROFILE_AGENTS, () => optional(array(string())))))),
   versions: record(string(), version),
 });
 
@@ -71,7 +72,8 @@ export const profilesFile: SettingsFile<Profiles | null> = {
     const versions = new Map(
       all.map(([key, { base, teams }]) => [key, { base, teams: new Map(Object.entries(teams)) }]),
     );
-    const profiles = { ...written, release: written.release, versions } as Profiles;
+    const { consent = {}, ...rest } = written;
+    const profiles = { ...rest, release: written.release, versions } as Profiles;
     const settingsOf = <Settings>({ name, absent }: SettingsFile<Settings>) =>
       (name in earlier ? earlier[name] : absent) as Settings | undefined;
     // A file that is invalid itself has been reported.
@@ -82,7 +84,7 @@ export const profilesFile: SettingsFile<Profiles | null> = {
         const expected = '1 to 64 letters, digits, dots, hyphens and underscores';
         yaml.atPath(['versions', key], `a version’s name must be ${expected}`);
       }
-      checkVersion(yaml, key, one, teams ?? teamsFile.absent);
+      checkVersion(yaml, key, one, { teams: teams ?? teamsFile.absent, consent });
     }
     if (teams !== undefined) checkTeams(yaml, profiles, teams);
     if (releases !== undefined) checkRelease(yaml, profiles, releases);

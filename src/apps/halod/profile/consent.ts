@@ -3,7 +3,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { ProfileAgent } from '#coding-agents/names.js';
 import { CONSENT_FILE } from '#coding-agents/profiles/delivery.js';
-import type { Path } from '#coding-agents/profiles/entries.js';
+import { listsKey, type Path } from '#coding-agents/profiles/entries.js';
 import { readJsonFile } from '#coding-agents/settings/json-file.js';
 import type { Host } from '../host.js';
 
@@ -34,12 +34,7 @@ export function readConsent(host: Host): Consent {
       return none(`${requirement}, which only root may be able to change`);
     }
     const listed = readJsonFile(file);
-    const allows = (client: ProfileAgent, path: Path): boolean => {
-      const keys = listed[client];
-      const isListed = (_: string, at: number): boolean =>
-        Array.isArray(keys) && keys.includes(path.slice(0, at + 1).join('.'));
-      return path.some(isListed);
-    };
+    const allows = (client: ProfileAgent, path: Path): boolean => listsKey(listed[client], path);
     return { allows, requirement, unchecked: [listed['unchecked'] ?? []].flat() };
   } catch {
     return none(`${requirement}, which is unreadable or not a JSON object`);
