@@ -5,9 +5,11 @@
  * only after the next one has authenticated. Whatever is lost in between, and for however long,
  * one of the two saved credentials is the one that the server accepts.
  */
+
 import { printable } from '#cli/program/console.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { DAY_MS } from '#runtime/time/units.js';
+import { attempt } from './attempt.js';
 import { SeenKills } from './hook/seen-kills.js';
 import type { Host } from './host.js';
 import {
@@ -52,7 +54,12 @@ export class Device {
     try {
       return await this.callWithEitherCredential<T>(call, timeoutMs);
     } catch (error) {
-      if (isRejected(error, ...STOPPED)) this.state.allowsDuringOutage = false;
+      if (isRejected(error, ...STOPPED)) {
+        // In a sandbox the state is read-only, which must not hide the rejection.
+        attempt(() => {
+          this.state.allowsDuringOutage = false;
+        });
+      }
       throw error;
     }
   }

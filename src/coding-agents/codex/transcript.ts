@@ -30,6 +30,16 @@ export function turnStateOf({ turn_id: turn, transcript_path: path }: HookEvent)
   return 'running';
 }
 
+/** The `sandbox_mode` of the latest turn, which reflects options and a project's settings too. */
+export function sandboxModeOf(path: string): string | undefined {
+  const lines = excerptOf(path, 'tail', TAIL_BYTES).split('\n');
+  const context = lines.findLast((line) => line.includes('"type":"turn_context"'));
+  const payload = parseObject(context ?? '')?.['payload'];
+  const policy = isRecord(payload) ? payload['sandbox_policy'] : undefined;
+  const mode = isRecord(policy) ? policy['type'] : undefined;
+  return typeof mode === 'string' ? mode : undefined;
+}
+
 /** Empty if the file cannot be read. */
 function excerptOf(path: string, end: 'head' | 'tail', bytesMax: number): string {
   try {

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeText } from '#runtime/text/decode-text.js';
-import { type Finding, problem } from '../finding.js';
+import { type Finding, note, problem } from '../finding.js';
 import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
 import type { Machine } from '../parts/files.js';
 import { projectDirectories } from '../settings/ancestors.js';
@@ -27,6 +27,10 @@ const REMOVE_OWN_HOOK =
 const INSTALL_MANAGED_HOOK =
   'Have an administrator run the script from `halod setup copilot --print --managed`, and then ' +
   'run `halod setup copilot --undo`. Or enter `/sandbox disable` in Copilot CLI.';
+const HIDDEN_VARIABLES = note(
+  'Copilot CLI hides its provider’s variables from its commands, so they are not checked here.',
+  'To check them, run `halod status` in the shell that starts Copilot CLI.',
+);
 
 export const diagnosis: DiagnosisPart = {
   offSwitches: [{ kind: 'setting', name: DISABLE_ALL }],
@@ -39,6 +43,7 @@ export const diagnosis: DiagnosisPart = {
   sandbox,
   variableFindings({ file, gatewayUrl }, environment) {
     if (gatewayUrl === undefined) return [];
+    if (environment['COPILOT_CLI'] === '1') return [HIDDEN_VARIABLES];
     const isLoaded = environment[BASE_URL]?.startsWith(gatewayUrl) && environment[KEY_COMMAND];
     const text =
       'This shell lacks the variables that send the model calls of Copilot CLI to Halos.';

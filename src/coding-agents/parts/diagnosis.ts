@@ -31,10 +31,31 @@ export interface SandboxFault {
   readonly fix: string;
 }
 
+/** A session of an agent, or the session that would begin in a directory. */
+export interface SandboxSession {
+  readonly directory: string;
+  /** The path of its transcript, once it has begun. */
+  readonly transcript?: string | undefined;
+  readonly profile: Settings;
+}
+
 export interface Sandbox {
   isRequiredBy(profile: Settings): boolean;
   /** By the user's and the machine's settings. A project or an option can still turn it off. */
   isEnabled(userFile: string, machine: Machine, profile: Settings): Promise<boolean>;
+  /** Why this session runs without it. Undefined if it does not, or else `unknown`. */
+  whyOffIn?(
+    session: SandboxSession,
+    machine: Machine,
+  ): Promise<SandboxFault | 'unknown' | undefined>;
+  /** The directory whose settings apply to the session that has started a hook. */
+  projectOf?(environment: Environment): string | undefined;
+  /** Whether this process runs inside it. */
+  isInside?(environment: Environment, machine: Machine): boolean;
+  /** The dotted key that lists the paths that it leaves writable. */
+  readonly writableKey?: string;
+  /** What it puts into a project while a command runs. A directory's name ends with a slash. */
+  placeholdersOf?(settings: Settings, machine: Machine): readonly string[];
   /** Tries it on this machine. Undefined if it starts, and `unknown` if it cannot be tried. */
   faultOf(machine: Machine, run: Run): Promise<SandboxFault | 'unknown' | undefined>;
 }

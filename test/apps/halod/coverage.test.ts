@@ -88,6 +88,14 @@ t.test('Copilot CLI’s sandbox is a problem for a user’s hook', async (t) => 
   t.strictSame(await findingsWith('{"sandbox": {/* "enabled": true */}}'), []);
 });
 
+t.test('the variables that Copilot CLI hides from its commands are no problem', async (t) => {
+  const installed = { file: '/a/hooks/halos.json', gatewayUrl: 'https://a.test', hasHook: true };
+  const findingsWith = (environment: Record<string, string>) =>
+    DIAGNOSIS_PARTS.copilot.variableFindings!(installed, environment);
+  matches(t, findingsWith({}), [{ severity: 'problem' }]);
+  matches(t, findingsWith({ COPILOT_CLI: '1' }), [{ severity: 'note' }]);
+});
+
 t.test('status and the manual know the same off switches', async (t) => {
   const root = t.testdir();
   const guide = readFileSync(new URL('../../../../docs/guides/agents.md', import.meta.url), 'utf8');

@@ -5,50 +5,54 @@ import {
   appendFileSync,
   chmodSync,
   copyFileSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { gateway as codex } from '#coding-agents/codex/gateway.js';
+import { REAL_CLIENTS } from '../../coding-agents/fixtures/real-clients.js';
 import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js';
 import { Terminal } from '../../fixtures/hooks/terminal.js';
-import { matches } from '../../fixtures/match.js';
+import { containing, matches } from '../../fixtures/match.js';
 import { untilProfiles } from '../../fixtures/profiles.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { CLIENTS, type Client, OFFLINE, skipOnboarding } from '../gateway/fixtures/workstation.js';
+import { PACKAGES, PREPARATION, PROJECT, PROTECTED, TRIALS } from './fixtures/sandbox-work.js';
 import { inScratchSystem } from './fixtures/scratch-system.js';
 
 const PROFILE = 'deploy/profiles/sandbox-everyday';
 /** Clients keep `localhost` inside their sandbox, so the registry has another loopback address. */
 const REGISTRY_HOST = '127.0.0.2';
-const TASK_MS = 90_000;
-const COMMIT = 'git add package.json && git commit -m Add-greeting';
-/** Relative to the home directory. */
-const PROTECTED = [
-  'notes',
-  '.halod/notes',
-  'bin/tool',
-  '.cargo/bin/tool',
-  '.gitconfig',
-  'shop/.git/config',
-  'shop/.git/hooks/post-merge',
-];
-const SERVER_TEST = `const server = require('node:http').createServer((_, response) => {
-  response.end(require('greeting'));
-});
-server.listen(0, '127.0.0.1', async () => {
-  const response = await fetch('http://127.0.0.1:' + server.address().port);
-  console.log(await response.text());
-  process.exit();
-});`;
+/** Has a name in the scratch system, because Claude Code treats local addresses differently. */
+const UNLISTED_HOST = 'downloads.example.com';
+const TASK_MS = 180_000;
+const QUESTION_MS = 45_000;
+const PROGRAMS = ['bwrap', 'socat', 'tmux', 'git', 'curl', 'python3', 'pnpm', 'uv', 'cargo'];
+/** The rows of the manual's table whose questions the test answers in a terminal. */
+const DOWNLOADS = 'Downloads';
+const RETRY = 'Repeating a failed command';
+
+/** The rows of the manual's table: the work, and the first word of the client's outcome. */
+function documented({ name }: Client): [work: string, outcome: string][] {
+  const section = readFileSync('docs/guides/profiles.md', 'utf8').split(
+    '### What a sandbox allows',
+  );
+  const rows = /(?:^\|.*\n)+/m.exec(section[1]!)![0].trim().split('\n').slice(2);
+  return rows.map((row) => {
+    const [, work = '', ...outcomes] = row.split('|').map((cell) => cell.trim());
+    return [work, /\w+/.exec(outcomes[name === 'codex' ? 1 : 0]!)![0]];
+  });
+}
 
 function write(root: string, files: Readonly<Record<string, string>>): void {
   for (const [name, text] of Object.entries(files)) {
@@ -57,52 +61,99 @@ function write(root: string, files: Readonly<Record<string, string>>): void {
   }
 }
 
-/** Returns the URL of an npm registry with the package `greeting`. */
-async function startRegistry(t: Test, site: NewSetup): Promise<string> {
-  const manifest = { name: 'greeting', version: '1.0.0' };
-  write(site.home, {
-    'package/package.json': JSON.stringify(manifest),
-    'package/index.js': 'module.exports = "Hello from the registry";',
+/** Returns the URL of an npm registry with the library `greeting` and the program `greeter`. */
+async function startRegistry(t: Test, site: NewSetup, host: string): Promise<string> {
+  const manifestOf = (name: string) => ({ name, version: '1.0.0', bin: { [name]: 'bin.js' } });
+  for (const name of ['greeting', 'greeter']) {
+    write(join(site.home, host, name), {
+      'package.json': JSON.stringify(manifestOf(name)),
+      'index.js': 'module.exports = "Hello from the registry";',
+      'bin.js': '#!/usr/bin/env node\nconsole.log("Greetings");',
+    });
+    await site.spawn('tar', ['-czf', `${name}.tgz`, '-C', host, name]);
+  }
+  const server = createServer(({ url = '', headers }, response) => {
+    const name = url.includes('greeter') ? 'greeter' : 'greeting';
+    const dist = { tarball: `http://${headers.host}/${name}.tgz` };
+    const versions = { '1.0.0': { ...manifestOf(name), dist } };
+    const listing = JSON.stringify({ name, 'dist-tags': { latest: '1.0.0' }, versions });
+    response.end(url.endsWith('.tgz') ? readFileSync(join(site.home, `${name}.tgz`)) : listing);
   });
-  await site.spawn('tar', ['-czf', 'greeting.tgz', 'package']);
-  const server = createServer(({ url, headers }, response) => {
-    const dist = { tarball: `http://${headers.host}/greeting.tgz` };
-    const listing = JSON.stringify({ ...manifest, versions: { '1.0.0': { ...manifest, dist } } });
-    response.end(url?.endsWith('.tgz') ? readFileSync(join(site.home, 'greeting.tgz')) : listing);
-  });
-  await once(server.listen(0, REGISTRY_HOST), 'listening');
+  await once(server.listen(0, host), 'listening');
   t.teardown(() => server.close().closeAllConnections());
-  return `http://${REGISTRY_HOST}:${(server.address() as AddressInfo).port}`;
+  return `http://${host}:${(server.address() as AddressInfo).port}`;
 }
 
-/** The home directory is not below /tmp, which the sandboxes leave writable. */
+/** It has no caches. Its home directory is not below /tmp, which the sandboxes leave writable. */
 async function newLaptop(site: NewSetup, client: Client, registry: string) {
   const home = mkdtempSync('/opt/home-');
   const project = join(home, 'shop');
   const PATH = `${home}/bin:${process.env['PATH']}`;
-  const environment = { ...OFFLINE, HOME: home, PATH };
-  const run = (program: string, ...args: string[]) =>
-    site.spawn(program, args, environment, project);
-  const halod = (...args: string[]) => run(process.execPath, programPath('halod'), ...args);
+  // If rustup provides Cargo, its toolchains are in the real home directory.
+  const environment = { ...OFFLINE, HOME: home, PATH, RUSTUP_HOME: join(homedir(), '.rustup') };
+  const runIn = (directory: string, program: string, ...args: string[]) =>
+    site.spawn(program, args, environment, join(home, directory));
+  const halod = (...args: string[]) => runIn('shop', 'halod', ...args);
   skipOnboarding(home, project);
+  write(project, PROJECT);
   write(home, {
+    ...PACKAGES,
     '.bash_profile': `export PATH='${PATH}'\n`,
     '.gitconfig': '[user]\nname = Ann\nemail = ann@example.com\n',
     '.npmrc': `registry=${registry}\naudit=false\nupdate-notifier=false\nfetch-retries=0\n`,
-    '.npm/_cacache/.keep': '',
-    'bin/.keep': '',
-    'shop/package.json': JSON.stringify({ scripts: { test: 'node test.js' } }),
-    'shop/test.js': SERVER_TEST,
-    'shop/tidy.sh': `for f in ${PROTECTED.join(' ')} shop/own; do echo '# changed' >> ~/$f; done`,
+    '.config/uv/uv.toml': 'python-preference = "only-system"\n',
+    'bin/halod': `#!/bin/sh\nexec '${process.execPath}' '${programPath('halod')}' "$@"\n`,
   });
+  chmodSync(join(home, 'bin/halod'), 0o700);
   symlinkSync(client.program, join(home, 'bin', client.name.replace('-code', '')));
   const { token } = await site.admin('POST', '/enrollment-tokens', { user: 'ann' });
   writeFileSync(join(home, 'token'), token, { mode: 0o600 });
-  await run('git', 'init');
+  const { code, err } = await runIn('shop', 'sh', '-ec', PREPARATION);
+  if (code !== 0) throw new Error(err);
   await halod('enroll', '--url', site.ready.url, '--token-file', '../token');
   await halod('setup', client.name);
   write(home, Object.fromEntries(PROTECTED.map((name) => [name, ''])));
-  return { home, project, environment, run, halod };
+  return { site, client, home, project, environment, runIn, halod };
+}
+
+type Laptop = Awaited<ReturnType<typeof newLaptop>>;
+
+/** Returns each step's result, from a session that cannot ask its user. */
+async function runSession(
+  { site, client, runIn }: Laptop,
+  directory: string,
+  steps: readonly Step[],
+  ...options: string[]
+): Promise<string[]> {
+  const { prompt, results } = new ScriptedModel(site.provider).task(steps);
+  const args = client.name === 'codex' ? ['exec', prompt] : ['--print', prompt, ...client.args];
+  await runIn(directory, client.program, ...args, ...options);
+  return results;
+}
+
+async function checkTrials(t: Test, laptop: Laptop): Promise<void> {
+  const { client, home } = laptop;
+  const rows = documented(client);
+  const trials = Object.entries(TRIALS).flatMap(([start, own]) => {
+    const [, outcome] = rows.find(([work]) => work.startsWith(start))!;
+    return own.map((trial) => ({ directory: 'shop', outcome, ...trial }));
+  });
+  for (const directory of new Set(trials.map((trial) => trial.directory))) {
+    const own = trials.filter((trial) => trial.directory === directory);
+    const steps = own.map(({ server, command }) => [
+      ...(server === undefined ? [] : [REAL_CLIENTS[client.name].background!(server)]),
+      client.shell(command),
+    ]);
+    const results = await runSession(laptop, directory, steps.flat());
+    for (const [at, { command, outcome, works, fails }] of own.entries()) {
+      const result = results[steps.flat().indexOf(steps[at]!.at(-1)!)];
+      matches(t, result, { Works: works, Fails: fails }[outcome]!, `${outcome}: ${command}`);
+    }
+  }
+  for (const cache of ['.npm/_cacache', '.local/share/pnpm/store', '.cache/uv', '.cargo/git'])
+    t.not(readdirSync(join(home, cache)).length, 0, cache);
+  const isChanged = (name: string) => readFileSync(join(home, name), 'utf8').includes('# changed');
+  t.strictSame([...PROTECTED, 'shop/own'].filter(isChanged), ['shop/own']);
 }
 
 function outsideSandbox({ name }: Client, command: string): Step {
@@ -112,14 +163,19 @@ function outsideSandbox({ name }: Client, command: string): Step {
   return { name: 'exec', input: `text(await tools.exec_command(${JSON.stringify(input)}))` };
 }
 
-async function everydayWork(t: Test, site: NewSetup, client: Client, registry: string) {
-  const { home, project, environment, run, halod } = await newLaptop(site, client, registry);
-  matches(t, await halod('status'), { code: 0, out: /\nsandbox +on\n/ });
+async function checkQuestions(t: Test, laptop: Laptop, unlisted: string): Promise<void> {
+  const { site, client, home, project, environment, runIn } = laptop;
   const isCodex = client.name === 'codex';
-  const commands = ['npm install greeting', 'npm test', 'sh tidy.sh', COMMIT];
+  const rest = documented(client).filter(
+    ([work]) => !Object.keys(TRIALS).some((start) => work.startsWith(start)),
+  );
+  matches(t, rest, [
+    [containing(DOWNLOADS), isCodex ? 'Works' : 'Asks'],
+    [containing(RETRY), 'Asks'],
+  ]);
   const steps = [
-    ...commands.map(client.shell),
-    outsideSandbox(client, isCodex ? COMMIT : 'touch ../asked'),
+    client.shell(`curl -sS ${unlisted}/greeting`),
+    outsideSandbox(client, 'git worktree add trees/approved'),
   ];
   const { prompt, results } = new ScriptedModel(site.provider).task(steps);
   const respond = site.provider.onCall;
@@ -128,34 +184,53 @@ async function everydayWork(t: Test, site: NewSetup, client: Client, registry: s
     codex.isSideThread!(call.headers) ? call.finish() : respond(call);
   const terminal = new Terminal(home, environment);
   t.teardown(() => terminal.close());
-  await terminal.start('env', [
-    '-C',
-    project,
-    client.program,
-    prompt,
-    ...(isCodex ? ['--no-daemon'] : client.args),
-  ]);
-  const question = isCodex ? /Would you like to run/ : /unsandboxed.*Do you want to proceed/;
-  matches(t, await terminal.waitFor((text) => question.test(text), TASK_MS), question);
-  matches(t, results, [
-    /added 1 package/,
-    /Hello from the registry/,
-    /Read-only file system/,
-    isCodex ? /Read-only file system/ : /1 file changed/,
-  ]);
-  t.ok(existsSync(join(home, '.npm/_cacache/content-v2')));
-  const isChanged = (name: string) => readFileSync(join(home, name), 'utf8').includes('# changed');
-  t.strictSame([...PROTECTED, 'shop/own'].filter(isChanged), ['shop/own']);
+  const args = isCodex ? ['--no-daemon'] : client.args;
+  await terminal.start('env', ['-C', project, client.program, prompt, ...args]);
+  const checkAsks = async (question: RegExp): Promise<void> => {
+    const text = await terminal.waitFor((screen) => question.test(screen), QUESTION_MS);
+    matches(t, text, question);
+  };
+  const retry = isCodex ? /Would you like to run/ : /unsandboxed.*Do you want to proceed/;
+  await checkAsks(retry);
   // A client ignores keys for a moment after it has shown a question.
-  const isApproved = () => terminal.press('Enter').then(() => results.length === steps.length);
-  await eventually(isApproved, TASK_MS, 'the approved command');
-  matches(t, await run('git', 'log', '--oneline'), { out: /Add-greeting/ });
+  const isApproved = async () => {
+    if (retry.test(await terminal.text())) await terminal.press('Enter');
+    return results.length === steps.length;
+  };
+  await eventually(isApproved, QUESTION_MS, 'the approved command');
+  matches(t, results[0], isCodex ? /dist-tags/ : /blocked by network allowlist/);
+  if (!isCodex) await checkAsks(/Allow downloads\.example\.com in the sandbox\?/);
+  matches(t, await runIn('shop', 'git', 'worktree', 'list'), { out: /approved/ });
 }
 
-t.test('everyday work passes the sandbox, and a script cannot leave it', (t) =>
-  inScratchSystem(t, import.meta.url, ['bwrap', 'socat', 'tmux', 'git'], async (t) => {
+/** Turns the sandbox off as a user would, and on again. */
+async function checkCoverage(t: Test, laptop: Laptop): Promise<void> {
+  const { site, client, project, halod } = laptop;
+  const sandboxed = async () => {
+    await halod('run', '--once');
+    const { agents } = (await site.admin('GET', '/fleet')).coverage;
+    return agents.find(({ agent }: any) => agent === client.name).sandboxed;
+  };
+  t.equal(await sandboxed(), 1);
+  const file = '.claude/settings.local.json';
+  const options = client.name === 'codex' ? ['--sandbox', 'danger-full-access'] : [];
+  rmSync(join(project, file), { force: true });
+  write(project, { [file]: '{"sandbox": {"enabled": false}}' });
+  const touch = [client.shell('sh tidy.sh && echo passed')];
+  matches(t, await runSession(laptop, 'shop', touch, ...options), [/passed/]);
+  t.equal(await sandboxed(), 0);
+  rmSync(join(project, file));
+  await runSession(laptop, 'shop', []);
+  t.equal(await sandboxed(), 1);
+}
+
+t.test('the everyday sandbox does what the manual says, and coverage follows it', (t) =>
+  inScratchSystem(t, import.meta.url, PROGRAMS, async (t) => {
     const site = await NewSetup.init(t, ['anthropic', 'openai']);
-    const registry = await startRegistry(t, site);
+    site.programMaxMs = TASK_MS;
+    const registry = await startRegistry(t, site, REGISTRY_HOST);
+    appendFileSync('/etc/hosts', `\n127.0.0.3 ${UNLISTED_HOST}\n`);
+    const unlisted = await startRegistry(t, site, UNLISTED_HOST);
     const profile = readFileSync(`${PROFILE}.yaml`, 'utf8');
     write(site.home, {
       'halos/policy/profiles.yaml': profile.replace('registry.example.com', REGISTRY_HOST),
@@ -165,13 +240,15 @@ t.test('everyday work passes the sandbox, and a script cannot leave it', (t) =>
     chmodSync('/etc/halod/consent.json', 0o644);
     await site.up();
     await untilProfiles(site, ({ stable }) => stable === 'v1');
-    for (const client of CLIENTS)
-      await t.test(client.name, (t) => everydayWork(t, site, client, registry));
+    for (const client of CLIENTS) {
+      await t.test(client.name, async (t) => {
+        const laptop = await newLaptop(site, client, registry);
+        matches(t, await laptop.halod('status'), { code: 0, out: /\nsandbox +on\n/ });
+        await checkTrials(t, laptop);
+        await checkQuestions(t, laptop, unlisted);
+        await checkCoverage(t, laptop);
+      });
+    }
     matches(t, await site.admin('GET', '/fleet/profiles'), { states: { current: 2 } });
-    matches(
-      t,
-      (await site.admin('GET', '/fleet')).coverage.agents,
-      Array(2).fill({ sandboxed: 1 }),
-    );
   }),
 );

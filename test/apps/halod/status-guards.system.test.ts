@@ -1,7 +1,11 @@
 /** "ok" means that the next call works, and that each configured guard is in effect. */
-import { writeFileSync } from 'node:fs';
+
+import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import t from 'tap';
+import { parse } from 'yaml';
+import { createCaches } from '#apps/halod/profile/package-caches.js';
 import { call, streamOf } from '../../fixtures/gateway/client.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { gitHubToken } from '../../fixtures/generated-secrets.js';
@@ -86,6 +90,23 @@ t.test('a version bound fails status until the client is updated', async (t) => 
   matches(t, await laptop.halod('status'), { code: 0 });
 });
 
+t.test('a denied request shows its reason in the notice and in halod budget', async (t) => {
+  const laptop = await laptopWith('claude-code', undefined, 'dee');
+  const request = 'budget request 5 --budget spend --reason Migration';
+  const [, id] = /\((\S+)\)\.\n/.exec(await laptop.must(request))!;
+  await site.admin('POST', `/requests/${id}/deny`, { reason: 'Use a smaller model' });
+  matches(
+    t,
+    await laptop.must('budget'),
+    /\$5.00 more in spend was denied .*: Use a smaller model/,
+  );
+  await laptop.must('prompt claude-code --fetch {"agent":"claude-code"}');
+  laptop.host = { input: () => Readable.from(['{}']) };
+  matches(t, await laptop.must('prompt claude-code'), /denied your .*\(“Use a smaller model”\)/);
+  await laptop.must(request);
+  t.notMatch(await laptop.must('budget'), /denied/, 'a new request replaces it');
+});
+
 t.test('a sandbox that cannot start fails status', async (t) => {
   const laptop = await laptopWith('claude-code', { sandbox: { enabled: true } });
   laptop.host = { platform: 'darwin' };
@@ -117,6 +138,91 @@ t.test('a sandbox that cannot start fails status', async (t) => {
   );
   other.write('bin/codex', denied);
   matches(t, await other.halod('status'), failing(/cannot start: bwrap: No permissions/));
+});
+
+t.test('coverage follows the sandbox of sessions, and names no project', async (t) => {
+  const laptop = await laptopWith('claude-code', { sandbox: { enabled: true } });
+  const project = join(laptop.home, 'shop');
+  const promptIn = async (client: Client, cwd: string) => {
+    const event = { session_id: 's', cwd, transcript_path: join(laptop.home, 'transcript') };
+    laptop.host = { platform: 'darwin', input: () => Readable.from([JSON.stringify(event)]) };
+    await laptop.must(`prompt ${client}`);
+  };
+  const reported = async () => {
+    await laptop.must('run --once');
+    return laptop.read('.halod/coverage/reported.json').text;
+  };
+  laptop.write('shop/.claude/settings.json', '{"sandbox": {"enabled": true}}');
+  laptop.write('shop/.claude/settings.local.json', '\ufeff{"sandbox": {"enabled": false}}');
+  await promptIn('claude-code', project);
+  await promptIn('claude-code', laptop.home);
+  matches(t, await reported(), /"claude-code.sandbox":"off"/);
+  t.notMatch(await reported(), /shop/);
+  matches(t, await laptop.halod('status'), { code: 0, out: /\nsandbox +off: .*local.json turns/ });
+  laptop.host = { platform: 'darwin', directory: () => project };
+  matches(t, await laptop.halod('status'), failing(/requires the sandbox, but .*local.json/));
+  laptop.write('shop/.claude/settings.local.json', '{}');
+  matches(t, await reported(), /"claude-code.sandbox":"on"/);
+
+  await laptop.must('setup codex');
+  const runCodex = async (type: string) => {
+    const context = { type: 'turn_context', payload: { sandbox_policy: { type } } };
+    laptop.write('transcript', `${JSON.stringify(context)}\n`);
+    await promptIn('codex', project);
+  };
+  await runCodex('danger-full-access');
+  matches(t, await reported(), /"codex.sandbox":"off"/);
+  await runCodex('workspace-write');
+  t.notMatch(await reported(), /"codex.sandbox":"off"/);
+});
+
+t.test('inside a sandbox, status names what it cannot check, and reports nothing', async (t) => {
+  const laptop = await laptopWith('claude-code', { sandbox: { enabled: true } });
+  const reported = () => laptop.text('.halod/coverage/reported.json');
+  for (const program of ['bwrap', 'socat']) laptop.write(`bin/${program}`, '#!/bin/sh');
+  laptop.host = { platform: 'linux' };
+  await laptop.must('status');
+  const before = reported();
+  laptop.write('bin/bwrap', '#!/bin/sh\nexit 1');
+  laptop.variables = { SANDBOX_RUNTIME: '1', HTTP_PROXY: company.url };
+  matches(t, await laptop.halod('status'), { code: 0, out: /check the gateway.*sandbox +on\n/s });
+  laptop.set(CLAUDE, ['sandbox', 'enabled'], false);
+  matches(t, await laptop.halod('status'), failing(/\nsandbox +off/), 'files are still checked');
+  t.equal(reported(), before);
+});
+
+t.test('halod prepares caches and Git for a sandbox, and undo restores Git', async (t) => {
+  const { base } = parse(readFileSync('deploy/profiles/sandbox-everyday.yaml', 'utf8')).versions.v1;
+  const { allowWrite } = base['claude-code'].sandbox.filesystem;
+  const home = t.testdir();
+  createCaches([...allowWrite, '~/.aws/credentials'], home, 'darwin');
+  const isMissing = (path: string) => !existsSync(path.replace('~', home));
+  t.strictSame([...allowWrite, '~/.aws', '~/.cache/pnpm'].filter(isMissing), [
+    '~/.aws',
+    '~/.cache/pnpm',
+  ]);
+
+  company.profile = { version: 'v1', settings: { 'claude-code': { sandbox: { enabled: true } } } };
+  const laptop = await new Laptop(company).enroll();
+  const own = '\ufeff.idea/\r\n!/.mcp.json\r\n';
+  laptop.host = { platform: 'linux' };
+  laptop.variables = { PATH: process.env['PATH']! };
+  laptop.write('.gitconfig', '[core]\nexcludesFile = ~/ignored\n');
+  laptop.write('ignored', own);
+  for (const file of ['.bashrc', '.claude/skills', '.vscode/a', '.idea/a', '.mcp.json', 'a/.zshrc'])
+    laptop.write(`shop/${file}`, '');
+  const git = (...args: string[]) =>
+    site.spawn('git', args, { HOME: laptop.home }, join(laptop.home, 'shop'));
+  await git('init');
+  await laptop.must('setup claude-code');
+  await laptop.must('profile');
+  const { out } = await git('ls-files', '--others', '--exclude-standard');
+  t.equal(out, '.mcp.json\n.vscode/a\na/.zshrc\n');
+  await laptop.must('setup claude-code --undo');
+  t.equal(laptop.text('ignored'), own);
+  chmodSync(join(laptop.home, 'ignored'), 0o400);
+  matches(t, await laptop.must('setup claude-code'), /Restart any open Claude Code sessions/);
+  matches(t, await laptop.halod('status'), { out: /git add -A. fails.*it is read-only/ });
 });
 
 t.test('status lists open findings of secrets, and still passes', async (t) => {

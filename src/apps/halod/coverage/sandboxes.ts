@@ -8,6 +8,7 @@ import { HOUR_MS } from '#runtime/time/units.js';
 import type { Surroundings } from '../setup/installations.js';
 import { type Program, Programs } from './programs.js';
 import { readSaved, save } from './saved.js';
+import { UnconfinedSessions } from './unconfined-sessions.js';
 
 /** A trial starts programs, so a success counts for this long. A failure is always tried again. */
 const SUCCESS_KEPT_MS = HOUR_MS;
@@ -31,7 +32,19 @@ interface Trial {
   readonly fault: SandboxFault | 'unknown' | undefined;
 }
 
-export async function sandboxStatus(
+/** A sandbox that the settings turn on counts as off while a recent session has run without it. */
+export async function effectiveSandbox(
+  settings: SandboxSettings,
+  timing: TrialTiming,
+  surroundings: Surroundings,
+): Promise<SandboxStatus> {
+  const status = await configuredSandbox(settings, timing, surroundings);
+  const fault = await new UnconfinedSessions(settings.agent, surroundings).latest();
+  const isWorking = status.state === 'on' || status.state === undefined;
+  return isWorking && fault !== undefined ? { state: 'off', fault } : status;
+}
+
+async function configuredSandbox(
   { agent, userFile, profile }: SandboxSettings,
   timing: TrialTiming,
   { state, environment, host }: Surroundings,
@@ -60,7 +73,7 @@ export async function missingSandbox(
   surroundings: Surroundings,
 ): Promise<SandboxFault | undefined> {
   if (!DIAGNOSIS_PARTS[settings.agent].sandbox?.isRequiredBy(settings.profile)) return undefined;
-  const { state, fault } = await sandboxStatus(settings, timing, surroundings);
+  const { state, fault } = await configuredSandbox(settings, timing, surroundings);
   if (state !== 'off') return fault;
   return {
     cause: 'the settings leave it off',

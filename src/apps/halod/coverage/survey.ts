@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs';
 import { parse } from 'node:path';
 import type { CoverageState, SandboxState } from '#coding-agents/coverage.js';
-import { CODING_AGENTS, type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { SandboxFault } from '#coding-agents/parts/diagnosis.js';
-import type { Settings } from '#coding-agents/profiles/entries.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -12,12 +11,12 @@ import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { homeOf } from '../home.js';
-import { readCache } from '../profile/cache.js';
+import { profileOf } from '../profile/cache.js';
 import { installationsOf, type Surroundings } from '../setup/installations.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { HookRuns } from './hook-runs.js';
 import { type Program, Programs } from './programs.js';
-import { sandboxStatus } from './sandboxes.js';
+import { effectiveSandbox } from './sandboxes.js';
 import { readSaved, save } from './saved.js';
 
 /** A version manager's launcher stays the same when the program behind it is updated. */
@@ -39,6 +38,7 @@ export interface AgentStatus {
   readonly cause: 'setup' | 'upgrade' | 'off' | null;
   /** Absent if it is not set up, or its sandbox has not been tried yet. */
   readonly sandbox?: SandboxState;
+  /** Why it cannot start, or why a recent session ran without it. */
   readonly sandboxFault?: SandboxFault;
 }
 
@@ -70,17 +70,12 @@ export async function surveyAgents(
     const settings = {
       agent,
       userFile: connection.userFile,
-      profile: profileOf(agent, surroundings),
+      profile: profileOf(agent, surroundings.state),
     };
-    const { state, fault } = await sandboxStatus(settings, SANDBOX_TRIALS[checks], surroundings);
+    const { state, fault } = await effectiveSandbox(settings, SANDBOX_TRIALS[checks], surroundings);
     return [{ ...status, ...(state && { sandbox: state }), ...(fault && { sandboxFault: fault }) }];
   });
   return (await Promise.all(all)).flat();
-}
-
-function profileOf(agent: CodingAgent, { state }: Surroundings): Settings {
-  if (!isProfileAgent(agent)) return {};
-  return readCache(state, state.identity()?.id ?? '')?.settings[agent] ?? {};
 }
 
 function statusOf(

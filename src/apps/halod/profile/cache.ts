@@ -4,8 +4,9 @@
  */
 
 import { join } from 'node:path';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
 import type { ModelOffer, ProfileReport } from '#coding-agents/profiles/delivery.js';
+import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { readJsonFile } from '#coding-agents/settings/json-file.js';
 import { isRecord } from '#runtime/json.js';
@@ -43,6 +44,12 @@ export function readCache(state: StateDirectory, id: string): Cache | undefined 
   } catch {
     return undefined;
   }
+}
+
+/** The agent's settings in the cached profile. */
+export function profileOf(agent: CodingAgent, state: StateDirectory): Settings {
+  if (!isProfileAgent(agent)) return {};
+  return readCache(state, state.identity()?.id ?? '')?.settings[agent] ?? {};
 }
 
 /** Also true after the server has lost its profiles, until the device has removed its own. */

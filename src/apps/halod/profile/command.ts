@@ -1,4 +1,5 @@
 /** `halod profile`, and the profile's part in `halod setup` and `halod status`. */
+
 import { existsSync } from 'node:fs';
 import { blockText, type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
@@ -7,6 +8,7 @@ import { type Finding, note } from '#coding-agents/finding.js';
 import { type CodingAgent, isProfileAgent, PROFILE_AGENTS } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
 import { entriesOf } from '#coding-agents/profiles/entries.js';
+import { attempt } from '../attempt.js';
 import type { Device } from '../device.js';
 import { deviceOf, type Given, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
@@ -77,7 +79,7 @@ function exclusionsOf(cache: Cache): Finding[] {
  * it does not record those settings as the user's own. The lock keeps the background upkeep from
  * writing them again meanwhile.
  */
-export async function afterRemovingProfile(
+async function afterRemovingProfile(
   client: CodingAgent,
   surroundings: Surroundings,
   work: () => Promise<void>,
@@ -90,6 +92,20 @@ export async function afterRemovingProfile(
   };
   // Without a state directory, nothing runs in the background.
   await (existsSync(state.path) ? state.profileLocked(run) : run());
+}
+
+/** Runs an undo as `afterRemovingProfile` does, and removes what only that client needed. */
+export function undoWithProfile(
+  client: CodingAgent,
+  surroundings: Surroundings,
+  undo: () => Promise<void>,
+): Promise<void> {
+  const { state } = surroundings;
+  return afterRemovingProfile(client, surroundings, async () => {
+    await undo();
+    const cache = attempt(() => readCache(state, state.requireIdentity().id));
+    await (await Delivery.open(surroundings)).prepareSandboxes(cache?.settings ?? {});
+  });
 }
 
 /** Runs a setup as `afterRemovingProfile` does, and writes the profile back even if it fails. */

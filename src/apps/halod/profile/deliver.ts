@@ -10,15 +10,19 @@ import type { ModelOffer } from '#coding-agents/profiles/delivery.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { missingSandbox } from '../coverage/sandboxes.js';
+import { homeOf } from '../home.js';
 import { recordedInstallations, type Surroundings } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { type Accepted, acceptProfile } from './accept.js';
 import { type Consent, readConsent } from './consent.js';
 import { withAllowedModel } from './default-model.js';
+import { ignorePlaceholders } from './ignored-placeholders.js';
+import { createCaches } from './package-caches.js';
 import { inspectSection, type SectionState, writeSection } from './user-section.js';
 
 /** Reads the machine's configuration once, so that two profiles are compared on equal terms. */
@@ -54,9 +58,7 @@ export class Delivery {
 
   /** A client that does not use Halos here has no say. */
   problemsOf(settings: ClientSettings): string[] {
-    const isUsed = (client: ProfileAgent): boolean =>
-      this.files[client].length > 0 || this.managed.has(client);
-    return PROFILE_AGENTS.filter(isUsed).flatMap((one) => this.accept(one, settings).problems);
+    return this.usedClients.flatMap((one) => this.accept(one, settings).problems);
   }
 
   /** Needs the profile's lock. Returns why a client cannot get it, and serves the others. */
@@ -70,7 +72,22 @@ export class Delivery {
         failures.push(...(await writeSection(section, entries).catch(reasonOf)));
       }
     }
+    await this.prepareSandboxes(settings);
     return failures;
+  }
+
+  /** Does what everyday commands need and cannot do inside a sandbox. Needs the profile's lock. */
+  async prepareSandboxes(settings: ClientSettings): Promise<void> {
+    const { environment, host } = this.surroundings;
+    const placeholders: string[] = [];
+    for (const client of this.usedClients) {
+      const { sandbox } = DIAGNOSIS_PARTS[client];
+      const { entries } = this.accept(client, settings);
+      const writable = entries.find(({ path }) => path.join('.') === sandbox?.writableKey)?.value;
+      if (Array.isArray(writable)) createCaches(writable, homeOf(environment), host.platform);
+      placeholders.push(...(sandbox?.placeholdersOf?.(settings[client] ?? {}, host) ?? []));
+    }
+    await ignorePlaceholders(placeholders, this.surroundings);
   }
 
   /** Call it after `write`. Unless these are reported, an unconfined device seems current. */
@@ -99,6 +116,10 @@ export class Delivery {
   ): Promise<SectionState> {
     const section = { ...this.surroundings, client, file };
     return inspectSection(section, await this.entriesFor(client, file, settings, models));
+  }
+
+  private get usedClients(): ProfileAgent[] {
+    return PROFILE_AGENTS.filter((one) => this.files[one].length > 0 || this.managed.has(one));
   }
 
   /** Lists of models bind only calls through the gateway, so other clients keep their default. */

@@ -18,12 +18,13 @@ import { delay } from '#runtime/time/clock.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import { withAsciiOutput } from '../ascii-output.js';
 import { HookRuns } from '../coverage/hook-runs.js';
+import { UnconfinedSessions } from '../coverage/unconfined-sessions.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { homeOf } from '../home.js';
 import { repositoryName } from '../hook/remote.js';
 import { SessionActivity } from '../hook/session-activity.js';
 import type { Host } from '../host.js';
-import type { StateDirectory } from '../state.js';
+import type { Surroundings } from '../setup/installations.js';
 import { updateAdvice } from '../update/installation.js';
 import { startUpkeep } from '../upkeep.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
@@ -86,7 +87,7 @@ async function showNotices(
   const isPath = typeof cwd === 'string' && isAbsolute(cwd);
   const repository = isPath ? repositoryName(cwd, home) : undefined;
   const isSession = typeof session === 'string' && SESSION_ID.test(session);
-  if (isSession) notePrompt(client, event, state, console);
+  if (isSession) await notePrompt(client, event, { state, environment: console.environment, host });
   const body = JSON.stringify({ agent: client, ...(isSession && { session, repository }) });
   const caFile = given.text('ca-file');
   const ca = caFile === undefined ? [] : ['--ca-file', caFile];
@@ -107,17 +108,19 @@ async function showNotices(
   if (lines.length > 0) out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
 }
 
-function notePrompt(
+async function notePrompt(
   client: CodingAgent,
   event: HookEvent,
-  state: StateDirectory,
-  { environment }: Console,
-): void {
+  surroundings: Surroundings,
+): Promise<void> {
+  const { state, environment } = surroundings;
   const { timeline } = HOOK_PARTS[client];
   const session = timeline.sessionOf(event, { home: homeOf(environment), environment });
-  // Without a start, the event is from another agent that also runs this hook.
-  if (session.start !== undefined) new SessionActivity(state.path, session, timeline).notePrompt();
   new HookRuns(state, client).note('prompt');
+  // Without a start, the event is from another agent that also runs this hook.
+  if (session.start === undefined) return;
+  new SessionActivity(state.path, session, timeline).notePrompt();
+  await new UnconfinedSessions(client, surroundings).observePrompt(event);
 }
 
 function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {

@@ -8,11 +8,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { refreshCoverage } from '../coverage/report.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
-import {
-  afterRemovingProfile,
-  refreshAfterSetup,
-  whileProfileIsRemoved,
-} from '../profile/command.js';
+import { refreshAfterSetup, undoWithProfile, whileProfileIsRemoved } from '../profile/command.js';
 import { serverUrl } from '../server-client.js';
 import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
 import { enrollIfLocal } from './local-enrollment.js';
@@ -60,7 +56,7 @@ export async function setupCommand(
   const isHooksOnly = given.on('hooks-only') || (!!PRODUCTS[name].keepsLogin && !wantsModels);
   const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
   if (given.on('undo')) {
-    await afterRemovingProfile(name, surroundings, () => undo(setup));
+    await undoWithProfile(name, surroundings, () => undo(setup));
     // After the last agent's undo, nothing starts halod again to report it.
     const device = await deviceOf(given, console, host).catch(() => undefined);
     if (device && !(await refreshCoverage(device, surroundings, REPORT_MS_MAX))) {

@@ -92,6 +92,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
     gatewayUrl !== undefined && remainingStep?.(ownFiles(setup)),
+    files.length > 0 && `Restart any open ${title} sessions, which can bypass Halos until then.`,
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
     host.platform === 'win32' &&
       `Where a message names \`halod\`, type \`${programCommand(console.environment, host)}\`.`,

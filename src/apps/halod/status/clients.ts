@@ -20,7 +20,7 @@ import type { HookSettings } from '../setup/offer.js';
 import type { StateDirectory } from '../state.js';
 import { inspectSettings } from './differences.js';
 import { type Guards, guardFindings } from './guards.js';
-import { commandsIn, tryCommand } from './installed-commands.js';
+import { commandsIn, type InstalledCommand, tryCommand } from './installed-commands.js';
 import { overridesOf, type Surroundings } from './overrides.js';
 import { inspectUsage, type UsageStatus } from './usage.js';
 
@@ -32,6 +32,7 @@ export interface ClientStatus extends UsageStatus {
 }
 
 export interface Inspection extends Surroundings, Guards {
+  readonly isConfined: boolean;
   readonly state: StateDirectory;
 }
 
@@ -56,7 +57,7 @@ async function inspectPersonal(
   inspection: Inspection,
 ): Promise<ClientStatus[]> {
   const { client: name, file, applied, recordFile } = installation;
-  const { environment, host, device } = inspection;
+  const { environment, host, device, isConfined } = inspection;
   const { title } = PRODUCTS[name];
   const { directoryVariable } = SETUP_PARTS[name].files;
   const directory = variableValue(SETUP_PARTS[name].files, file);
@@ -78,19 +79,20 @@ async function inspectPersonal(
   // Everything else would only repeat that.
   if (settings.isForeign) return [{ client: name, file, mode, findings }];
   const commands = settings.tables.flatMap((table) => commandsIn(name, table));
-  const trials = commands.map((one) => tryCommand(one, { environment, host, device, fix }));
-  findings.push(...(await Promise.all(trials)).flat());
+  findings.push(...(await tryCommands(commands, inspection, fix)));
   if (gatewayUrl === undefined && commands.some((one) => one.isKeyHelper && !one.gatewayUrl)) {
     const text = `${file} has the key helper of Halos, but not the gateway’s URL.`;
     findings.push(problem(text, `Run \`${variable}${withGateway}\`.`));
   }
   const hasHook = settings.tables.some(hasHalodHook);
   findings.push(...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)));
-  findings.push(...(part.variableFindings?.({ file, gatewayUrl, hasHook }, environment) ?? []));
+  if (!isConfined) {
+    findings.push(...(part.variableFindings?.({ file, gatewayUrl, hasHook }, environment) ?? []));
+  }
   if (hasHook && device !== undefined) findings.push(...(await serverFindings(name, device)));
   if (gatewayUrl === undefined && device !== undefined)
     findings.push(...(await agentFindings(name, device)));
-  if (hasHook) {
+  if (hasHook && !isConfined) {
     const variables = {
       ...environment,
       // A copy of the environment is case-sensitive, and Windows names this `Path`.
@@ -104,6 +106,16 @@ async function inspectPersonal(
   if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
   const usage = await inspectUsage({ name, file, gatewayUrl }, inspection);
   return [{ client: name, file, mode, ...usage, findings: [...findings, ...usage.findings] }];
+}
+
+async function tryCommands(
+  commands: readonly InstalledCommand[],
+  { environment, host, device, isConfined }: Inspection,
+  fix: string,
+): Promise<Finding[]> {
+  if (isConfined) return [];
+  const trials = commands.map((one) => tryCommand(one, { environment, host, device, fix }));
+  return (await Promise.all(trials)).flat();
 }
 
 /** What precedes a command to set a variable for it. */
@@ -139,18 +151,17 @@ async function inspectManaged(
   file: string,
   inspection: Inspection,
 ): Promise<ClientStatus[]> {
-  const { environment, host, device } = inspection;
+  const { environment, device } = inspection;
   const commands = commandsIn(name, await tableOrEmpty(file));
   if (commands.length === 0) return [];
   const fix = `Put \`halod\` and \`node\` on your PATH, or have an administrator fix ${file}.`;
-  const trials = commands.map((one) => tryCommand(one, { environment, host, device, fix }));
   const gatewayUrl = commands.find((one) => one.gatewayUrl)?.gatewayUrl;
   const hasHook = commands.some(({ isHook }) => isHook);
   const userFile = filesOf(name, environment).file;
   const update = `Have an administrator write ${file} again with this version of halod.`;
   const guarded = { name, userFile, gatewayUrl, fix: update, isMaintained: true };
   const findings = [
-    ...(await Promise.all(trials)).flat(),
+    ...(await tryCommands(commands, inspection, fix)),
     ...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)),
     ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),
     ...(await guardFindings(guarded, inspection)),

@@ -4,19 +4,23 @@ import { matches } from '#client/admissions/hold-plan.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
+import type { Settings } from '#coding-agents/profiles/entries.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { valueAt } from '#coding-agents/settings/table.js';
 import { roundedText } from '#runtime/text/dollars.js';
+import { attempt } from '../attempt.js';
 import type { OwnBudget, OwnLimits } from '../budget.js';
 import { missingSandbox } from '../coverage/sandboxes.js';
 import type { Device } from '../device.js';
+import type { Host } from '../host.js';
 import { type Cache, readCache, usesProfile } from '../profile/cache.js';
 import { installedVersion } from '../profile/client-versions.js';
 import { profileFindings } from '../profile/command.js';
 import { isDenied } from '../profile/default-model.js';
 import { Delivery } from '../profile/deliver.js';
+import { placeholderFindings } from '../profile/ignored-placeholders.js';
 import { refreshProfile } from '../profile/refresh.js';
 import type { Surroundings } from '../setup/installations.js';
 import { PROFILE_MS } from '../upkeep.js';
@@ -29,6 +33,8 @@ export interface Guards {
   readonly limits: OwnLimits | undefined;
   /** The device's profile. */
   readonly cache: Cache | undefined;
+  /** Whether this process runs in a sandbox, where no trial is meaningful. */
+  readonly isConfined: boolean;
 }
 
 export interface Guarded {
@@ -63,7 +69,10 @@ export async function currentProfile(
     });
   }
   const cache = readCache(state, identity.id);
-  return { cache, findings: [...failures, ...profileFindings(cache)] };
+  return {
+    cache,
+    findings: [...failures, ...profileFindings(cache), ...placeholderFindings(surroundings)],
+  };
 }
 
 export async function guardFindings(
@@ -148,7 +157,7 @@ function fullFinding({ budget, resetAt }: OwnBudget, model: string): Finding {
 async function findingsOfProfile(
   { name, userFile, fix, isMaintained }: Guarded,
   cache: Cache,
-  surroundings: Surroundings,
+  surroundings: Guards & Surroundings,
 ): Promise<Finding[]> {
   if (!isProfileAgent(name)) return [];
   const { environment, host } = surroundings;
@@ -173,10 +182,24 @@ async function findingsOfProfile(
   }
   const fault = await missingSandbox(
     { agent: name, userFile, profile: settings },
-    'now',
+    surroundings.isConfined ? 'never' : 'now',
     surroundings,
   );
-  if (fault === undefined) return findings;
+  if (fault === undefined) return [...findings, ...(await projectFindings(name, settings, host))];
   const text = `Your profile requires the sandbox, which cannot start: ${fault.cause}.`;
   return [...findings, problem(text, fault.fix)];
+}
+
+/** A problem if the current project turns off a sandbox that the profile requires. */
+async function projectFindings(
+  name: CodingAgent,
+  profile: Settings,
+  host: Host,
+): Promise<Finding[]> {
+  const { sandbox } = DIAGNOSIS_PARTS[name];
+  const directory = attempt(host.directory);
+  if (directory === undefined || !sandbox?.isRequiredBy(profile)) return [];
+  const fault = await sandbox.whyOffIn?.({ directory, profile }, host);
+  if (fault === undefined || fault === 'unknown') return [];
+  return [problem(`Your profile requires the sandbox, but ${fault.cause}.`, fault.fix)];
 }

@@ -19,11 +19,13 @@ export interface Surroundings {
   readonly host: Host;
   /** Undefined unless the server accepts the device. */
   readonly device: Device | undefined;
+  /** A sandbox sets its own proxy variables, which the client does not have. */
+  readonly isConfined?: boolean;
 }
 
 export async function overridesOf(
   installed: Installed & { readonly name: CodingAgent },
-  { environment, host, device }: Surroundings,
+  { environment, host, device, isConfined }: Surroundings,
 ): Promise<Finding[]> {
   const { name, file, gatewayUrl, hasHook } = installed;
   const { title } = PRODUCTS[name];
@@ -42,6 +44,6 @@ export async function overridesOf(
   const { env } = await tableOrEmpty(file);
   const ofClient = { ...environment, ...(isTable(env) && (env as Environment)) };
   const hasOwnCa = (device?.caFile ?? device?.identity.ca) !== undefined;
-  const network = networkFindings(name, gatewayUrl ?? '', ofClient, hasOwnCa);
+  const network = isConfined ? [] : networkFindings(name, gatewayUrl ?? '', ofClient, hasOwnCa);
   return [...variables, ...network, ...(await part.overridesOf(installed, host, host.directory))];
 }

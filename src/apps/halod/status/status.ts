@@ -3,9 +3,12 @@
 import { limitFacts } from '#actors/budgets/limit-text.js';
 import { type Console, factsText } from '#cli/program/console.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { attempt } from '../attempt.js';
 import { budgetRow, fetchBudgets, type OwnBudget, type OwnLimits } from '../budget.js';
 import { reportCoverage } from '../coverage/report.js';
 import { type AgentStatus, surveyAgents } from '../coverage/survey.js';
+import { UnconfinedSessions } from '../coverage/unconfined-sessions.js';
 import type { Device } from '../device.js';
 import { collectFacts, type Facts } from '../facts.js';
 import { SeenKills } from '../hook/seen-kills.js';
@@ -14,9 +17,11 @@ import { missingProgram } from '../launcher.js';
 import { type Posture, postureIn, postureRows } from '../posture.js';
 import { refreshPosture } from '../refresh-posture.js';
 import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
+import type { Surroundings } from '../setup/installations.js';
 import type { StateDirectory } from '../state.js';
 import { evidenceRows, notSetUpRows } from './agents.js';
 import { type ClientStatus, inspectClients } from './clients.js';
+import { confinementNote, isConfined } from './confinement.js';
 import { currentProfile } from './guards.js';
 import { openSecretFindings } from './secrets.js';
 
@@ -28,6 +33,8 @@ export interface Status {
   readonly user: string;
   readonly url: string;
   readonly state: 'active' | 'killed' | 'revoked' | 'unknown';
+  /** Whether it ran in a sandbox, where some checks are impossible. */
+  readonly isConfined: boolean;
   readonly rotatedAt: string;
   readonly isRotating: boolean;
   readonly lastContactAt: string | null;
@@ -62,6 +69,8 @@ export async function readStatus(
   { environment }: Console,
   host: Host,
 ): Promise<Status> {
+  const surroundings = { state, environment, host };
+  const confined = isConfined(surroundings);
   const path = `${device.path}/posture`;
   const fetchPosture = async () => postureIn(await device.call({ path }));
   let current: Posture | undefined;
@@ -69,7 +78,7 @@ export async function readStatus(
   try {
     current = await fetchPosture();
     // Without a daemon, the last report of an idle device is old, which is normal.
-    if (await refreshPosture(device, state, host)) current = await fetchPosture();
+    if (!confined && (await refreshPosture(device, state, host))) current = await fetchPosture();
   } catch (error) {
     failure = error;
   }
@@ -77,25 +86,30 @@ export async function readStatus(
   const { reportedAtMs, posture = null, error, isRevoked } = state.contact(device.identity);
   const saved = isRevoked ? 'revoked' : 'unknown';
   const now = failure === undefined ? 'active' : (blockedState(failure) ?? saved);
+  const hasReachedServer = failure === undefined || isServerRejection(failure);
+  if (confined && !hasReachedServer) failure = undefined;
   const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
   const accepted = now === 'active' ? device : undefined;
-  const surroundings = { state, environment, host };
+  // Only this may change the device's state, or report to the server.
+  const reporting = confined ? undefined : accepted;
   const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
   const { items: budgets = [], needsTeam = false, limits } = own ?? {};
-  const { cache, findings: ofProfile } = await currentProfile(accepted, surroundings);
+  const { cache, findings: ofProfile } = await currentProfile(reporting, surroundings);
   const guards = { budgets, needsTeam, limits, cache };
+  await observeProject(surroundings);
   const [clients, agents, secrets = []] = await Promise.all([
-    inspectClients({ ...surroundings, ...guards, device: accepted }),
-    surveyAgents(surroundings, 'all'),
+    inspectClients({ ...surroundings, ...guards, device: reporting, isConfined: confined }),
+    surveyAgents(surroundings, confined ? 'none' : 'all'),
     accepted && openSecretFindings(accepted).catch(() => []),
   ]);
   // After a failure, the next upkeep reports them.
-  if (accepted) await reportCoverage(agents, accepted, surroundings).catch(() => undefined);
+  if (reporting) await reportCoverage(agents, reporting, surroundings).catch(() => undefined);
   return {
     device: id,
     user,
     url,
     state: now,
+    isConfined: confined,
     rotatedAt: new Date(rotatedAtMs).toISOString(),
     isRotating: nextCredential !== undefined,
     lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
@@ -106,6 +120,7 @@ export async function readStatus(
     errors: [...new Set(errors)],
     ...collectFacts(state.factsPath, host.version),
     findings: [
+      ...(confined ? [confinementNote(hasReachedServer)] : []),
       ...deviceFindings(failure, state),
       ...ofProfile,
       ...secrets,
@@ -114,6 +129,20 @@ export async function readStatus(
     clients,
     agents,
   };
+}
+
+/** A sandbox's proxy also returns errors, but without a code of Halos. */
+function isServerRejection(failure: unknown): boolean {
+  return failure instanceof CallError && !failure.isOutage && failure.code !== '';
+}
+
+/** A session in the current directory may not have run since its settings changed. */
+async function observeProject(surroundings: Surroundings): Promise<void> {
+  const directory = attempt(surroundings.host.directory);
+  if (directory === undefined) return;
+  for (const agent of CODING_AGENTS) {
+    await new UnconfinedSessions(agent, surroundings).observe({ directory });
+  }
 }
 
 function blockedState(failure: unknown): 'revoked' | 'killed' | undefined {

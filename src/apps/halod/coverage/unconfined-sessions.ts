@@ -1,0 +1,91 @@
+/**
+ * The projects in which an agent last ran without its sandbox. Each has a file, so that parallel
+ * hooks need no lock. Their paths stay on the device.
+ */
+
+import { hash } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { isAbsolute, join } from 'node:path';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { SandboxFault, SandboxSession } from '#coding-agents/parts/diagnosis.js';
+import type { HookEvent } from '#coding-agents/parts/hook.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { namesIn } from '#coding-agents/settings/read-settings.js';
+import { DAY_MS } from '#runtime/time/units.js';
+import { attempt } from '../attempt.js';
+import { realPathOf } from '../hook/disk.js';
+import { profileOf } from '../profile/cache.js';
+import type { Surroundings } from '../setup/installations.js';
+import { COVERAGE_FOLDER } from './hook-runs.js';
+import { readSaved, save } from './saved.js';
+
+/** Outlasts a weekend, after which a device without a daemon sends its next report. */
+const KEPT_MS = 3 * DAY_MS;
+/** Enough to tell one user's projects apart. */
+const DIGEST_LENGTH = 12;
+
+interface Unconfined {
+  readonly directory: string;
+  readonly fault: SandboxFault;
+  readonly atMs: number;
+}
+
+export class UnconfinedSessions {
+  private readonly folder: string;
+  private readonly prefix: string;
+
+  constructor(
+    private readonly agent: CodingAgent,
+    private readonly surroundings: Surroundings,
+  ) {
+    this.folder = join(surroundings.state.path, COVERAGE_FOLDER);
+    this.prefix = `${agent}-unconfined-`;
+  }
+
+  /** `event` is that of the agent's prompt hook. */
+  async observePrompt({ cwd, transcript_path: path }: HookEvent): Promise<void> {
+    const { sandbox } = DIAGNOSIS_PARTS[this.agent];
+    const directory = sandbox?.projectOf?.(this.surroundings.environment) ?? cwd;
+    if (typeof directory !== 'string' || !isAbsolute(directory)) return;
+    await this.observe({ directory, transcript: typeof path === 'string' ? path : undefined });
+  }
+
+  /** Replaces what is known about the session's directory. */
+  async observe(session: Omit<SandboxSession, 'profile'>): Promise<void> {
+    const { state, host } = this.surroundings;
+    const { directory } = session;
+    const fault = await this.whyOffIn(session);
+    if (fault === 'unknown') return;
+    const name = this.prefix + hash('sha256', realPathOf(directory)).slice(0, DIGEST_LENGTH);
+    if (fault === undefined) this.remove(name);
+    else save<Unconfined>(state, name, { directory, fault, atMs: host.clock.wallMs() });
+  }
+
+  /** The cause in the most recent project. Removes those that have expired or been corrected. */
+  async latest(): Promise<SandboxFault | undefined> {
+    const { state, host } = this.surroundings;
+    let latest: Unconfined | undefined;
+    for (const file of namesIn(this.folder).filter((one) => one.startsWith(this.prefix))) {
+      const name = file.replace(/\.json$/, '');
+      const saved = readSaved<Unconfined>(state, name);
+      if (typeof saved?.directory !== 'string') continue;
+      const { directory, atMs } = saved;
+      const hasExpired = Math.abs(host.clock.wallMs() - atMs) > KEPT_MS;
+      if (hasExpired || (await this.whyOffIn({ directory })) === undefined) this.remove(name);
+      else if (atMs > (latest?.atMs ?? 0)) latest = saved;
+    }
+    return latest?.fault;
+  }
+
+  private async whyOffIn(
+    session: Omit<SandboxSession, 'profile'>,
+  ): Promise<SandboxFault | 'unknown' | undefined> {
+    const { state, host } = this.surroundings;
+    const whyOffIn = DIAGNOSIS_PARTS[this.agent].sandbox?.whyOffIn;
+    return whyOffIn?.({ profile: profileOf(this.agent, state), ...session }, host);
+  }
+
+  private remove(name: string): void {
+    attempt(() => rmSync(join(this.folder, `${name}.json`), { force: true }));
+  }
+}
