@@ -23,8 +23,8 @@ versions:
           enabled: true
           filesystem:
             # Only package caches, which halod creates. Do not add ~/.npm/_npx, ~/.cache/pnpm or a
-            # parent such as ~/.cargo: they hold programs that run outside the sandbox. So does
-            # ~/.cache/uv if you use uvx, as for MCP servers. Remove it then.
+            # parent such as ~/.cargo: they hold programs that run outside the sandbox. The guide
+            # lists the tools, such as uvx, that also run programs from a cache below.
             allowWrite:
               - ~/.npm/_cacache
               - ~/.npm/_logs

@@ -55,7 +55,7 @@ export async function budgetCommand(
   const { items: own = [], deniedRequests = [] } = await fetchBudgets(device);
   if (action === 'list') {
     const rows = [...own.map(budgetRow), ...deniedRequests.map(denialRow)];
-    console.out(own.length === 0 ? 'No budget applies to you.\n' : factsText(rows));
+    console.out(rows.length === 0 ? 'No budget applies to you.\n' : factsText(rows));
     return EXIT_DONE;
   }
   const change = action === 'request' ? requestMore : setCap;

@@ -3,7 +3,7 @@
 import { type CloudRequest, TOOL_SEARCH_BETA } from '../parts/cloud-rewrite.js';
 import type { GatewayPart } from '../parts/gateway.js';
 import { sampleCall } from './sample-call.js';
-import { isAutomaticTurn, unnamedCallOf } from './turns.js';
+import { causeOf, isAutomaticTurn } from './turns.js';
 
 const USER_AGENT = /^claude-(cli|code)\//;
 /** Failed Dependency. Claude Code neither retries it nor takes it for a failed login. */
@@ -15,7 +15,7 @@ export const gateway: GatewayPart = {
   sessionHeaders: ['x-claude-code-session-id'],
   promptIdOf: (headers) => headers['x-claude-code-prompt-id'],
   isAutomaticTurn,
-  unnamedCallOf,
+  causeOf,
 
   statusOf({ code, status }) {
     // Claude Code responds to this 401 by showing why its credential helper failed.

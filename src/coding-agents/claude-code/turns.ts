@@ -4,16 +4,17 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isRecord } from '#runtime/json.js';
-import type { RequestBody, UnnamedCall } from '../parts/gateway.js';
+import type { CallWithoutPromptId, RequestBody } from '../parts/gateway.js';
 
 /** In the user agent of a turn from `/loop` or `ScheduleWakeup`, whose text looks like a user's. */
-const WORKLOAD = /\bworkload\//;
+const WORKLOAD = /\bworkload\/cron\b/;
 /** The beginnings of messages from background tasks, sessions, teammates and plugins. */
 const FRAMES = [
   /^(?:<system-reminder>\s*)?\[(?:SYSTEM NOTIFICATION|[A-Z -]{1,80}NOT USER INPUT\])/,
   /^<(?:task-notification|cross-session-message|teammate-message)[ >]/,
   /^(?:Another Claude session|A peer session|The coordinator|The \S+ plugin) sent a message.*:\n/,
 ];
+const TEAMMATE_FRAME = '<teammate-message';
 /** A user's `@name` message has a teammate's frame. */
 const FROM_USER = '<teammate-message teammate_id="user"';
 /** The output of a slash command, which precedes the next message in the same turn. */
@@ -30,10 +31,10 @@ export function isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody)
   return isFramed(texts.at(-1)) && !texts.at(-2)?.startsWith(COMMAND_OUTPUT);
 }
 
-export function unnamedCallOf(
+export function causeOf(
   headers: IncomingHttpHeaders,
   body: RequestBody,
-): UnnamedCall | undefined {
+): CallWithoutPromptId | undefined {
   const { 'x-claude-code-request-class': kind, 'x-claude-code-agent-id': agent } = headers;
   // The variable that turns off the class also turns off prompt IDs.
   if (kind === undefined || SINGLE_CLASSES.includes(kind)) return undefined;
@@ -44,13 +45,28 @@ export function unnamedCallOf(
   }
   const texts = lastTexts(body);
   const last = texts.at(-1);
-  if (isFramed(last)) return { origin: 'agent' };
-  if (agent === undefined) return { origin: last === undefined ? 'continuation' : 'unknown' };
-  if (last === undefined || INSERTED.test(last) || 'x-claude-code-context-compacted' in headers) {
-    return { origin: 'continuation' };
-  }
   // The message's position identifies it, also in a retry.
-  return { origin: 'user', id: `${messagesOf(body).length}.${texts.length}.${agent}` };
+  const id = `${messagesOf(body).length}.${texts.length}.${agent ?? 'lead'}`;
+  const turn = agent === undefined ? undefined : firstResultId(body);
+  if (turn !== undefined && !last?.startsWith(FROM_USER)) {
+    return { origin: 'results', turn, id: `${texts.filter(mayBeTyped).length}.${turn}` };
+  }
+  if (isFramed(last)) {
+    return last?.includes(TEAMMATE_FRAME) ? { origin: 'teammate', id } : { origin: 'continuation' };
+  }
+  if (agent === undefined) return { origin: last === undefined ? 'continuation' : 'unknown' };
+  const isTyped = mayBeTyped(last) && !('x-claude-code-context-compacted' in headers);
+  return isTyped ? { origin: 'user', id } : { origin: 'continuation' };
+}
+
+function mayBeTyped(text: string | undefined): boolean {
+  return text !== undefined && !isFramed(text) && !INSERTED.test(text);
+}
+
+function firstResultId(body: RequestBody): string | undefined {
+  const content = lastContent(body);
+  const id: unknown = Array.isArray(content) ? content[0]?.tool_use_id : undefined;
+  return typeof id === 'string' ? id : undefined;
 }
 
 function isFramed(text = ''): boolean {
@@ -62,13 +78,17 @@ function messagesOf(body: RequestBody): readonly unknown[] {
   return Array.isArray(messages) ? messages : [];
 }
 
+function lastContent(body: RequestBody): unknown {
+  const turn = messagesOf(body).findLast((one) => isRecord(one) && one['role'] === 'user');
+  return isRecord(turn) ? turn['content'] : undefined;
+}
+
 /**
  * The blocks of the last user turn without its reminders. A block without text is undefined. After
  * a denied call, the next message joins the same turn, so only the last block is new.
  */
 function lastTexts(body: RequestBody): (string | undefined)[] {
-  const turn = messagesOf(body).findLast((one) => isRecord(one) && one['role'] === 'user');
-  const content = isRecord(turn) ? turn['content'] : undefined;
+  const content = lastContent(body);
   const blocks: unknown[] = Array.isArray(content) ? content.map((one) => one?.text) : [content];
   return blocks
     .map((text) => (typeof text === 'string' ? text : undefined))

@@ -37,7 +37,7 @@ export const gateway: GatewayPart = {
   remoteUrlOf,
   isAutomaticTurn,
   // Each turn has an ID, so such a call belongs to a tool of the current turn.
-  unnamedCallOf: () => ({ origin: 'continuation' }),
+  causeOf: () => ({ origin: 'continuation' }),
   // Such as the thread that names a session.
   isSideThread(headers) {
     const { thread_source: source = 'user' } = turnOf(headers);

@@ -43,7 +43,7 @@ export interface Sandbox {
   isRequiredBy(profile: Settings): boolean;
   /** By the user's and the machine's settings. A project or an option can still turn it off. */
   isEnabled(userFile: string, machine: Machine, profile: Settings): Promise<boolean>;
-  /** Why this session runs without it. Undefined if it does not, or else `unknown`. */
+  /** Undefined if the session is sandboxed, and `unknown` if that cannot be determined. */
   whyOffIn?(
     session: SandboxSession,
     machine: Machine,

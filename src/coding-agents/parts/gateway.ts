@@ -17,15 +17,20 @@ export interface RequestBody {
 }
 
 /** What caused a call that has no prompt ID. */
-export type UnnamedCall =
+export type CallWithoutPromptId =
   /** A message that the user has typed, which `id` identifies within the session. */
   | { readonly origin: 'user'; readonly id: string }
   /** A command that runs as the sub-agent `id`. Either the user or the model has started it. */
   | { readonly origin: 'command'; readonly id: string }
   /** The sub-agent `id`, which the sub-agent or teammate `parent` has started. */
   | { readonly origin: 'delegation'; readonly id: string; readonly parent: string }
-  /** A message of another agent. */
-  | { readonly origin: 'agent' }
+  /** A message between teammates, which `id` identifies within the session. */
+  | { readonly origin: 'teammate'; readonly id: string }
+  /**
+   * A teammate's tool results, which `turn` identifies. Text that arrives with them is the
+   * client's. `id` changes if the user adds a message to that turn, because it was denied.
+   */
+  | { readonly origin: 'results'; readonly turn: string; readonly id: string }
   /** A turn that is already running. */
   | { readonly origin: 'continuation' }
   /** A message that would be the user's in a version that sends no prompt IDs. */
@@ -58,7 +63,7 @@ export interface GatewayPart {
   /** Whether this turn, which has a new prompt ID, began without a message of the user. */
   isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody): boolean;
   /** For a call without a prompt ID. If the result is undefined, no cap per prompt applies. */
-  unnamedCallOf?(headers: IncomingHttpHeaders, body: RequestBody): UnnamedCall | undefined;
+  causeOf?(headers: IncomingHttpHeaders, body: RequestBody): CallWithoutPromptId | undefined;
   /** Whether the call is in a thread of its own, outside the user's conversation. */
   isSideThread?(headers: IncomingHttpHeaders): boolean;
 

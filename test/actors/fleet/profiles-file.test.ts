@@ -101,7 +101,9 @@ t.test('the shipped sandbox profile is valid, and needs no consent', async (t) =
 t.test('the everyday sandbox profile needs exactly what its consent file lists', async (t) => {
   const shipped = (ending: string) =>
     readFileSync(`deploy/profiles/sandbox-everyday.${ending}`, 'utf8');
-  const consent = Object.entries<string[]>(JSON.parse(shipped('consent.json')));
+  const { globalGitIgnore, ...lists } = JSON.parse(shipped('consent.json'));
+  t.equal(globalGitIgnore, true);
+  const consent = Object.entries<string[]>(lists);
   const warnings = consent.flatMap(([client, keys]) =>
     keys.map((key) => new RegExp(`^warning.*${client}.${key} .*consent`)),
   );

@@ -216,13 +216,21 @@ t.test('halod prepares caches and Git for a sandbox, and undo restores Git', asy
   await git('init');
   await laptop.must('setup claude-code');
   await laptop.must('profile');
+  t.equal(laptop.text('ignored'), own, 'without consent, the file is unchanged');
+  laptop.write('etc/halod/consent.json', '{"globalGitIgnore": true}');
+  laptop.host = { platform: 'linux', systemRoot: laptop.home, rootId: process.getuid!() };
+  await laptop.must('profile');
   const { out } = await git('ls-files', '--others', '--exclude-standard');
   t.equal(out, '.mcp.json\n.vscode/a\na/.zshrc\n');
-  await laptop.must('setup claude-code --undo');
-  t.equal(laptop.text('ignored'), own);
   chmodSync(join(laptop.home, 'ignored'), 0o400);
+  await laptop.must('setup claude-code --undo');
+  matches(t, await laptop.halod('status'), { out: /cannot update its patterns.*it is read-only/ });
+  chmodSync(join(laptop.home, 'ignored'), 0o600);
+  await laptop.must('profile');
+  t.equal(laptop.text('ignored'), own, 'a failed removal is repeated');
+  laptop.write('.gitconfig', '[core]\nexcludesFile = ~/shop\n');
   matches(t, await laptop.must('setup claude-code'), /Restart any open Claude Code sessions/);
-  matches(t, await laptop.halod('status'), { out: /git add -A. fails.*it is read-only/ });
+  matches(t, await laptop.halod('status'), { out: /it is not a regular file/ });
 });
 
 t.test('status lists open findings of secrets, and still passes', async (t) => {

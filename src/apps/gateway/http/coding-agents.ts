@@ -66,7 +66,7 @@ const ONE_LINE_MESSAGES: Partial<Record<ErrorCode, string>> = {
   rate_limit_exceeded: 'Halos rate limit. See halod budget.',
 };
 
-/** Untrusted, so it may change only how an error is presented. */
+/** Untrusted, so it selects only the form of errors and how prompts are told apart. */
 export function codingAgentOf({ headers }: IncomingMessage): CodingAgent | undefined {
   return CODING_AGENTS.find((agent) => GATEWAY_PARTS[agent].isSender(headers));
 }

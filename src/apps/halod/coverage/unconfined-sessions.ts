@@ -51,7 +51,7 @@ export class UnconfinedSessions {
   }
 
   /** Replaces what is known about the session's directory. */
-  async observe(session: Omit<SandboxSession, 'profile'>): Promise<void> {
+  private async observe(session: Omit<SandboxSession, 'profile'>): Promise<void> {
     const { state, host } = this.surroundings;
     const { directory } = session;
     const fault = await this.whyOffIn(session);

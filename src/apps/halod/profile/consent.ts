@@ -12,6 +12,8 @@ const WRITABLE_BY_OTHERS = 0o022;
 export interface Consent {
   /** Whether the file lists the key, or a section that contains it. */
   allows(client: ProfileAgent, path: Path): boolean;
+  /** Whether halod may add a sandbox's placeholders to the user's global Git ignore file. */
+  readonly allowsGitIgnore: boolean;
   /** What a key lacks that the file does not allow. */
   readonly requirement: string;
   /** Keys of the machine's own managed settings that the helper repeats without validating them. */
@@ -22,6 +24,7 @@ export function readConsent(host: Host): Consent {
   const file = host.systemRoot + CONSENT_FILE;
   const none = (requirement: string): Consent => ({
     allows: () => false,
+    allowsGitIgnore: false,
     requirement,
     unchecked: [],
   });
@@ -35,7 +38,8 @@ export function readConsent(host: Host): Consent {
     }
     const listed = readJsonFile(file);
     const allows = (client: ProfileAgent, path: Path): boolean => listsKey(listed[client], path);
-    return { allows, requirement, unchecked: [listed['unchecked'] ?? []].flat() };
+    const unchecked = [listed['unchecked'] ?? []].flat();
+    return { allows, allowsGitIgnore: listed['globalGitIgnore'] === true, requirement, unchecked };
   } catch {
     return none(`${requirement}, which is unreadable or not a JSON object`);
   }

@@ -87,7 +87,7 @@ export class Delivery {
       if (Array.isArray(writable)) createCaches(writable, homeOf(environment), host.platform);
       placeholders.push(...(sandbox?.placeholdersOf?.(settings[client] ?? {}, host) ?? []));
     }
-    await ignorePlaceholders(placeholders, this.surroundings);
+    await ignorePlaceholders(this.consent.allowsGitIgnore ? placeholders : [], this.surroundings);
   }
 
   /** Call it after `write`. Unless these are reported, an unconfined device seems current. */

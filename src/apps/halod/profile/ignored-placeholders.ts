@@ -2,7 +2,7 @@
  * Keeps a sandbox's placeholder files in the user's global Git ignore file. `git add -A` stages
  * nothing if it finds one. The section comes first, so that the user's own patterns override it.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import { type Finding, note } from '#coding-agents/finding.js';
@@ -32,8 +32,15 @@ export async function ignorePlaceholders(
   const { state } = surroundings;
   const before = readSaved<Saved>(state, SAVED_NAME)?.file;
   if (placeholders.length === 0 && before === undefined) return;
-  const file = placeholders.length === 0 ? undefined : await ignoreFileOf(surroundings);
-  if (before !== undefined && before !== file) await replaceSection(before, '', surroundings);
+  const file = placeholders.length === 0 ? undefined : await ignoreFileOf(surroundings, before);
+  if (before !== undefined && before !== file) {
+    const failure = await replaceSection(before, '', surroundings);
+    // The file stays recorded, so that the next delivery tries again.
+    if (failure !== undefined) {
+      save(state, SAVED_NAME, { file: before, failure });
+      return;
+    }
+  }
   const failure = file && (await replaceSection(file, sectionOf(placeholders), surroundings));
   save(state, SAVED_NAME, { file, failure });
 }
@@ -41,8 +48,10 @@ export async function ignorePlaceholders(
 export function placeholderFindings({ state }: Surroundings): Finding[] {
   const { file, failure } = readSaved<Saved>(state, SAVED_NAME) ?? {};
   if (failure === undefined) return [];
-  const text = `\`git add -A\` fails in the sandbox, as halod cannot change ${file} (${failure}).`;
-  return [note(text, 'Correct that and run `halod profile`, or have agents add files by name.')];
+  const text = `halod cannot update its patterns for the sandbox in ${file} (${failure}).`;
+  const fix =
+    'Correct that and run `halod profile`. Without them, `git add -A` fails in a sandbox.';
+  return [note(text, fix)];
 }
 
 /** A placeholder is never a directory, so a real directory of that name stays visible. */
@@ -53,12 +62,16 @@ function sectionOf(placeholders: readonly string[]): string {
   return [BEGIN, ...patterns, END, ''].join('\n');
 }
 
-async function ignoreFileOf({ environment, host }: Surroundings): Promise<string> {
-  const command = ['git', 'config', '--includes', '--path', '--get', 'core.excludesFile'];
-  const configured = (await new Programs(environment, host).run(command, undefined)).out.trim();
-  if (isAbsolute(configured)) return configured;
+/** Returns `before` if Git cannot be asked. */
+async function ignoreFileOf(
+  { environment, host }: Surroundings,
+  before: string | undefined,
+): Promise<string | undefined> {
   const directory = environment['XDG_CONFIG_HOME'] || join(homeOf(environment), '.config');
-  return join(directory, 'git', 'ignore');
+  const usual = `--default=${join(directory, 'git', 'ignore')}`;
+  const command = ['git', 'config', '--includes', '--path', usual, '--get', 'core.excludesFile'];
+  const { out, failure } = await new Programs(environment, host).run(command, undefined);
+  return failure === undefined && isAbsolute(out.trim()) ? out.trim() : before;
 }
 
 /** Returns why it failed. */
@@ -68,6 +81,10 @@ async function replaceSection(
   { host }: Surroundings,
 ): Promise<string | undefined> {
   try {
+    // `/dev/null` is a common way to have no such file, and a write would replace the device.
+    if (existsSync(file) && !statSync(file).isFile()) {
+      return section === '' ? undefined : 'it is not a regular file';
+    }
     const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
     const text = bytes.toString();
     if (bytes.includes(0) || !bytes.equals(Buffer.from(text))) return 'it is not UTF-8';

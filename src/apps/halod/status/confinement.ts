@@ -25,7 +25,8 @@ export function confinementNote(hasReachedServer: boolean): Finding {
   const server = hasReachedServer ? '' : 'the server, ';
   return note(
     `This command runs in a sandbox or cannot write its state, so it cannot check ${server}the ` +
-      'gateway, the clients’ commands or whether their sandboxes start. It reports nothing.',
+      'gateway, the clients’ commands, variables and usage reports, a newer profile, or whether ' +
+      'sandboxes start. It reports nothing.',
     'For a full check, run `halod status` in a terminal, outside any coding agent.',
   );
 }

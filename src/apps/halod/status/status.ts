@@ -3,12 +3,9 @@
 import { limitFacts } from '#actors/budgets/limit-text.js';
 import { type Console, factsText } from '#cli/program/console.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
-import { attempt } from '../attempt.js';
 import { budgetRow, fetchBudgets, type OwnBudget, type OwnLimits } from '../budget.js';
 import { reportCoverage } from '../coverage/report.js';
 import { type AgentStatus, surveyAgents } from '../coverage/survey.js';
-import { UnconfinedSessions } from '../coverage/unconfined-sessions.js';
 import type { Device } from '../device.js';
 import { collectFacts, type Facts } from '../facts.js';
 import { SeenKills } from '../hook/seen-kills.js';
@@ -17,7 +14,6 @@ import { missingProgram } from '../launcher.js';
 import { type Posture, postureIn, postureRows } from '../posture.js';
 import { refreshPosture } from '../refresh-posture.js';
 import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
-import type { Surroundings } from '../setup/installations.js';
 import type { StateDirectory } from '../state.js';
 import { evidenceRows, notSetUpRows } from './agents.js';
 import { type ClientStatus, inspectClients } from './clients.js';
@@ -96,9 +92,8 @@ export async function readStatus(
   const { items: budgets = [], needsTeam = false, limits } = own ?? {};
   const { cache, findings: ofProfile } = await currentProfile(reporting, surroundings);
   const guards = { budgets, needsTeam, limits, cache };
-  await observeProject(surroundings);
   const [clients, agents, secrets = []] = await Promise.all([
-    inspectClients({ ...surroundings, ...guards, device: reporting, isConfined: confined }),
+    inspectClients({ ...surroundings, ...guards, device: accepted, isConfined: confined }),
     surveyAgents(surroundings, confined ? 'none' : 'all'),
     accepted && openSecretFindings(accepted).catch(() => []),
   ]);
@@ -134,15 +129,6 @@ export async function readStatus(
 /** A sandbox's proxy also returns errors, but without a code of Halos. */
 function isServerRejection(failure: unknown): boolean {
   return failure instanceof CallError && !failure.isOutage && failure.code !== '';
-}
-
-/** A session in the current directory may not have run since its settings changed. */
-async function observeProject(surroundings: Surroundings): Promise<void> {
-  const directory = attempt(surroundings.host.directory);
-  if (directory === undefined) return;
-  for (const agent of CODING_AGENTS) {
-    await new UnconfinedSessions(agent, surroundings).observe({ directory });
-  }
 }
 
 function blockedState(failure: unknown): 'revoked' | 'killed' | undefined {

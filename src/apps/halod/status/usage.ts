@@ -18,12 +18,17 @@ export interface UsageStatus {
 
 export async function inspectUsage(
   client: UsageClient,
-  inspection: Surroundings & { readonly device: Device | undefined },
+  inspection: Surroundings & { readonly device: Device | undefined; readonly isConfined: boolean },
 ): Promise<UsageStatus> {
   const { name, file } = client;
   const { device, state, host, environment } = inspection;
   const { usage } = SETUP_PARTS[name];
-  if (usage === undefined || !canReportUsage(client) || device === undefined)
+  if (
+    usage === undefined ||
+    !canReportUsage(client) ||
+    device === undefined ||
+    inspection.isConfined
+  )
     return { findings: [] };
   const failure = await refreshUsage(device, inspection).then(
     () => undefined,

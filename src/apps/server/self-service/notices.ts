@@ -24,7 +24,7 @@ const LAST_WARNING_AT = 0.95;
 const TOTAL_WARNING_MS = 90 * DAY_MS;
 /** A user's newest requests, among which recent decisions are. */
 const OWN_REQUESTS_MAX = 20;
-/** How long `halod budget` explains a denied request. */
+/** How long a denied request is explained, in a notice and by `halod budget`. */
 const DENIAL_LISTED_MS = 7 * DAY_MS;
 /** Covers a long weekend, and an overnight task that begins on the last day. */
 const SIGN_IN_WARNING_MS = 5 * DAY_MS;
@@ -114,7 +114,7 @@ function titleOf({ budget: { name, per, subjects }, subject }: OwnBudget): strin
 function decisionNotice(request: RequestInfo, nowMs: number): Notice | undefined {
   const { id, raise, decision, status } = request;
   if (raise === undefined || decision === undefined || status !== decision.status) return undefined;
-  const expiresAtMs = decision.atMs + DAY_MS;
+  const expiresAtMs = decision.atMs + (status === 'denied' ? DENIAL_LISTED_MS : DAY_MS);
   if (expiresAtMs <= nowMs) return undefined;
   const reason = status === 'denied' ? ` (“${decision.reason}”)` : '';
   const text = `${decision.by} ${status} your request for ${raiseText(request)}${reason}:`;

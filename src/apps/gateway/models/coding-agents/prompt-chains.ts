@@ -4,7 +4,7 @@
  * loop of these would never reach a cap, so such a turn counts toward the session's last prompt.
  */
 import type { IncomingMessage } from 'node:http';
-import type { RequestBody, UnnamedCall } from '#coding-agents/parts/gateway.js';
+import type { CallWithoutPromptId, RequestBody } from '#coding-agents/parts/gateway.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import { clientOf } from '../../calls/call-origin.js';
@@ -34,8 +34,8 @@ export class PromptChains {
     const session = `${caller}\n${sessionId}\n${clientOf(request)}`;
     const id = promptIdOf(headers);
     if (id === undefined) {
-      const call = sessionId && adapterOf(request)?.unnamedCallOf?.(headers, body);
-      return call ? this.rootOfUnnamed(call, session, sessionId) : undefined;
+      const call = sessionId && adapterOf(request)?.causeOf?.(headers, body);
+      return call ? this.rootWithoutId(call, session, sessionId) : undefined;
     }
     return this.cached(session, id, () => {
       const isAutomatic = ALL_GATEWAY_PARTS.some((part) => part.isAutomaticTurn(headers, body));
@@ -46,7 +46,11 @@ export class PromptChains {
     });
   }
 
-  private rootOfUnnamed(call: UnnamedCall, session: string, sessionId: string): string | undefined {
+  private rootWithoutId(
+    call: CallWithoutPromptId,
+    session: string,
+    sessionId: string,
+  ): string | undefined {
     const last = this.lastBySession.get(session);
     const setLast = (root: string): string => {
       this.lastBySession.set(session, { root, hasIds: last?.hasIds ?? false });
@@ -66,9 +70,14 @@ export class PromptChains {
           const ofParent = this.roots.get(`${session}\n${promptIdFrom(call.parent)}`);
           return ofParent ?? last?.root ?? promptIdFrom(call.id);
         });
-      case 'agent':
+      case 'teammate':
         // A teammate in a session of its own has no earlier prompt.
-        return setLast(last?.root ?? sessionId);
+        return setLast(last?.root ?? promptIdFrom(`${call.id}.${sessionId}`));
+      case 'results': {
+        const id = promptIdFrom(`${call.id}.${sessionId}`);
+        const first = this.cached(session, promptIdFrom(`results.${call.turn}`), () => id);
+        return id === first ? last?.root : setLast(id);
+      }
       case 'continuation':
         return last?.root;
       case 'unknown':

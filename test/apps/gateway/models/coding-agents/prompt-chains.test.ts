@@ -80,12 +80,14 @@ t.test('a wake-up and its sub-agents count toward the session’s last real prom
 
 t.test('turns from schedules and other sessions count toward the last prompt', async (t) => {
   const scheduled = { 'user-agent': 'claude-cli/2.1.358 (external, cli, workload/cron)' };
+  const tagged = { 'user-agent': 'claude-cli/2.1.358 (external, cli, workload/interactive)' };
   checkRoots(t, [
     [claude('first', ['Check the build']), 'first'],
     [claude('tick', ['Check the build'], scheduled), 'first'],
     [claude('peer', [PEER, REMINDER]), 'first'],
     [claude('other', ['[MESSAGE FROM NON-USER SOURCE - NOT USER INPUT]\nA check']), 'first'],
     [claude('second', [PEER, 'Bob sent a message:\nPlease review.', REMINDER]), 'second'],
+    [claude('tagged', ['Continue'], tagged), 'tagged'],
     [claude('image', [PEER, { type: 'image' }]), 'image'],
     [claude('shell', [PEER, '<bash-input>ls</bash-input>', '<bash-stdout>']), 'shell'],
   ]);
@@ -109,6 +111,16 @@ t.test('an agent team counts toward the last message that its user typed', async
     [claude(undefined, [FROM_LEAD, 'Continue'], TEAMMATE), '3.2.mate@team.session'],
     [claude('second', [TO_LEAD, 'Continue']), 'second'],
     [claude(undefined, [TOOL_RESULT], TEAMMATE), 'second'],
+  ]);
+});
+
+t.test('text that arrives with a teammate’s tool results opens no cap', async (t) => {
+  const result = { ...TOOL_RESULT, tool_use_id: 'call' };
+  checkRoots(t, [
+    [claude('first', ['Start a team']), 'first'],
+    [claude(undefined, [result, 'The text of a command'], TEAMMATE), 'first'],
+    [claude(undefined, [result, 'The text of a command', FROM_LEAD], TEAMMATE), 'first'],
+    [claude(undefined, [result, 'The text of a command', 'Go on'], TEAMMATE), '2.call.session'],
   ]);
 });
 
@@ -139,10 +151,12 @@ t.test('a client that sends no prompt IDs is never locked out', async (t) => {
     [claude(undefined, [TO_LEAD], { 'user-agent': 'a-script/1.0.0' }), undefined],
     [claude(undefined, [TO_LEAD], { 'x-claude-code-session-id': undefined }), undefined],
     [claude(undefined, ['Continue'], newer), undefined],
-    [claude(undefined, [FROM_LEAD], newer), 'session'],
-    [claude(undefined, [TOOL_RESULT], newer), 'session'],
+    [claude(undefined, [WAKE_UP], newer), undefined],
+    [claude(undefined, [FROM_LEAD], newer), '3.1.lead.session'],
+    [claude(undefined, [TOOL_RESULT], newer), '3.1.lead.session'],
     [claude(undefined, ['Continue'], newer), undefined],
     [claude(undefined, [TOOL_RESULT], newer), undefined],
+    [claude(undefined, ['Continue', FROM_LEAD], newer), '3.2.lead.session'],
   ]);
 });
 
