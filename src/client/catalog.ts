@@ -15,7 +15,7 @@ export const RESOURCE_KINDS: ReadonlySet<string> = new Set([
 /** The limits of `PUT /api/v1/catalog`. */
 export const CATALOG_LIMITS = { models: 1_000, mcp: 200, tools: 32, problem: 1_000 } as const;
 
-/** Some provider changes a price far more often, so a source without a change has stopped. */
+/** Prices change every few days, so a source without a change for this long has stopped. */
 export const PRICES_OUTDATED_WEEKS = 6;
 
 /** The limits of `PUT /api/v1/catalog/status`, which keep a process's report to a few pages. */

@@ -28,6 +28,8 @@ export interface ReviewBasis {
   readonly previous: CatalogData;
   /** The `added` of that download. */
   readonly previouslyAdded?: readonly string[] | undefined;
+  /** The `replaced` of that download. */
+  readonly previouslyReplaced?: readonly string[] | undefined;
   /** Another source supplied `previous`, so the models that this one lacks are dropped. */
   readonly isNewSource?: boolean;
   readonly nowMs: number;
@@ -40,6 +42,8 @@ export interface ReviewedPrices {
   readonly skipped: readonly string[];
   /** The listed models that the installed catalog lacks. They show whether later data is newer. */
   readonly added?: readonly string[] | undefined;
+  /** Digests of earlier downloads' prices, to which a lagging mirror would return. */
+  readonly replaced?: readonly string[] | undefined;
 }
 
 /** Throws an `Error` if the data as a whole is unusable. */
@@ -50,6 +54,7 @@ export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPri
     providers: providers.filter(({ models }) => models.length > 0),
     skipped: review.skipped,
     added: review.last.added,
+    replaced: review.last.replacedBy(providers),
   };
 }
 
@@ -62,9 +67,16 @@ class Review {
     private readonly basis: ReviewBasis,
     private readonly source: unknown,
   ) {
-    const { installed, previous, previouslyAdded, nowMs } = basis;
+    const { installed, previous, previouslyAdded, previouslyReplaced = [], nowMs } = basis;
     this.before = new PriceCatalog(installed?.providers, nowMs);
-    this.last = new LastDownload(this.before, previous, previouslyAdded, source, new Date(nowMs));
+    this.last = new LastDownload(
+      this.before,
+      previous,
+      previouslyAdded,
+      previouslyReplaced,
+      source,
+      new Date(nowMs),
+    );
   }
 
   modelsOf(id: string): ModelInfo[] {

@@ -1,6 +1,8 @@
 /** Keeps older data from replacing the prices of the last accepted download. Pure. */
+import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
+import { ModelFamilies, newestFirst } from '#policy/names/model-family.js';
 import { isRecord } from '#runtime/json.js';
 import { lostDatedPrice, lostSuccessors } from './catalog-age.js';
 import type { CatalogData } from './catalog-data.js';
@@ -8,12 +10,14 @@ import { CATALOG_PROVIDERS } from './catalog-providers.js';
 import type { PriceEntry } from './price-file.js';
 import type { PriceCatalog } from './published-prices.js';
 
+const REPLACED_MAX = 1_000;
+
 export class LastDownload {
   /** The new data's models that the installed catalog lacks, as `provider/model`. */
   readonly added: string[];
   private readonly addedBefore: ReadonlySet<string>;
   /** The data has no date, but catalogs grow. Newer data may withdraw a model or a price. */
-  private readonly isSuperseded: boolean;
+  private readonly hasNewerModels: boolean;
   private readonly catalog: PriceCatalog;
 
   /** Release 1.5 saved no `addedBefore`, so the accepted models stand in for it. */
@@ -21,15 +25,17 @@ export class LastDownload {
     private readonly installed: PriceCatalog,
     private readonly accepted: CatalogData,
     addedBefore: readonly string[] | undefined,
+    private readonly replacedBefore: readonly string[],
     source: unknown,
     private readonly now: Date,
   ) {
     this.added = addedModels(installed, source);
     this.addedBefore = new Set(addedBefore ?? addedModels(installed, accepted));
     this.catalog = installed.withDownload(accepted);
-    const gained = this.added.filter((name) => !this.addedBefore.has(name)).length;
-    const lost = this.addedBefore.size - (this.added.length - gained);
-    this.isSuperseded = gained > 0 && gained >= lost;
+    const unseen = this.added.filter((name) => !this.addedBefore.has(name));
+    const gained = unseen.filter((name) => this.isLatest(name)).length;
+    const lost = this.addedBefore.size - (this.added.length - unseen.length);
+    this.hasNewerModels = gained > 0 && gained >= lost;
   }
 
   modelsOf(provider: string): readonly ModelInfo[] {
@@ -44,7 +50,7 @@ export class LastDownload {
 
   /** Throws if the listing lacks the newest models that the last download added. */
   requireCurrent(listing: CatalogData[number]): void {
-    if (this.isSuperseded) return;
+    if (this.hasNewerModels) return;
     const withdrawn = this.modelsOf(listing.id)
       .map(({ id }) => id)
       .filter((id) => this.addedBefore.has(`${listing.id}/${id}`))
@@ -63,13 +69,38 @@ export class LastDownload {
     entry: PriceEntry | undefined,
   ): string | undefined {
     const last = this.modelsOf(provider).find(({ id }) => id === given.id);
-    if (last === undefined || this.isSuperseded) return undefined;
+    if (last === undefined || this.hasNewerModels) return undefined;
     const isUndone =
       !isDeepStrictEqual(entry, this.entryOf(provider, given.id)) &&
       isDeepStrictEqual(entry, this.installed.listedEntry(provider, given.id, this.now));
     if (isUndone) return `returns ${provider}/${given.id} to its price before the last download`;
+    const digest = pricesDigest(provider, given);
+    if (digest !== pricesDigest(provider, last) && this.replacedBefore.includes(digest)) {
+      return `returns ${provider}/${given.id} to the price of an earlier download`;
+    }
     return lostDatedPrice(provider, last, given, this.now);
   }
+
+  /** Digests of the downloaded prices that `next` or an earlier download has replaced. */
+  replacedBy(next: CatalogData): string[] {
+    const digestsOf = (data: CatalogData): string[] =>
+      data.flatMap(({ id, models }) => models.map((model) => pricesDigest(id, model)));
+    const current = new Set(digestsOf(next));
+    const all = new Set([...this.replacedBefore, ...digestsOf(this.accepted)]);
+    return [...all].filter((digest) => !current.has(digest)).slice(-REPLACED_MAX);
+  }
+
+  /** Old data can also list a model that is new here, because it has since been retired. */
+  private isLatest(name: string): boolean {
+    const [provider = '', ...rest] = name.split('/');
+    const model = rest.join('/');
+    const [newest = model] = new ModelFamilies(this.catalog.models(provider)).relativesOf(model);
+    return newestFirst(model, newest) <= 0;
+  }
+}
+
+function pricesDigest(provider: string, { id, prices }: ModelInfo): string {
+  return hash('sha256', JSON.stringify([provider, id, prices]), 'base64url').slice(0, 16);
 }
 
 /** Includes invalid and doubtful entries, which would otherwise look new in every download. */

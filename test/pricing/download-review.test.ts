@@ -3,7 +3,7 @@ import t from 'tap';
 import { dependencyVersion } from '#cli/program/version.js';
 import { type CatalogData, parseCatalogData } from '#pricing/catalog-data.js';
 import { BUNDLED_CATALOG, CATALOG_PACKAGE } from '#pricing/catalog-file.js';
-import { reviewDownload } from '#pricing/download-review.js';
+import { type ReviewedPrices, reviewDownload } from '#pricing/download-review.js';
 import { movedPrices } from '#pricing/price-moves.js';
 import { PriceCatalog } from '#pricing/published-prices.js';
 import { listedModel, priceData } from '../fixtures/gateway/price-data.js';
@@ -96,6 +96,21 @@ t.test('only data with further models can undo the last download', async (t) => 
     t.equal(inputOf(providers, KNOWN), 3);
   }
   t.equal(inputOf(review(priceData(listedModel(NEW, 3)), first.providers).providers, KNOWN), 5);
+});
+
+t.test('a lagging mirror cannot return to an earlier download', async (t) => {
+  const after = (last: ReviewedPrices, ...models: { id: string }[]) => {
+    const history = { previouslyAdded: last.added, previouslyReplaced: last.replaced };
+    const basis = { installed: undefined, previous: last.providers, nowMs, ...history };
+    return reviewDownload(priceData(...models), basis);
+  };
+  const second = after(review(priceData(listedModel(KNOWN, 4))), listedModel(KNOWN, 3));
+  for (const retired of [[], [listedModel('claude-opus-2', 5)]]) {
+    const { providers, skipped } = after(second, listedModel(KNOWN, 4), ...retired);
+    matches(t, skipped, [/to the price of an earlier download/]);
+    t.equal(inputOf(providers, KNOWN), 3);
+  }
+  t.equal(inputOf(after(second, listedModel(KNOWN, 4), listedModel(NEW, 3)).providers, KNOWN), 4);
 });
 
 t.test('a model that newer data withdraws does not block later downloads', async (t) => {

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { systemClock } from '#runtime/time/clock.js';
 
 /** Reading a table takes milliseconds, so connections share one read within this time. */
-const SHARED_MS = 250;
+const SHARED_MS = 1_000;
 /** Linux's columns: the local and the remote port, the state "established", and `tx_queue`. */
 const WAITING_ROW = /:([\dA-F]{4}) [\dA-F]+:([\dA-F]{4}) 01 (?!0{8})/g;
 

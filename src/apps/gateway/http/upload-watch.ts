@@ -8,7 +8,7 @@ import type { buildConnector } from 'undici';
 import { systemClock, type Timer } from '#runtime/time/clock.js';
 import { hasUnsentBytes } from './send-queue.js';
 
-/** A closed connection answers a request with a reset in one round trip, which is shorter. */
+/** A reset from a closed connection arrives after one round trip, so a later one is not that. */
 export const RESET_WITHIN_MS = 1_000;
 /** A connection that cannot be written to also ends its input immediately, unless it is paused. */
 const WRITE_ERROR_HELD_MS = 1_000;
@@ -32,7 +32,7 @@ interface Upload extends LostUpload {
   /** The write is complete, but the last sample found some of it in the kernel. */
   isQueued: boolean;
   /** The server ended the connection, and then rejected the request's bytes with a reset. */
-  isBounced: boolean;
+  isProbeReset: boolean;
 }
 
 type WriteCallback = (error?: Error | null) => void;
@@ -90,7 +90,7 @@ class UploadWatch {
       isReused: this.hasReceived,
       isWritten: false,
       isQueued: false,
-      isBounced: false,
+      isProbeReset: false,
     };
     this.upload = upload;
     return (error) => {
@@ -133,7 +133,7 @@ class UploadWatch {
     if (upload === undefined || !upload.isWritten || !mayBeStale(upload)) return this.push(null);
     this.isProbing = true;
     const onProbed: WriteCallback = (error) => {
-      upload.isBounced = Boolean(error);
+      upload.isProbeReset = Boolean(error);
       this.push(null);
     };
     const roundTripMs = Math.min(this.connectMs, RESET_WITHIN_MS);
@@ -145,7 +145,7 @@ class UploadWatch {
     const { upload } = this;
     if (upload === undefined) return;
     const isReset = RESETS.includes(error.code ?? '') && mayBeStale(upload);
-    if (!upload.isWritten || upload.isQueued || upload.isBounced || isReset) {
+    if (!upload.isWritten || upload.isQueued || upload.isProbeReset || isReset) {
       lostUploads.set(error, upload);
     }
   }

@@ -103,13 +103,13 @@ export class PriceUpdates {
     if (source === false || !models.usesCatalog || !this.isDue()) return;
     const isObsolete = (): boolean => this.isClosed || digests !== this.digests;
     try {
-      const { providers, added, skipped: all } = await this.runTask(source);
+      const { providers, skipped: all, ...history } = await this.runTask(source);
       if (isObsolete()) return;
       const skipped = all.slice(0, STATUS_LIMITS.skipped).map(shortened);
       const atMs = clock.wallMs();
       const isSame = isDeepStrictEqual(pricesIn(providers), pricesIn(this.download?.providers));
       const changedAtMs = isSame ? changedAtMsOf(this.download) : atMs;
-      const download = { providers, added, skipped, atMs, changedAtMs, ...digests };
+      const download = { providers, ...history, skipped, atMs, changedAtMs, ...digests };
       // Saved first, so that a restart never changes prices.
       await saveDownload(this.path, download);
       if (isObsolete()) return;
@@ -157,6 +157,7 @@ export class PriceUpdates {
       installed: this.config.catalog,
       previous: this.download?.providers ?? [],
       previouslyAdded: this.download?.added,
+      previouslyReplaced: this.download?.replaced,
       isNewSource: this.download?.sourceDigest !== this.digests.sourceDigest,
       nowMs: this.clock.wallMs(),
     };

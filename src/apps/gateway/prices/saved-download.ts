@@ -27,6 +27,7 @@ const savedFile = type({
   sourceDigest: string(),
   skipped: array(string()),
   added: optional(array(string())),
+  replaced: optional(array(string())),
   providers: array(type({ id: string() })),
 });
 

@@ -53,7 +53,7 @@ export class AttemptProgress {
   }
 
   /** The provider stopped reading the request, or dropped it. Its size alone can cause that. */
-  get isTurnedAway(): boolean {
+  get isUnanswered(): boolean {
     return this.isSent && (this.isDropped || !this.isUploaded);
   }
 

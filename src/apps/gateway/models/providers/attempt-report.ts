@@ -9,7 +9,7 @@ export interface Delivery {
   /** The client is waiting, and has received nothing of this provider's response. */
   readonly canMove: boolean;
   /** The provider stopped reading the request, or dropped it without a response. */
-  readonly isTurnedAway: boolean;
+  readonly isUnanswered: boolean;
 }
 
 export class AttemptReport {
@@ -46,10 +46,10 @@ export class AttemptReport {
   }
 
   /** Once the client has output, a failure costs it a retry. */
-  failed(failure: ProviderFailure, { hasOutput, canMove, isTurnedAway }: Delivery): NextStep {
+  failed(failure: ProviderFailure, { hasOutput, canMove, isUnanswered }: Delivery): NextStep {
     const { scope } = failure;
     this.reported = 'end';
-    if (isTurnedAway && scope === 'model') {
+    if (isUnanswered && scope === 'model') {
       // One large request can provoke this, so it takes a second caller to show an outage.
       return this.failover.failed({ ...failure, scope: 'caller' }, canMove);
     }

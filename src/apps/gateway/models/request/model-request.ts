@@ -205,8 +205,9 @@ function imagePriceOf(
   // The reported tokens are one sum, which cannot be divided among several models.
   if (names[0] === undefined || names.length > 1) return undefined;
   try {
-    const { price, fallback } = modelNamed(names[0][0]);
-    return fallback ? undefined : price;
+    // The catalog has only an image model's rates for text, which are far lower.
+    const { price, priceSource } = modelNamed(names[0][0]);
+    return priceSource === 'file' ? price : undefined;
   } catch (error) {
     if (error instanceof Rejection) return undefined;
     throw error;

@@ -9,6 +9,8 @@ import type { ModelRequest } from '../request/model-request.js';
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
+/** Below the minute after which proxies and load balancers end a silent request by default. */
+const THREAD_SILENCE_MS = 45_000;
 /** Keep-alives of the gateway's own hide a stall from the client's timeout, so they must end. */
 const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
@@ -63,7 +65,7 @@ export class ClientStream {
       return;
     }
     // A thread moves only if its client replays it, which takes an error status, not an event.
-    const needsStatus = this.request.continuesThread;
+    const needsStatus = this.request.continuesThread && elapsedMs < THREAD_SILENCE_MS;
     if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS && !needsStatus) this.writeHead();
     if (!response.headersSent || (head !== undefined && !this.canMove)) return;
     const event = this.canMove ? adapterOf(response.req)?.keepAliveEvent : undefined;

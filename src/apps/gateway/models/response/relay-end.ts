@@ -144,7 +144,7 @@ export class RelayEnd {
     const hasOutput = state.transfer === 'streamed' && attempt.reader.generatedBytes > 0;
     const isWithheld = client.canMove && state.transfer !== 'passed';
     const canMove = isWithheld && !hasOutput && !this.isClientGone;
-    return { hasOutput, canMove, isTurnedAway: attempt.isTurnedAway };
+    return { hasOutput, canMove, isUnanswered: attempt.isUnanswered };
   }
 
   private takeStep(next: NextStep): void {
