@@ -6,6 +6,6 @@ export function listedRoleText({
   readonly role: string;
   readonly team?: string | undefined;
 }): string {
-  if (role === 'lead') return `a lead of ${team}`;
+  if (team !== undefined) return `a ${role} of ${team}`;
   return role === 'admin' ? 'an administrator' : 'an approver';
 }

@@ -28,8 +28,8 @@ export const apiKeys = fields({ held: array(namedKey), ended: array(namedKey) })
 /** What a policy file still gives a deprovisioned user. It applies again if the name returns. */
 export const listedRole = fields({
   user: userName(),
-  role: word(['admin', 'approver', 'lead'], 'A role in `roles.yaml`, or a lead in `teams.yaml`.'),
-  team: optional(name('For a lead: the team.')),
+  role: word(['admin', 'approver', 'lead', 'member'], 'From `roles.yaml` or `teams.yaml`.'),
+  team: optional(name('For a lead or a member: the team.')),
 });
 
 export const receipt = fields({

@@ -53,8 +53,14 @@ export function namesIn({ setting, before, after }: SettingChange): string[] {
   return [...inSetting, ...inRules.map(([, name = '']) => name)];
 }
 
+function isChangedList(setting: string, ...values: (string | null)[]): boolean {
+  // A list of models that is new or removed changes the meaning for every other model.
+  if (setting.endsWith('.models')) return !values.includes(null);
+  return ENTRY_LIST.test(setting) && !setting.endsWith(')');
+}
+
 function described({ setting, before, after }: SettingChange, isWanted: IsWanted): string {
-  if (isMemberList(setting) || (ENTRY_LIST.test(setting) && !setting.endsWith(')'))) {
+  if (isMemberList(setting) || isChangedList(setting, before, after)) {
     const parts = Object.entries({ added: after, removed: before }).flatMap(([verb, value]) => {
       const names = wantedFirst(itemsOf(value), isWanted);
       const more = names.length > DESCRIBED_MAX ? ` and ${names.length - DESCRIBED_MAX} more` : '';

@@ -124,6 +124,7 @@ t.test('a leaver who is still listed is named until the entries are removed', as
   t.strictSame(receipt.stillListed, [
     { user: 'bob.meyer', role: 'admin' },
     { user: 'bob.meyer', role: 'lead', team: 'red' },
+    { user: 'bob.meyer', role: 'member', team: 'red' },
   ]);
   matches(
     t,
@@ -140,7 +141,11 @@ t.test('a leaver who is still listed is named until the entries are removed', as
   await apply(role('remove', 'bob.meyer'), 'Left.');
   await apply(team('update', 'red', { leads: [] }), 'Left.');
   await eventually(async () => (await titles()).length === 0, 20_000);
-  t.equal((await setup.admin('GET', '/users/bob.meyer')).stillListed, undefined);
+  const { stillListed } = await setup.admin('GET', '/users/bob.meyer');
+  t.strictSame(stillListed, [{ user: 'bob.meyer', role: 'member', team: 'red' }]);
+  const change = team('create', 'green', { users: ['bob.meyer'] });
+  const { warnings } = await setup.admin('POST', '/policy/edits/preview', { change });
+  t.strictSame(warnings, ['These users are deprovisioned: bob.meyer.']);
 });
 
 t.test('Git merges changes to the members of neighboring teams', async (t) => {

@@ -182,7 +182,8 @@ async function startRollout(demo: HaloServer, token: string): Promise<string> {
   save('prompt-v1');
   await eventually(async () => JSON.stringify(await get('/releases')).includes('reviewer'), 60_000);
   save('prompt-v2');
-  await eventually(async () => (await get('/rollouts')).items.length > 0, 60_000);
+  // A changed release applies after a minute.
+  await eventually(async () => (await get('/rollouts')).items.length > 0, 120_000);
   return `/releases/rollouts/${encodeURIComponent((await get('/rollouts')).items[0].name)}`;
 }
 
@@ -226,14 +227,15 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
 
   t.test('no word is broken, nothing scrolls sideways, and every error is in sight', async (t) => {
     const tour = new Tour(t);
+    const rollout = startRollout(demo, adminToken);
     await tour.visit(admin, [
       '',
       LARGE_TEAM,
       '/teams/platform',
-      await startRollout(demo, adminToken),
       '/people/maya.chen@example.com',
       '/people/victor.hale@example.com',
     ]);
+    await tour.visit(admin, [await rollout]);
     await admin.close();
     await tour.visit(employee, ['/me', await stopCommand(demo, adminToken)]);
     await tour.visit(

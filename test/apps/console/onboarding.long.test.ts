@@ -43,9 +43,9 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.press('Preview');
     await apply('A new contract.');
     await page.getByRole('link', { name: 'contractors', exact: true }).click();
-    await tab.press('Add people');
+    await tab.press('Add members');
     await tab.fill({ Users: PASTED });
-    await dialog.getByLabel('Find a person').fill('eve');
+    await dialog.getByLabel('Find a user').fill('eve');
     await tab.press('+ eve@vendor.example');
     await tab.press('Preview');
     await tab.sees(/not seen these users.*: cy@vendor.example, dee@.*, gus@vendor.example\.$/);

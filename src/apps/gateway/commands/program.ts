@@ -101,11 +101,12 @@ async function check(given: GivenOptions<string>, console: Console): Promise<voi
   const { models, mcp, budgets, warnings } = config;
   for (const warning of warnings) console.err(`warning: ${warning}\n`);
   const listed = (names: readonly string[]): string => names.join(', ') || 'none';
+  const own = budgets.map(({ name, unit, per }) => `${name} (${unit} per ${per})`);
   console.out(
     `${path} is valid.\n` +
       `models   ${listed([...new Set(models.declared.map(({ name }) => name))])}\n` +
       `mcp      ${listed(mcp.servers.map(({ name }) => name))}\n` +
-      `budgets  ${listed(budgets.map(({ name, unit, per }) => `${name} (${unit} per ${per})`))}\n`,
+      `budgets  ${own.join(', ') || 'none of its own; those of the server’s budgets.yaml apply'}\n`,
   );
   const isReal = given.on('call');
   if (!given.on('connect') && !isReal) return;

@@ -127,7 +127,11 @@ export class Listener {
       throw new Rejection('websocket_unsupported', message);
     } else {
       const known = [...this.options.routes.keys()].filter((key) => !key.endsWith('/')).join(', ');
-      throw new Rejection('route_not_found', `The gateway serves only: ${known}.`);
+      const asked = `${method} ${path.slice(0, 100)}`;
+      throw new Rejection(
+        'route_not_found',
+        `No route for ${asked}. The gateway serves: ${known}.`,
+      );
     }
   }
 

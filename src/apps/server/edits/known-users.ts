@@ -22,7 +22,7 @@ export async function knownUsers(ask: Ask, listed: Iterable<string>): Promise<Kn
 }
 
 /** A sentence that ends in the first few names. None without names. */
-export function naming(lead: string, names: readonly string[]): string[] {
-  const others = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  return names.length === 0 ? [] : [`${lead}: ${names.slice(0, NAMED_MAX).join(', ')}${others}.`];
+export function naming(lead: string, names: readonly string[], max = NAMED_MAX): string[] {
+  const others = names.length > max ? ` and ${names.length - max} more` : '';
+  return names.length === 0 ? [] : [`${lead}: ${names.slice(0, max).join(', ')}${others}.`];
 }

@@ -34,6 +34,8 @@ interface Change {
   readonly text: string;
   /** Set if `text` reveals an own limit or usage, which a repository's readers must not see. */
   readonly isPrivate?: boolean;
+  /** Set if administrators easily cause it without meaning to. */
+  readonly isWarning?: boolean;
 }
 
 export interface LimitChange extends Change {
@@ -83,8 +85,9 @@ export function changeSentences(changes: readonly LimitChange[]): Consequence[] 
   const byKind = KINDS.map((kind) => [...merged.values()].filter((one) => one.kind === kind));
   const shown = byKind
     .flatMap((all) => all.slice(0, GROUPS_MAX))
-    .flatMap(({ kind, text, callers }) => {
+    .flatMap(({ kind, text, callers, isWarning }) => {
       const sentences = naming(text, callers);
+      if (isWarning) return marked('warning', sentences);
       return kind === 'denial' ? marked('denial', sentences) : sentences;
     });
   const others = new Set(
@@ -118,8 +121,11 @@ function callerChanges(old: EffectiveLimits, next: EffectiveLimits): Change[] {
     changes.push({ kind: 'rise', text: 'Paid model calls will no longer be denied' });
   }
   if (old.payingTeam !== next.payingTeam) {
-    const payer = next.payingTeam === undefined ? 'No team' : `The team ${next.payingTeam}`;
-    changes.push({ kind: 'other', text: `${payer} will pay and set the limits for` });
+    const text =
+      next.payingTeam === undefined
+        ? 'These callers will have no paying team'
+        : `The team ${next.payingTeam} will pay for these callers, and set their limits`;
+    changes.push({ kind: 'other', text });
   }
   return changes;
 }
@@ -194,8 +200,9 @@ function modelComparison(
     );
     const gains =
       next.length === 0 || names.some((name) => allowsModel(next, name) && !allowsModel(old, name));
+    const isWarning = from !== to && next.every(({ of }) => of !== 'team');
     const text = `The allowed models change from ${from} to ${to}`;
-    const changes: Change[] = [{ kind: gains ? 'rise' : 'loss', text }];
+    const changes: Change[] = [{ kind: gains ? 'rise' : 'loss', text, isWarning }];
     if (next.length === 0 || !allowsNoServedModel(next, served)) return changes;
     return [
       { kind: 'denial', text: 'No model that gateways serve will be allowed for' },

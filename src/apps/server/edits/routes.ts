@@ -128,7 +128,7 @@ function applicable(
   previewed: string,
 ): Pick<RequestEdit, 'checked' | 'method'> {
   if (checked.before !== previewed) {
-    throw problemError(editProblems.policy_edit_conflict, 'Preview the change again.');
+    throw problemError(editProblems.policy_edit_conflict, 'Go back, and preview the change again.');
   }
   if (errors.length > 0) throw problemError(editProblems.policy_edit_rejected, errors[0]);
   if (method !== 'manual') return { checked, method };

@@ -1,21 +1,30 @@
+import { directory } from '#actors/directory/contract.js';
 import { SimilarNames } from '#policy/names/similar-names.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { seenUsers } from '../search/user-routes.js';
 import { type Consequence, marked } from './consequence.js';
-import { NAMED_MAX, naming } from './known-users.js';
+import { naming } from './known-users.js';
 
-/** A warning about added names that are misspelled, or whose users have yet to sign in. */
+/** A misspelled name must be visible, also at the end of a pasted list. */
+const CHECKED_MAX = 50;
+
+/** Warnings about added names that are misspelled, have yet to sign in, or are deprovisioned. */
 export async function unknownUsers(ask: Ask, added: readonly string[]): Promise<Consequence[]> {
   const seen = added.length === 0 ? undefined : await seenUsers(ask);
   if (seen === undefined) return [];
   const similar = new SimilarNames([...seen]);
-  const unknown = [...new Set(added.map(canonicalUser))]
-    .filter((user) => !seen.has(user))
+  const users = [...new Set(added.map(canonicalUser))];
+  const { departed } = await ask(directory).blocked({ users });
+  const unknown = users
+    .filter((user) => !seen.has(user) && !departed.includes(user))
     .map((user, at) => {
-      const meant = at < NAMED_MAX ? similar.mistyped(user) : undefined;
+      const meant = at < CHECKED_MAX ? similar.mistyped(user) : undefined;
       return meant === undefined ? user : `${user} (did you mean ${meant}?)`;
     });
   const lead = 'Halos has not seen these users yet, so check their spelling';
-  return marked('warning', naming(lead, unknown));
+  return marked('warning', [
+    ...naming(lead, unknown, CHECKED_MAX),
+    ...naming('These users are deprovisioned', departed),
+  ]);
 }

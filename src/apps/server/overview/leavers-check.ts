@@ -15,7 +15,9 @@ export async function checkLeavers({
   ask,
   settings,
 }: Pick<OverviewContext, 'ask' | 'settings'>): Promise<{ problems: Problem[] }> {
-  const listed = settings.isAwaited ? [] : listedRoles({ settings });
+  const all = settings.isAwaited ? [] : listedRoles({ settings });
+  // A membership gives no power over others, so only the receipt names it.
+  const listed = all.filter(({ role }) => role !== 'member');
   if (listed.length === 0) return { problems: [] };
   const users = [...new Set(listed.map(({ user }) => user))];
   const { departed } = await ask(directory).blocked({ users });

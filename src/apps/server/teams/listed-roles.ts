@@ -4,15 +4,16 @@ import { rolesFile } from '#actors/sessions/settings.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 
-/** Every user whom the files list as an administrator, an approver or a lead. */
+/** Every user whom the files list as an administrator, an approver, a lead or a member. */
 export function listedRoles({ settings }: Pick<RouteContext, 'settings'>): ListedRole[] {
   const ofRoles = [...settings.of(rolesFile).ofUsers].flatMap(([user, roles]) =>
     roles.flatMap((role) => (role === 'admin' || role === 'approver' ? { user, role } : [])),
   );
-  const leads = settings
+  const ofTeams = settings
     .of(teamsFile)
-    .all.flatMap(({ name, leads = [] }) =>
-      leads.map((user) => ({ user, role: 'lead', team: name }) as const),
-    );
-  return [...ofRoles, ...leads];
+    .all.flatMap(({ name: team, leads = [], users }) => [
+      ...leads.map((user) => ({ user, role: 'lead', team }) as const),
+      ...users.map((user) => ({ user, role: 'member', team }) as const),
+    ]);
+  return [...ofRoles, ...ofTeams];
 }

@@ -22,7 +22,7 @@ const LIFETIMES = ['7', '30', '90', '365'].map((days) => [days, `In ${days} days
 const OWNER: Field = {
   name: 'owner',
   label: 'Owner',
-  hint: 'For an application, a user who is not a person, such as svc-report.',
+  hint: 'For an application, a user of its own, such as svc-report.',
 };
 
 const FIELDS: readonly Field[] = [
@@ -72,9 +72,9 @@ function audienceFields(catalogs: readonly Catalog[]): Field[] {
 
 const LazyListWarning = lazyCard<ComponentProps<typeof ListWarning>>('models', 'ListWarning');
 
-function listWarning(catalogs: readonly Catalog[]): NonNullable<Action['preview']> {
-  return ({ models }) =>
-    models && <LazyListWarning models={modelsIn(models)} catalogs={catalogs} />;
+function listWarning(catalogs: readonly Catalog[], user = ''): NonNullable<Action['preview']> {
+  return ({ models, owner = user }) =>
+    models && <LazyListWarning models={modelsIn(models)} catalogs={catalogs} owner={owner} />;
 }
 
 /** Without `user`, the dialog asks for one. */
@@ -95,7 +95,7 @@ export const create = (
     ...audienceFields(catalogs),
     ...(isAdmin ? [POSTURE] : []),
   ],
-  preview: listWarning(catalogs),
+  preview: listWarning(catalogs, user),
   request: ({ name, days, posture, audience, limit, models, owner = user }) => ({
     method: 'POST',
     url: '/api-keys',
@@ -159,7 +159,7 @@ export const rotate = (
     </>
   ),
   fields: [...ROTATION, modelsField(key.models)],
-  preview: listWarning(catalogs),
+  preview: listWarning(catalogs, key.user),
   request: ({ overlapDays, days, models }) => ({
     method: 'POST',
     url: path`/api-keys/${key.id}/rotate`,
@@ -193,7 +193,7 @@ export const change = (key: ApiKey, catalogs: readonly Catalog[]): Action => ({
     modelsField(key.models),
     { name: 'days', label: 'Expires', choices: [['', 'As before'], ...LIFETIMES] },
   ],
-  preview: listWarning(catalogs),
+  preview: listWarning(catalogs, key.user),
   request: ({ name, days, models }) => ({
     method: 'POST',
     url: path`/api-keys/${key.id}/change`,

@@ -76,7 +76,10 @@ export function Changes({ record }: { readonly record: AuditRecord }): VNode | n
   const omitted = Number(fieldOf(record, 'omitted'));
   const more = omitted > 0 ? ` The record has no room for ${counted(omitted, 'more change')}.` : '';
   return (
-    <Card title="What changed" note={`Secrets and the paths of URLs are hidden.${more}`}>
+    <Card
+      title="What changed"
+      note={`“…” stands for unchanged items. Secrets and the paths of URLs are hidden.${more}`}
+    >
       <div class="rows">
         <Rows
           label="Changes"

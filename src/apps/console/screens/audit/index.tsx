@@ -57,7 +57,7 @@ function Filters(): VNode {
   ];
   return (
     <div class="filters">
-      <TextFilter name="user" label="User" placeholder="And agents" suggestions={users} />
+      <TextFilter name="user" label="User" placeholder="Name" suggestions={users} />
       <TextFilter name="program" label="Program" placeholder="kubectl" />
       <TextFilter name="rule" label="Rule" placeholder="Any" />
       <TextFilter name="exception" label="Exception" placeholder="Rule or ID" />

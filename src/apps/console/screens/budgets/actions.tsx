@@ -101,9 +101,8 @@ export function override(budget: Budget, of?: Subject): Action<Subject> {
       { name: 'days', label: 'Duration', choices },
       REASON,
     ],
-    preview: ({ subject = of?.subject ?? '' }) => (
-      <UnknownSubjectWarning budget={budget} typed={subject} />
-    ),
+    preview: ({ subject = of?.subject ?? '' }) =>
+      !of?.label && <UnknownSubjectWarning budget={budget} typed={subject} />,
     resolve: async ({ subject }) => {
       if (subject === undefined || budget.per !== 'device') return {};
       const { id, label } = await resolveDevice(subject);

@@ -1,16 +1,35 @@
 import type { VNode } from 'preact';
 import { modelWarnings } from '#actors/api-keys/warnings.js';
+import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
+import { allowsNoServedModel } from '#client/admissions/model-lists.js';
+import { withQuery } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
 import type { Catalog } from '../../api/types.js';
+import { useDebounced } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
 
 /** Warns, before a dialog is confirmed, of a list that would leave an API key without a model. */
 export function ListWarning({
   models,
   catalogs,
+  owner,
 }: {
   readonly models: readonly string[];
   readonly catalogs: readonly Catalog[];
+  readonly owner: string;
 }): VNode | null {
+  const { user } = useSession();
+  const named = useDebounced(owner);
+  const url = named === user ? '/me/limits' : withQuery('/limits', { user: named });
+  const limits = useResource<typeof effectiveLimits.TYPE>(named === '' ? undefined : url, 0).data;
+  const lists = limits?.modelLists ?? [];
   const [warning] = modelWarnings(models, catalogs);
-  return warning === undefined ? null : <Notice tone="warning" title={warning} />;
+  if (warning !== undefined) return <Notice tone="warning" title={warning} />;
+  if (!allowsNoServedModel([...lists, { models }], catalogs)) return null;
+  return (
+    <Notice tone="warning" title="The owner’s teams allow none of these models">
+      {lists.map((list) => `The team ${list.name} allows ${list.models.join(', ')}.`).join(' ')}
+    </Notice>
+  );
 }

@@ -13,20 +13,32 @@ import { counted } from '../../text/format.js';
 /** Two words, as in `claude-sonnet`, or one word with its major version, as in `gpt-5` and `o3`. */
 const FAMILY = /^[a-z]+-[a-z]+(?=-|$)|^[a-z]+-?\d+o?(?=-|$)/;
 
-/** The served models by the pattern of their family, which also covers its future versions. */
-function familiesOf(catalogs: readonly Catalog[]): [pattern: string, models: string[]][] {
-  const families = new Map<string, string[]>();
-  const served = catalogs.flatMap(({ models }) => models.map(({ name }) => name));
-  for (const name of new Set(served.filter((one) => !one.includes('*')))) {
+interface Family {
+  readonly name: string;
+  /** These also cover the family's future versions, but no other family. */
+  readonly patterns: readonly string[];
+  readonly models: readonly string[];
+}
+
+function familiesOf(catalogs: readonly Catalog[]): Family[] {
+  const members = new Map<string, string[]>();
+  const names = catalogs.flatMap(({ models }) => models.map(({ name }) => name));
+  const served = [...new Set(names.filter((one) => !one.includes('*')))];
+  for (const name of served) {
     const [family] = FAMILY.exec(parseModelName(name).key) ?? [];
     const isCovered = family !== undefined && allowsModel([{ models: [`${family}*`] }], name);
-    const pattern = isCovered ? `${family}*` : name;
-    families.set(pattern, [...(families.get(pattern) ?? []), name]);
+    const key = isCovered ? family : name;
+    members.set(key, [...(members.get(key) ?? []), name]);
   }
-  const all = [...families.values()].flat();
-  return [...families.keys()]
-    .sort()
-    .map((pattern) => [pattern, all.filter((name) => allowsModel([{ models: [pattern] }], name))]);
+  const coveredBy = (models: string[]) => served.filter((one) => allowsModel([{ models }], one));
+  return [...members.keys()].sort().map((name) => {
+    const own = members.get(name) ?? [];
+    // `gpt-4*` would also allow `gpt-4o`, which is another family.
+    const exact = [name, `${name}-*`].filter((pattern) => coveredBy([pattern]).length > 0);
+    const isExact = !FAMILY.test(name) || coveredBy([`${name}*`]).length > own.length;
+    const patterns = isExact ? exact : [`${name}*`];
+    return { name, patterns, models: coveredBy(patterns) };
+  });
 }
 
 export function ModelPicker({ text, onChange }: PickerProps): VNode | null {
@@ -35,21 +47,22 @@ export function ModelPicker({ text, onChange }: PickerProps): VNode | null {
   if (families.length === 0) return null;
   const chosen = modelsIn(text);
   // `claude-sonnet-*` is the same choice as `claude-sonnet*`.
-  const others = (pattern: string) => chosen.filter((one) => one.replace(/-\*$/, '*') !== pattern);
+  const others = (patterns: readonly string[]) =>
+    chosen.filter((one) => !patterns.includes(one) && !patterns.includes(one.replace(/-\*$/, '*')));
   return (
     <fieldset class="choices" aria-label="Families that gateways serve">
-      {families.map(([pattern, models]) => {
-        const rest = others(pattern);
+      {families.map(({ name, patterns, models }) => {
+        const rest = others(patterns);
         const isChosen = rest.length < chosen.length;
         return (
-          <label key={pattern} title={models.join(', ')}>
+          <label key={name} title={models.join(', ')}>
             <input
               type="checkbox"
               checked={isChosen}
-              onChange={() => onChange((isChosen ? rest : [...rest, pattern]).join(', '))}
+              onChange={() => onChange((isChosen ? rest : [...rest, ...patterns]).join(', '))}
             />
             <span>
-              {pattern.replace('*', '')}{' '}
+              {name}{' '}
               {models.length > 1 && (
                 <span class="muted small">{counted(models.length, 'version')}</span>
               )}

@@ -56,7 +56,7 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
       {of.stillListed && <LazyStillListed roles={of.stillListed} />}
       {unnamed.length > 0 && (
         <Notice tone="warning" title="Rotate the unnamed admin tokens that this user knew">
-          Halos cannot tell who holds {unnamed.map(({ name }) => name).join(', ')}.
+          Halos cannot tell who holds the tokens named {unnamed.map(({ name }) => name).join(', ')}.
         </Notice>
       )}
       {created && created.total > 0 && (

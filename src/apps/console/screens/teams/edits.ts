@@ -28,7 +28,7 @@ const ORDER: Field = {
   ],
 };
 
-const USERS = peopleField('users', 'Users', 'Find people, or paste a list of names.');
+const USERS = peopleField('users', 'Users', 'Find users, or paste a list of names.');
 
 function otherFields(team?: Team): Field[] {
   return [
@@ -115,7 +115,7 @@ export function changeTeam(team: Team): Edit {
 
 export function addPeople({ name }: Team): Edit {
   return updateTeam({
-    title: 'Add people to this team',
+    title: 'Add members to this team',
     name,
     target: [name],
     fields: [{ ...USERS, rows: 6, isOptional: false }],
@@ -136,7 +136,10 @@ export function addToTeam(user: string, teams: readonly Team[]): Edit {
   });
 }
 
-export function removeMember(name: string, { user, listedAs, groups }: TeamMember): Edit {
+export function removeMember(
+  name: string,
+  { user, listedAs, groups }: Pick<TeamMember, 'user' | 'listedAs' | 'groups'>,
+): Edit {
   return updateTeam({
     title: 'Remove this member',
     name,

@@ -60,10 +60,10 @@ export function Members({ team }: { readonly team: Team }): VNode {
   return (
     <Card
       title="Members"
-      note={`${counted(team.size ?? 0, 'person', 'people')}${note || ''}`}
+      note={`${counted(team.size ?? 0, 'active member')}${note || ''}`}
       actions={
         <ActionButton needs="admin" look="primary" action={addPeople(team)}>
-          Add people
+          Add members
         </ActionButton>
       }
     >

@@ -1,4 +1,5 @@
-/** The changes of teams and roles that a person's page offers. */
+/** The changes of teams and roles that a user's page offers. */
+
 import type { VNode } from 'preact';
 import { listedRoleText } from '#actors/directory/listed-role-text.js';
 import { useResource } from '../../api/resource.js';
@@ -6,8 +7,9 @@ import type { ListedRole, Team } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Notice } from '../../components/layout.js';
 import type { Listed } from '../../components/table.js';
+import type { Edit } from '../policy/edit-flow.js';
 import { removeRole } from '../policy/roles.js';
-import { addToTeam, removeLead } from './edits.js';
+import { addToTeam, removeLead, removeMember } from './edits.js';
 
 export function AddToTeam({ user }: { readonly user: string }): VNode {
   const all = useResource<Listed<Team>>('/teams').data?.items ?? [];
@@ -23,6 +25,12 @@ export function AddToTeam({ user }: { readonly user: string }): VNode {
   );
 }
 
+function removalOf({ user, role, team = '' }: ListedRole): Edit {
+  if (role === 'lead') return removeLead(team, user);
+  if (role === 'member') return removeMember(team, { user, listedAs: [user], groups: [] });
+  return removeRole({ role, kind: 'user', name: user });
+}
+
 export function StillListed({ roles }: { readonly roles: readonly ListedRole[] }): VNode {
   return (
     <Notice tone="warning" title="This user is still listed in the policy">
@@ -30,14 +38,10 @@ export function StillListed({ roles }: { readonly roles: readonly ListedRole[] }
         <p>That grants nothing now, but applies again if the name is reinstated or reused.</p>
         {roles.map((one) => {
           const { user, role, team = '' } = one;
-          const action =
-            role === 'lead'
-              ? removeLead(team, user)
-              : removeRole({ role, kind: 'user', name: user });
           return (
             <div key={`${user} ${role} ${team}`} class="spread">
               <span>As {listedRoleText(one)}</span>
-              <ActionButton needs="admin" action={action}>
+              <ActionButton needs="admin" action={removalOf(one)}>
                 Remove
               </ActionButton>
             </div>

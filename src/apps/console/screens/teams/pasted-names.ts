@@ -3,6 +3,9 @@ import { distinct } from '../../components/list-field.js';
 /** As a mail program copies it: `Ann Lee <ann@example.com>`, with commas only within quotes. */
 const RECIPIENT = /(?:"[^"]*"\s*|[^,;\t<>"]*)<([^<>]*@[^<>]*)>/g;
 
+/** Chats and web pages add these, and the policy's files reject them. */
+const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\ufeff]/g;
+
 function namesInLine(line: string): string[] {
   // Outlook separates recipients with semicolons, and leaves `Lee, Ann` without quotes.
   const recipients = line.split(';').map((one) => one.replace(/^[^@"<]*(?=<)/, ''));
@@ -18,6 +21,6 @@ function namesInLine(line: string): string[] {
  * stays whole, so that opening a form and saving it changes no name.
  */
 export function pastedNames(text = '', kept: readonly string[] = []): string[] {
-  const lines = distinct(text.split('\n'));
+  const lines = distinct(text.replace(INVISIBLE, '').split('\n'));
   return distinct(lines.flatMap((line) => (kept.includes(line) ? line : namesInLine(line))));
 }

@@ -40,8 +40,8 @@ function PeoplePicker({ text, onChange }: PickerProps): VNode {
     <>
       <input
         type="search"
-        aria-label="Find a person"
-        placeholder="Find a person"
+        aria-label="Find a user"
+        placeholder="Find a user"
         autocomplete="off"
         maxLength={QUERY_LENGTH_MAX}
         value={part}

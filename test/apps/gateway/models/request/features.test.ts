@@ -101,5 +101,6 @@ t.test('searches and images are charged by `tool_usage` where it is reported', a
     chargeOf({ type: 'image_generation', model }, 'image_generation_call', tokens, fees);
   matches(t, image(), { microusd: 161_002, toolMicrousd: 161_000, isPriceEstimated: true });
   t.equal(image('painter').toolMicrousd, 100 * 20 + 4_000 * 100, 'the named model’s prices');
+  t.equal(image('listed').toolMicrousd, 161_000, 'the catalog has only prices for text');
   t.equal(image(undefined, { image_generation: 50 }).toolMicrousd, 100_000, 'a fee per image');
 });
