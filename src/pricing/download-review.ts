@@ -198,11 +198,10 @@ class Review {
   ): string | undefined {
     const { id: model } = given;
     const before = this.last.entryOf(provider, model);
-    if (before === undefined) return undefined;
     const after = catalog.listedEntry(provider, model, new Date(this.basis.nowMs));
     const undone = this.last.undoneChange(provider, given, after);
     if (undone !== undefined) return `the data ${undone}`;
-    return droppedDoubts({ provider, model, before, after })[0];
+    return before && droppedDoubts({ provider, model, before, after })[0];
   }
 
   /** Repeats, because one broad rule can hide another. */

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
-import { ModelFamilies, newestFirst } from '#policy/names/model-family.js';
+import { generationOf, ModelFamilies, newestFirst } from '#policy/names/model-family.js';
 import { isRecord } from '#runtime/json.js';
 import { lostDatedPrice, lostSuccessors } from './catalog-age.js';
 import type { CatalogData } from './catalog-data.js';
@@ -69,15 +69,15 @@ export class LastDownload {
     entry: PriceEntry | undefined,
   ): string | undefined {
     const last = this.modelsOf(provider).find(({ id }) => id === given.id);
-    if (last === undefined || this.hasNewerModels) return undefined;
+    if (this.hasNewerModels) return undefined;
+    if (this.replacedBefore.includes(pricesDigest(provider, given))) {
+      return `returns ${provider}/${given.id} to the price of an earlier download`;
+    }
+    if (last === undefined) return undefined;
     const isUndone =
       !isDeepStrictEqual(entry, this.entryOf(provider, given.id)) &&
       isDeepStrictEqual(entry, this.installed.listedEntry(provider, given.id, this.now));
     if (isUndone) return `returns ${provider}/${given.id} to its price before the last download`;
-    const digest = pricesDigest(provider, given);
-    if (digest !== pricesDigest(provider, last) && this.replacedBefore.includes(digest)) {
-      return `returns ${provider}/${given.id} to the price of an earlier download`;
-    }
     return lostDatedPrice(provider, last, given, this.now);
   }
 
@@ -94,8 +94,13 @@ export class LastDownload {
   private isLatest(name: string): boolean {
     const [provider = '', ...rest] = name.split('/');
     const model = rest.join('/');
-    const [newest = model] = new ModelFamilies(this.catalog.models(provider)).relativesOf(model);
-    return newestFirst(model, newest) <= 0;
+    const known = this.catalog.models(provider);
+    const [newest] = new ModelFamilies(known).relativesOf(model);
+    if (newest !== undefined) return newestFirst(model, newest) <= 0;
+    const own = generationOf(model);
+    const peers = known.map(generationOf).filter((one) => one?.family === own?.family);
+    const [major = 0] = own?.version ?? [];
+    return major > 0 && peers.every((one) => (one?.version[0] ?? 0) <= major);
   }
 }
 

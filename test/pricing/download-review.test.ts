@@ -105,7 +105,7 @@ t.test('a lagging mirror cannot return to an earlier download', async (t) => {
     return reviewDownload(priceData(...models), basis);
   };
   const second = after(review(priceData(listedModel(KNOWN, 4))), listedModel(KNOWN, 3));
-  for (const retired of [[], [listedModel('claude-opus-2', 5)]]) {
+  for (const retired of [[], [listedModel('claude-opus-2', 5)], [listedModel('claude-old-1', 5)]]) {
     const { providers, skipped } = after(second, listedModel(KNOWN, 4), ...retired);
     matches(t, skipped, [/to the price of an earlier download/]);
     t.equal(inputOf(providers, KNOWN), 3);

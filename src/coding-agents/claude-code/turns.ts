@@ -17,6 +17,7 @@ const FRAMES = [
 const TEAMMATE_FRAME = '<teammate-message';
 /** A user's `@name` message has a teammate's frame. */
 const FROM_USER = '<teammate-message teammate_id="user"';
+const INTERRUPTION = '[Request interrupted by user';
 /** The output of a slash command, which precedes the next message in the same turn. */
 const COMMAND_OUTPUT = '<local-command-stdout>';
 /** What Claude Code adds to a teammate's conversation without a frame. */
@@ -48,7 +49,8 @@ export function causeOf(
   // The message's position identifies it, also in a retry.
   const id = `${messagesOf(body).length}.${texts.length}.${agent ?? 'lead'}`;
   const turn = agent === undefined ? undefined : firstResultId(body);
-  if (turn !== undefined && !last?.startsWith(FROM_USER)) {
+  const isFromUser = last?.startsWith(FROM_USER) || texts.at(-2)?.startsWith(INTERRUPTION);
+  if (turn !== undefined && !isFromUser) {
     return { origin: 'results', turn, id: `${texts.filter(mayBeTyped).length}.${turn}` };
   }
   if (isFramed(last)) {

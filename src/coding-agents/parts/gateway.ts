@@ -28,7 +28,7 @@ export type CallWithoutPromptId =
   | { readonly origin: 'teammate'; readonly id: string }
   /**
    * A teammate's tool results, which `turn` identifies. Text that arrives with them is the
-   * client's. `id` changes if the user adds a message to that turn, because it was denied.
+   * client's. After a denied call, the user's next message joins this turn and changes `id`.
    */
   | { readonly origin: 'results'; readonly turn: string; readonly id: string }
   /** A turn that is already running. */

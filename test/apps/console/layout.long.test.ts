@@ -191,7 +191,12 @@ async function startRollout(demo: HaloServer, token: string): Promise<string> {
 async function stopCommand(demo: HaloServer, token: string): Promise<string> {
   const { directory } = (await demo.call('GET', '/api/v1/policy', { token })).json;
   const { credential } = JSON.parse(readFileSync(join(directory, '../halod/device.json'), 'utf8'));
-  const event = { cwd: '/srv/shop', tool_name: 'Bash', tool_input: { command: 'npm publish' } };
+  const event = {
+    session_id: 'demo',
+    cwd: '/srv/shop',
+    tool_name: 'Bash',
+    tool_input: { command: 'npm publish' },
+  };
   const source = {
     client: 'claude-code',
     home: '/srv',

@@ -93,8 +93,8 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.load('/people/eve@vendor.example');
     await tab.press('Deprovision');
     await tab.submit({ Reason: 'The contract ended.', Type: 'eve@vendor.example' });
-    await tab.sees('As a lead of contractors', dialog);
-    await tab.press('Remove', dialog);
+    await tab.sees('As a member of contractors', dialog);
+    await tab.press('Remove', dialog.locator('.spread', { hasText: 'As a lead of contractors' }));
     await tab.press('Preview');
     await apply('The contract ended.');
     await tab.load('/teams/contractors');

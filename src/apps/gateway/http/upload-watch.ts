@@ -8,7 +8,7 @@ import type { buildConnector } from 'undici';
 import { systemClock, type Timer } from '#runtime/time/clock.js';
 import { hasUnsentBytes } from './send-queue.js';
 
-/** A reset from a closed connection arrives after one round trip, so a later one is not that. */
+/** A reset within this time may come from a connection that was already closed. */
 export const RESET_WITHIN_MS = 1_000;
 /** A connection that cannot be written to also ends its input immediately, unless it is paused. */
 const WRITE_ERROR_HELD_MS = 1_000;

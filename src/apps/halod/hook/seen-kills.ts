@@ -28,12 +28,12 @@ export class SeenKills {
 
   /** `kind` is that of the kill's target. */
   add(call: Call, kind: string): void {
-    // An older `halod` reads only this. It also covers a file that cannot be written below.
-    this.state.allowsDuringOutage = false;
     const { user, agent, tool } = this.filesOf(call);
     // A team can be the agent's own, so another agent's call does not clear the agent's file.
     const files = USER_KINDS.includes(kind) ? [user, agent] : [kind === 'agent' ? agent : tool];
     try {
+      // An older `halod` reads only this. It also covers a file that cannot be written below.
+      this.state.allowsDuringOutage = false;
       for (const file of files) writeFileSync(file, '', { mode: 0o600 });
     } catch {
       // The denial must still be reported.

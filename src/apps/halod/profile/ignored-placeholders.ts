@@ -41,12 +41,13 @@ export async function ignorePlaceholders(
       return;
     }
   }
-  const failure = file && (await replaceSection(file, sectionOf(placeholders), surroundings));
+  const noFile = placeholders.length === 0 ? undefined : 'Git does not name an absolute path';
+  const failure = file ? await replaceSection(file, sectionOf(placeholders), surroundings) : noFile;
   save(state, SAVED_NAME, { file, failure });
 }
 
 export function placeholderFindings({ state }: Surroundings): Finding[] {
-  const { file, failure } = readSaved<Saved>(state, SAVED_NAME) ?? {};
+  const { file = 'Git’s ignore file', failure } = readSaved<Saved>(state, SAVED_NAME) ?? {};
   if (failure === undefined) return [];
   const text = `halod cannot update its patterns for the sandbox in ${file} (${failure}).`;
   const fix =
@@ -86,6 +87,7 @@ async function replaceSection(
       return section === '' ? undefined : 'it is not a regular file';
     }
     const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
+    if (section === '' && !bytes.includes(BEGIN)) return undefined;
     const text = bytes.toString();
     if (bytes.includes(0) || !bytes.equals(Buffer.from(text))) return 'it is not UTF-8';
     const mark = text.startsWith(BOM) ? BOM : '';

@@ -86,7 +86,7 @@ export async function readStatus(
   if (confined && !hasReachedServer) failure = undefined;
   const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
   const accepted = now === 'active' ? device : undefined;
-  // Only this may change the device's state, or report to the server.
+  // In a sandbox, the device only asks: it neither refreshes its profile nor reports.
   const reporting = confined ? undefined : accepted;
   const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
   const { items: budgets = [], needsTeam = false, limits } = own ?? {};

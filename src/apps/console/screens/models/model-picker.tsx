@@ -35,8 +35,8 @@ function familiesOf(catalogs: readonly Catalog[]): Family[] {
     const own = members.get(name) ?? [];
     // `gpt-4*` would also allow `gpt-4o`, which is another family.
     const exact = [name, `${name}-*`].filter((pattern) => coveredBy([pattern]).length > 0);
-    const isExact = !FAMILY.test(name) || coveredBy([`${name}*`]).length > own.length;
-    const patterns = isExact ? exact : [`${name}*`];
+    const ofFamily = coveredBy([`${name}*`]).length > own.length ? exact : [`${name}*`];
+    const patterns = FAMILY.exec(name)?.[0] === name ? ofFamily : [name];
     return { name, patterns, models: coveredBy(patterns) };
   });
 }
