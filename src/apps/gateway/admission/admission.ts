@@ -21,7 +21,7 @@ import {
 } from '#client/gateway.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
-import { type Clock, delay, repeat, type Timer } from '#runtime/time/clock.js';
+import { type Clock } from '#runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import type { Limits } from '../limits.js';
@@ -40,6 +40,7 @@ import { OutageReports } from './outage-reports.js';
 import { OutageWatch } from './outage-watch.js';
 import { Pass } from './pass.js';
 import { BudgetBusy, rejectionOf, rejectsCredential } from './rejections.js';
+import { type PassGroup, RunningPasses } from './running-passes.js';
 import { WaitingCalls } from './waiting-calls.js';
 
 const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
@@ -48,7 +49,6 @@ const SERVER_AWAITED = 'no server is ready yet';
 const ACCEPTED_MS = 10 * 60_000;
 /** The most resources that the server accepts in one `list`. */
 const LISTED_MAX = 1_000;
-const RECHECK_RETRY_MS = 500;
 
 export interface AdmissionOptions {
   readonly urls: readonly string[];
@@ -96,9 +96,7 @@ export class Admission {
   private readonly balances: Balances;
   private readonly killRejections: KillRejections;
   private readonly accepted: AcceptedCredentials;
-  private readonly passes = new Set<Pass>();
-  /** One timer for all passes costs less than several for each. */
-  private readonly sweeping: Timer;
+  private readonly calls: RunningPasses;
   private closedBy: Rejection | undefined;
   /** The rechecks that team kills have started. */
   private rechecking: Promise<void> | undefined;
@@ -121,7 +119,8 @@ export class Admission {
     this.killRejections = new KillRejections(this.kills, options.config);
     const isAuto = (): boolean => options.config.onOutage.isAuto;
     this.observeMode = new ObserveMode(access, isAuto, clock);
-    this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
+    const recheck = (passes: PassGroup) => this.recheck(passes);
+    this.calls = new RunningPasses({ clock, limits, outage: this.outage, recheck });
     this.ready = this.becomeReady();
     // A gateway can stop before anything awaits its readiness.
     this.ready.catch(() => undefined);
@@ -138,7 +137,7 @@ export class Admission {
   }
 
   get running(): number {
-    return this.passes.size;
+    return this.calls.passes.size;
   }
 
   /** Nothing may be forwarded before `admit`. `release` the pass later. Throws `Rejection`. */
@@ -163,7 +162,7 @@ export class Admission {
     const pass = new Pass(identified, presented, key, nowMs, this.killRejections);
     pass.endIfKilled();
     pass.throwIfEnded();
-    this.passes.add(pass);
+    this.calls.passes.add(pass);
     return pass;
   }
 
@@ -229,17 +228,17 @@ export class Admission {
     pass.onEnd = undefined;
     pass.onSweep = undefined;
     for (const claim of pass.claims) claim.end();
-    this.passes.delete(pass);
+    this.calls.passes.delete(pass);
   }
 
   /** Ends every pass, and admits no more. */
   endAll(reason: Rejection): void {
     this.closedBy = reason;
-    for (const pass of this.passes) pass.end(reason);
+    for (const pass of this.calls.passes) pass.end(reason);
   }
 
   close(): void {
-    this.sweeping.cancel();
+    this.calls.close();
     this.kills.close();
     this.outage.close();
     this.observeMode.close();
@@ -256,11 +255,11 @@ export class Admission {
   private onKillList(event: KillListEvent): void {
     const { log } = this.options;
     if (event.type === 'list' || (event.type === 'change' && event.set.length > 0)) {
-      for (const pass of this.passes) pass.endIfKilled();
+      for (const pass of this.calls.passes) pass.endIfKilled();
       const kills = event.type === 'list' ? event.entries : event.set;
       // A caller may have joined the team since its admission.
       if (kills.some(({ kind }) => kind === 'team'))
-        this.rechecking = this.recheckAll(this.rechecking);
+        this.rechecking = this.calls.recheckAll(this.rechecking);
     } else if (event.type === 'connected') {
       log.info({ url: event.url }, 'Following the kill list.');
     } else if (event.type === 'refused') {
@@ -348,38 +347,6 @@ export class Admission {
     return { admitted: true, caller, identity, watch, budgets, modelLists, keyLabel, unheld };
   }
 
-  private sweep(): void {
-    const { clock, limits } = this.options;
-    const nowMs = clock.monotonicMs();
-    const canRecheck = this.outage.isUp || this.outage.isDiskFull;
-    const due: Pass[] = [];
-    for (const pass of this.passes) {
-      if (pass.hasMoved) pass.movedAtMs = nowMs;
-      pass.hasMoved = false;
-      pass.onSweep?.();
-      if (nowMs - pass.admittedAtMs >= limits.callMs) {
-        pass.end(new Rejection('call_timeout', 'The call reached the maximum duration.'));
-      } else if (nowMs - pass.movedAtMs >= (pass.silenceMs ?? limits.silenceMs)) {
-        pass.end(new Rejection('call_timeout', 'The call was silent for too long.'));
-      } else if (nowMs - pass.checkedAtMs >= limits.recheckMs && canRecheck) {
-        pass.checkedAtMs = nowMs;
-        due.push(pass);
-      }
-    }
-    for (const passes of byCredential(due)) void this.recheck(passes);
-  }
-
-  /** Resolves when each pass that is running now has been rechecked or has ended. */
-  private async recheckAll(earlier: Promise<void> | undefined): Promise<void> {
-    const isRunning = (pass: Pass): boolean => this.passes.has(pass) && !pass.hasEnded;
-    const checks = byCredential(this.passes).map(async (passes) => {
-      while (passes.some(isRunning) && !(await this.recheck(passes))) {
-        await delay(this.options.clock, RECHECK_RETRY_MS);
-      }
-    });
-    await Promise.all([earlier, ...checks]);
-  }
-
   /** Returns false if no server responded. Neither an outage nor token expiry ends the passes. */
   private async recheck(passes: PassGroup): Promise<boolean> {
     const { client, clock } = this.options;
@@ -395,13 +362,4 @@ export class Admission {
     }
     return result.admitted || !result.retryable;
   }
-}
-
-/** The passes of one credential. */
-type PassGroup = [Pass, ...Pass[]];
-
-function byCredential(passes: Iterable<Pass>): PassGroup[] {
-  const groups = new Map<string, PassGroup>();
-  for (const pass of passes) if (!groups.get(pass.key)?.push(pass)) groups.set(pass.key, [pass]);
-  return [...groups.values()];
 }
