@@ -4,7 +4,8 @@ import type { Struct } from 'superstruct';
 import t, { type Test } from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
 import { needsCredential } from '#http/callers/caller-kinds.js';
-import { problemsOf, type Route } from '#http/routes/route.js';
+import type { Route } from '#http/routes/route.js';
+import { problemsOf } from '#http/routes/route-problems.js';
 import { isOptional } from '#http/schema/json-schema.js';
 import { call, type Received, rawRequest, type Sent } from '../fixtures/http/http-client.js';
 import {

@@ -1,7 +1,7 @@
 /** An invalid body gets the same error with an `Idempotency-Key`, which adds a body HMAC. */
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
-import { problemsOf } from '#http/routes/route.js';
+import { problemsOf } from '#http/routes/route-problems.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { keepAlive } from '../fixtures/keep-alive.js';

@@ -2,7 +2,8 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
-import { problemsOf, type Route } from '#http/routes/route.js';
+import type { Route } from '#http/routes/route.js';
+import { problemsOf } from '#http/routes/route-problems.js';
 import { call } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

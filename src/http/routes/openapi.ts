@@ -11,7 +11,8 @@ import { isOptional, jsonSchemaOf } from '../schema/json-schema.js';
 import { AUDIT_REF_HEADER, reportsAuditRef } from './audit-ref.js';
 import { acceptsBackground } from './background.js';
 import type { Dialect } from './dialect.js';
-import { type AuthenticationRoute, problemsOf, type Route } from './route.js';
+import type { AuthenticationRoute, Route } from './route.js';
+import { problemsOf } from './route-problems.js';
 
 type Json = { readonly [key: string]: unknown };
 

@@ -13,18 +13,13 @@ import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
-import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
-import {
-  acceptsSessions,
-  type CallerKind,
-  isRole,
-  needsCredential,
-} from '../callers/caller-kinds.js';
+import type { CallerKind } from '../callers/caller-kinds.js';
 import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { RequestHeader } from '../request/header-names.js';
 import type { ResponseHeaders } from '../response/response.js';
 import type { Described, ResponseInfo } from '../schema/info.js';
+import { PROBLEMS_BY_CALL_KIND } from './call-problems.js';
 import type { Dialect } from './dialect.js';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -287,7 +282,7 @@ interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
 }
 
 /** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
-type ActorCallKind = 'nothing' | 'read' | 'mutation';
+type ActorCallKind = keyof typeof PROBLEMS_BY_CALL_KIND;
 
 /** Infers the handler's types from the schemas, then erases them for the route table. */
 export function defineRoute<
@@ -345,69 +340,4 @@ export function asAdmin(
   const by = administrator(call.caller);
   const idempotency = call.idempotency(principalOf(by));
   return idempotency === undefined ? { by } : { by, idempotency };
-}
-
-const ALWAYS: readonly Problem[] = [
-  httpProblems.headers_invalid,
-  httpProblems.url_invalid,
-  httpProblems.internal_error,
-];
-const ACTOR_CALL_PROBLEMS: readonly Problem[] = [
-  httpProblems.overloaded,
-  httpProblems.deadline_exceeded,
-  httpProblems.actor_restarted,
-  httpProblems.store_unavailable,
-];
-const AUTHENTICATING: readonly Problem[] = [
-  httpProblems.credential_missing,
-  httpProblems.token_unknown,
-  httpProblems.too_many_failures,
-  httpProblems.stale,
-  ...ACTOR_CALL_PROBLEMS,
-];
-const WITH_BODY: readonly Problem[] = [
-  httpProblems.validation_failed,
-  httpProblems.media_type_unsupported,
-  httpProblems.body_too_large,
-];
-const MUTATING: readonly Problem[] = [
-  httpProblems.outcome_unknown,
-  idempotencyProblems.idempotency_mismatch,
-  idempotencyProblems.idempotency_in_progress,
-];
-
-const PROBLEMS_BY_CALL_KIND: Readonly<Record<ActorCallKind, readonly Problem[]>> = {
-  nothing: [],
-  read: ACTOR_CALL_PROBLEMS,
-  mutation: [...ACTOR_CALL_PROBLEMS, ...MUTATING],
-};
-
-/** Every error that a route can return, sorted by code. */
-export function problemsOf(route: Route): Problem[] {
-  const { callers, method, pathParameters, query, body, problems } = route;
-  const writes = method !== 'GET' || route.writes === true;
-  const all = new Set([
-    ...ALWAYS,
-    ...problems,
-    ...(needsCredential(callers) ? AUTHENTICATING : []),
-    ...(callers.some(isRole)
-      ? [
-          httpProblems.role_missing,
-          httpProblems.token_holder_deprovisioned,
-          httpProblems.token_holder_killed,
-        ]
-      : []),
-    ...(acceptsSessions(callers) && writes ? [httpProblems.cross_site_request] : []),
-    ...(pathParameters === undefined && query === undefined
-      ? []
-      : [httpProblems.validation_failed]),
-    ...(query !== undefined && 'cursor' in (query.schema as object)
-      ? [httpProblems.cursor_invalid]
-      : []),
-    ...(body === undefined ? [] : WITH_BODY),
-    ...(body === undefined
-      ? []
-      : [body.isForm === true ? httpProblems.body_invalid_form : httpProblems.body_invalid_json]),
-  ]);
-  return [...all].sort((a, b) => (a.code < b.code ? -1 : 1));
 }
