@@ -42,6 +42,7 @@ function isRequestSpecific({ cause }: Verdict): boolean {
 export class CedarPolicy implements Policy {
   readonly packed: string;
   readonly policies: number;
+  evaluations = 0;
   readonly approvalTtlMs: number;
   readonly hooks: HookSettings;
   readonly models: readonly string[];
@@ -142,6 +143,7 @@ export class CedarPolicy implements Policy {
     const ownName = nameOf(this.classes.exactKey(fullQuery));
     const before = this.known.get(ownName);
     if (before !== undefined) return before;
+    this.evaluations += 1;
     const verdict = this.evaluator.tryEvaluate(fullQuery);
     if (verdict === undefined) return ENGINE_MISSING;
     this.known.set(isRequestSpecific(verdict) ? ownName : (sharedName ?? ownName), verdict);

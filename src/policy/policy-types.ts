@@ -26,6 +26,8 @@ export interface Policy {
   /** All its files, compressed by `packPolicy`. */
   readonly packed: string;
   readonly policies: number;
+  /** How many requests the engine has evaluated, because no cached verdict applied. */
+  readonly evaluations: number;
   readonly approvalTtlMs: number;
   readonly hooks: HookSettings;
   /** The models that permits name. Unlike a restriction, a permit covers only that exact name. */

@@ -23,6 +23,7 @@ import { followNotifications } from './database-notifications.js';
 import { PolicyFiles } from './edits/policy-files.js';
 import type { ActorSettings } from './module-options.js';
 import { PolicyWatch, policyPool } from './policy/policy-watch.js';
+import { SavedPolicy } from './policy/saved-policy.js';
 import { TrialRunner } from './policy/trial-runner.js';
 import { TrialWatch } from './policy/trial-watch.js';
 
@@ -39,6 +40,7 @@ export interface ActorThreadData {
   /** Default: no proxy and no private CA. */
   readonly outbound?: OutboundSettings | undefined;
   readonly policyDir: string | null;
+  readonly savedPolicyFile?: string | undefined;
 }
 
 export type DefineActor = (name: string, environment: ActorEnvironment) => ActorDefinition;
@@ -57,6 +59,9 @@ export async function hostActors(define: DefineActor): Promise<void> {
       ? undefined
       : new PolicyWatch(data.policyDir, clock, policyPool(), log, {
           last: retained as CheckedPolicy | undefined,
+          saved: data.savedPolicyFile
+            ? new SavedPolicy(data.savedPolicyFile, recorder, random)
+            : undefined,
           retain: (value) => {
             events.postMessage({ type: 'retain', value });
             const shared: SharedSettings = {

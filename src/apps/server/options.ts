@@ -55,6 +55,8 @@ export interface ServeOptions {
   readonly checkpointFile: string;
   /** null: every decision is `deny`. */
   readonly policyDir: string | null;
+  /** Where the validated policy is saved for the next start. `halo up` sets it. */
+  readonly savedPolicyFile?: string;
   /** Set by `halo up` with the file backend. */
   readonly dailyBackups?: DailyBackups | undefined;
   readonly modules: ParsedModuleOptions;

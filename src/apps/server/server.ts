@@ -218,6 +218,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       actorThreadSpecs(counts.actors, storage, evidence, {
         ...settings,
         policyDir,
+        savedPolicyFile: options.savedPolicyFile,
         modules: forActors,
         terms: leadership.terms,
       }),

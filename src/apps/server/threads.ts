@@ -52,7 +52,9 @@ export interface ThreadSettings {
   readonly overrides?: ThreadOverrides | undefined;
 }
 
-export interface ActorThreadSettings extends ThreadSettings, Pick<ActorThreadData, 'modules'> {
+export interface ActorThreadSettings
+  extends ThreadSettings,
+    Pick<ActorThreadData, 'modules' | 'savedPolicyFile'> {
   readonly policyDir?: string | null;
   /** The process's leases. Default: none. */
   readonly terms?: TermBoardData;
@@ -68,7 +70,7 @@ export function actorThreadSpecs(
   evidence: ThreadEvidenceData,
   settings: ActorThreadSettings,
 ): ActorThreadSpec[] {
-  const { logLevel, heapMaxMib, outbound, modules } = settings;
+  const { logLevel, heapMaxMib, outbound, modules, savedPolicyFile } = settings;
   const { policyDir = null, terms = termBoardData([]) } = settings;
   return placeActors(threads).map((actors, index) => ({
     name: `actors-${index}`,
@@ -86,6 +88,7 @@ export function actorThreadSpecs(
         logLevel,
         evidence,
         policyDir,
+        savedPolicyFile,
         terms,
         outbound,
         modules,

@@ -40,6 +40,7 @@ import type { GatewayControl } from './gateway-thread.js';
 import { readUpOptions, setupPath, type UpOptions } from './options.js';
 
 const GATEWAY_NAME = 'local';
+const SAVED_POLICY_FILE = 'data/checked-policy';
 /**
  * Node 24's default of 192 MiB lets a busy gateway keep over 100 MB of garbage, and with it the
  * buffers that this garbage refers to.
@@ -104,7 +105,7 @@ class UpServer extends Server {
     private readonly console: Console,
     log: Log,
   ) {
-    super(up.server, log);
+    super({ ...up.server, savedPolicyFile: join(up.directory, SAVED_POLICY_FILE) }, log);
   }
 
   override async start(): Promise<void> {

@@ -12,6 +12,7 @@ import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { type DirectoryFingerprint, fingerprintPolicyDirectory } from './policy-directory.js';
 import type { CheckDirectory } from './policy-tasks.js';
+import type { SavedPolicy } from './saved-policy.js';
 
 /** Keeps the last valid policy across a thread restart, whatever the directory then contains. */
 export interface RetainedPolicy {
@@ -19,6 +20,8 @@ export interface RetainedPolicy {
   readonly last: CheckedPolicy | undefined;
   /** Called once for each policy that becomes active. */
   retain(checked: CheckedPolicy): void;
+  /** Also keeps it across a restart of the process, for a directory that has not changed. */
+  readonly saved?: SavedPolicy | undefined;
 }
 
 const NOTHING_RETAINED: RetainedPolicy = { last: undefined, retain: () => undefined };
@@ -42,6 +45,7 @@ export class PolicyWatch implements PolicySource {
   private reportedKey: string | undefined;
   /** Accepted, but not yet active. A newer one may be found while an older one is being audited. */
   private readonly candidates = new WeakMap<PolicyOutcome, CheckedPolicy>();
+  private saving: Promise<void> = Promise.resolve();
   private isClosed = false;
   readonly inherited: Policy | undefined;
 
@@ -61,7 +65,9 @@ export class PolicyWatch implements PolicySource {
 
   noted(outcome: PolicyOutcome): void {
     const checked = this.candidates.get(outcome);
-    if (checked !== undefined) this.retained.retain(checked);
+    if (checked === undefined) return;
+    this.retained.retain(checked);
+    this.saving = this.saving.then(() => this.retained.saved?.save(checked));
   }
 
   async next(): Promise<PolicyOutcome | undefined> {
@@ -82,16 +88,19 @@ export class PolicyWatch implements PolicySource {
     if (isEvaluated || !this.isStable(fingerprint, nowMs)) return undefined;
     this.evaluated = { stamp, untilMs: Number.POSITIVE_INFINITY };
     if (fingerprint instanceof Error) return this.report(uncheckedPolicy(fingerprint.message));
-    const checked = await this.check({ path: this.path, stamp });
+    const input = { path: this.path, stamp };
+    const saved =
+      this.reportedKey === undefined ? await this.retained.saved?.load(input) : undefined;
+    const checked = saved ?? (await this.check(input));
     if (checked !== undefined) return this.report(checked);
     this.evaluated = undefined;
     return undefined;
   }
 
   /** Idempotent. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.isClosed = true;
-    return this.pool.close();
+    await Promise.all([this.pool.close(), this.saving]);
   }
 
   /** Also accepts old file timestamps as proof, so that a starting server need not wait. */
