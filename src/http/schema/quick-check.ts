@@ -16,6 +16,8 @@ type Shape = Readonly<Record<string, AnyStruct>>;
 /** Checks are keyed by a struct's `schema`, which `optional` preserves. */
 const leaves = new WeakMap<object, QuickCheck>();
 const shapes = new WeakSet<object>();
+/** For a struct without a schema of its own, such as a list. `optional` preserves `entries`. */
+const byEntries = new WeakMap<object, QuickCheck>();
 const checks = new WeakMap<AnyStruct, QuickCheck>();
 
 export function quickLeaf(schema: object, test: QuickCheck): void {
@@ -28,7 +30,7 @@ export function quickShape(schema: object): void {
 }
 
 export function quickStruct(struct: AnyStruct, check: QuickCheck): void {
-  checks.set(struct, check);
+  byEntries.set(struct.entries, check);
 }
 
 /**
@@ -37,7 +39,7 @@ export function quickStruct(struct: AnyStruct, check: QuickCheck): void {
 export function quickCheck(struct: AnyStruct): QuickCheck {
   let check = checks.get(struct);
   if (check === undefined) {
-    check = orAbsent(struct, checkOf(struct.schema));
+    check = orAbsent(struct, byEntries.get(struct.entries) ?? checkOf(struct.schema));
     checks.set(struct, check);
   }
   return check;

@@ -23,6 +23,8 @@ const RESULTS_MIN = 3;
 const MARKS_MAX = 10_000;
 /** The items at the end of a conversation that are searched for a mark. */
 const ITEMS_MAX = 128;
+/** These are searched first. A mark moves on after `RESULTS_MIN` results, so it is usually there. */
+const NEWEST_ITEMS = 16;
 const ID_LENGTH_MAX = 128;
 /** The longest `withinMs` that the server accepts. */
 const WITHIN_MS_MAX = HOUR_MS;
@@ -64,13 +66,18 @@ export class HookWatch {
   observe({ device, user, agent }: Caller, session: string | undefined, body: JsonObject): void {
     if (!device || !user || !session || !isCodingAgent(agent)) return;
     // During an outage, hooks may allow calls that no server has seen.
-    if (!this.outage.isUp) this.marks.clear();
-    const results = this.outage.isUp ? resultsOf(body) : [];
+    if (!this.outage.isUp) {
+      this.marks.clear();
+      return;
+    }
     const keyOf = ({ id }: ToolResult): string => `${device} ${session} ${id}`;
+    const isMark = (result: ToolResult): boolean => this.marks.has(keyOf(result));
+    const newest = resultsOf(body, NEWEST_ITEMS);
+    const results = newest.some(isMark) ? newest : resultsOf(body, ITEMS_MAX);
     const last = results.at(-1);
     if (last === undefined) return;
     const nowMs = this.clock.monotonicMs();
-    const at = results.findLastIndex((result) => this.marks.has(keyOf(result)));
+    const at = results.findLastIndex(isMark);
     const mark = results[at];
     const withinMs = Math.ceil(nowMs - ((mark && this.marks.get(keyOf(mark))) ?? -Infinity));
     if (mark !== undefined && withinMs <= WITHIN_MS_MAX) {
@@ -91,12 +98,14 @@ export class HookWatch {
   }
 }
 
-/** From Anthropic's `messages` or OpenAI's `input`, in order. */
-function resultsOf(body: JsonObject): ToolResult[] {
-  const messages = lastItems(body.get('messages')).flatMap(({ content }) => lastItems(content));
+/** From the last `count` of Anthropic's `messages` or OpenAI's `input`, in order. */
+function resultsOf(body: JsonObject, count: number): ToolResult[] {
+  const messages = lastItems(body.get('messages'), count).flatMap(({ content }) =>
+    lastItems(content),
+  );
   const hooked = new Set<unknown>();
   const results: ToolResult[] = [];
-  for (const item of [...messages, ...lastItems(body.get('input'))]) {
+  for (const item of [...messages, ...lastItems(body.get('input'), count)]) {
     const { type, name, input } = item;
     const id = item['tool_use_id'] ?? item['call_id'] ?? item['id'];
     if (typeof id !== 'string' || id.length > ID_LENGTH_MAX || typeof type !== 'string') continue;
@@ -110,6 +119,6 @@ function resultsOf(body: JsonObject): ToolResult[] {
   return results;
 }
 
-function lastItems(list: unknown): ConversationItem[] {
-  return Array.isArray(list) ? list.slice(-ITEMS_MAX).filter(isRecord) : [];
+function lastItems(list: unknown, count = ITEMS_MAX): ConversationItem[] {
+  return Array.isArray(list) ? list.slice(-count).filter(isRecord) : [];
 }
