@@ -157,14 +157,13 @@ function linkEvents(
   };
   if (tail.seq === -1) append(genesisEvent(statementBy(options, SERVER), key));
   const counts = new Map<string, number>();
-  const secretFor = outboxSecrets(keyring);
   for (const event of events) {
     if (!('writer' in event)) {
       append(event.text);
       continue;
     }
     try {
-      checkQueued(secretFor(event.keyId), event, counts);
+      checkQueued(outboxSecret(keyring, event.keyId), event, counts);
       append(event.text);
       if (head !== tail && records.at(-1)?.ref !== event.ref)
         throw forged('its ref does not match');
@@ -175,16 +174,14 @@ function linkEvents(
   return records;
 }
 
-/** Deriving a secret costs more than a MAC, so it is done once per key and batch. */
-function outboxSecrets(keyring: Keyring): (keyId: string) => Uint8Array {
-  const secrets = new Map<string, Uint8Array>();
-  return (keyId) => {
-    const known = secrets.get(keyId);
-    if (known !== undefined) return known;
-    const derived = keyring.select(keyId).current.derive(OUTBOX_LABEL);
-    secrets.set(keyId, derived);
-    return derived;
-  };
+/** Deriving a secret costs more than several MACs, so it is done once per key. */
+const outboxSecrets = new WeakMap<SigningKey, Uint8Array>();
+
+function outboxSecret(keyring: Keyring, keyId: string): Uint8Array {
+  const key = keyring.find(keyId) ?? keyring.select(keyId).current;
+  const secret = outboxSecrets.get(key) ?? key.derive(OUTBOX_LABEL);
+  outboxSecrets.set(key, secret);
+  return secret;
 }
 
 /** Verifies an event's MAC, and that it is the next in its writer's sequence. */

@@ -62,7 +62,8 @@ export class CredentialCache<Answer> {
   /** When the read lease is due for renewal, and when it ends, on the monotonic clock. */
   private renewFromMs = 0;
   private leasedUntilMs = 0;
-  private isRenewing = false;
+  /** Set during a renewal: the requests that have arrived since the lease ran out. */
+  private renewing: PendingAuthentication[] | undefined;
   /** How long before its end the read lease is renewed, but not before half of it has passed. */
   private renewalLeadMs = Number.POSITIVE_INFINITY;
   private young = new Map<string, Answer>();
@@ -91,27 +92,38 @@ export class CredentialCache<Answer> {
     if (this.leasedUntilMs === 0) return false;
     const nowMs = this.clock.monotonicMs();
     if (nowMs >= this.leasedUntilMs) return false;
-    if (nowMs >= this.renewFromMs && !this.isRenewing) this.renew(nowMs);
+    if (nowMs >= this.renewFromMs && this.renewing === undefined) this.renew(nowMs);
     return true;
   }
 
   /** Renews the read lease before it expires, so that no request waits for it. */
   private renew(startMs: number): void {
-    this.isRenewing = true;
+    const waiting: PendingAuthentication[] = [];
+    this.renewing = waiting;
     this.actor.stillAllowed(undefined, {
       answered: (answer, freshSinceMs) => {
-        this.isRenewing = false;
+        this.renewing = undefined;
         // Each renewal is a query, so a quick database is asked later, and thus less often.
         this.renewalLeadMs = this.clock.monotonicMs() - startMs + RENEWAL_MARGIN_MS;
-        if (!isFailure(answer)) this.confirm(answer as StillAllowed, freshSinceMs);
+        const isValid = !isFailure(answer) && this.confirm(answer as StillAllowed, freshSinceMs);
+        // The new lease covers these requests as it does those that arrive from now on. Without
+        // it, they need a catch-up read that begins after they did.
+        const nowMs = this.clock.monotonicMs();
+        const isLeased = isValid && nowMs < this.leasedUntilMs;
+        for (const pending of waiting) {
+          const hasFailed = isFailure(answer) && isStale(pending.startedMs, nowMs);
+          if (isLeased || hasFailed) pending.answered(answer, freshSinceMs);
+          else this.ask(pending);
+        }
       },
     });
   }
 
   /** Calls the actor with `pending` as the sink. Pass a successful result to `allowedBy`. */
   ask(pending: PendingAuthentication): void {
-    if (pending.isCached) this.actor.stillAllowed(undefined, pending);
-    else this.actor.authenticate(pending.digest, pending);
+    if (!pending.isCached) this.actor.authenticate(pending.digest, pending);
+    else if (this.renewing !== undefined) this.renewing.push(pending);
+    else this.actor.stillAllowed(undefined, pending);
   }
 
   /**

@@ -209,6 +209,34 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
   t.end();
 });
 
+t.test('requests that outlast the lease share its renewal, if that still covers them', (t) => {
+  const renewedAfter = (tookMs: number) => {
+    const sinks: ResponseSink[] = [];
+    let nowMs = 5_000;
+    const clock = { ...systemClock, monotonicMs: () => nowMs };
+    const ref: ActorRef = { ask: (_kind, _payload, sink) => sinks.push(sink) };
+    const cache = new CredentialCache(clientOf(devices, ref), deviceAndUser, clock);
+    const confirmation = { incarnation: 'v', leaseMs: 20 };
+    let answers = 0;
+    const pending = { digest: 'd', startedMs: nowMs, isCached: true, answered: () => answers++ };
+    // The first confirmation only makes the actor's incarnation known.
+    cache.allowedBy({ ...pending }, confirmation, nowMs, nowMs);
+    cache.allowedBy({ ...pending }, confirmation, nowMs, nowMs);
+    sinks.length = 0;
+    nowMs += 15;
+    const sinceMs = nowMs;
+    cache.now('d');
+    nowMs += 6;
+    cache.ask(pending);
+    nowMs = sinceMs + tookMs;
+    sinks[0]?.answered(confirmation, sinceMs);
+    return { answers, calls: sinks.length };
+  };
+  t.strictSame(renewedAfter(19), { answers: 1, calls: 1 });
+  t.strictSame(renewedAfter(20), { answers: 0, calls: 2 }, 'the new lease has already ended');
+  t.end();
+});
+
 t.test('an old entry is looked up again, so that the actor sees the device', async (t) => {
   const forwardAuth = await openForwardAuth(t);
   const { credential } = await enrol(forwardAuth.replica);
