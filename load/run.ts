@@ -20,6 +20,7 @@ import { runConversation } from './profiles/gateway/conversation.js';
 import { runGateway } from './profiles/gateway/gateway.js';
 import { runGatewayTools } from './profiles/gateway/gateway-tools.js';
 import { runGatewaySoak, runRecording } from './profiles/gateway/recording.js';
+import { runRestart } from './profiles/gateway/restart.js';
 import { runAgentAuth } from './profiles/identity/agent-auth.js';
 import { runDeviceAuth } from './profiles/identity/device-auth.js';
 import { runDeviceAuthChurn } from './profiles/identity/device-auth-churn.js';
@@ -74,6 +75,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
   decisions: runDecisions,
   mandates: runMandates,
   conversation: runConversation,
+  restart: runRestart,
   gateway: runGateway,
   releases: runReleases,
   recording: runRecording,

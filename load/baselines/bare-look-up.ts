@@ -1,7 +1,7 @@
 /**
- * Baseline for authentication without actors or storage: uWebSockets.js on one thread hashes the
- * credential with SHA-256, looks it up in a local map, and responds with the same headers as Halos.
- * Halos's additional cost is the hop to the actor and its catch-up read.
+ * The floor of authentication, without actors or storage: uWebSockets.js on one thread reads all
+ * headers, hashes the credential with SHA-256, looks it up in a local map, and responds with the
+ * same headers as Halos.
  *
  *   node bare-look-up.js --ready-file FILE --devices FILE
  *
@@ -28,7 +28,13 @@ function serve(readyFile: string, known: readonly KnownDevice[]): void {
   const requestIds = new RequestIds(systemRandom);
   const app = uWS.App();
   app.any('/*', (response, request) => {
-    const authorization = request.getHeader('authorization');
+    let authorization = '';
+    let givenId = '';
+    // Halos must see every header, to reject a credential that is sent twice.
+    request.forEach((name, value) => {
+      if (name === 'authorization') authorization = value;
+      else if (name === 'x-request-id') givenId = value;
+    });
     const device = authorization.startsWith(PREFIX)
       ? devices.get(digestOf(authorization.slice(PREFIX.length)))
       : undefined;
@@ -37,7 +43,7 @@ function serve(readyFile: string, known: readonly KnownDevice[]): void {
       return;
     }
     const { id, user } = device;
-    const requestId = requestIds.for(request.getHeader('x-request-id'));
+    const requestId = requestIds.for(givenId);
     response.writeHeader(
       'x-halo-device',
       `${id}\r\nx-halo-user: ${user}\r\ncontent-type: application/json` +

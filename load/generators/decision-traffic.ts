@@ -4,6 +4,7 @@
  * decision must appear in the audit log afterward.
  */
 
+import { randomBytes } from 'node:crypto';
 import { type DecisionInput, type DecisionKind, DIALECTS } from '../data/decision-dialects.js';
 import { type KindSamples, KindTally } from '../report/kind-tally.js';
 import { seededFractions } from '../report/statistics.js';
@@ -62,6 +63,8 @@ export class DecisionTraffic {
   private readonly refs: string[] = [];
   private readonly counts = { answered: 0, wrong: 0, firstWrong: '', broken: 0 };
   private readonly fraction: () => number;
+  /** Jobs share their seed, so this keeps a job from repeating the requests of an earlier one. */
+  private readonly run = `run-${randomBytes(4).toString('hex')}`;
   private readonly cpuBefore = process.cpuUsage();
 
   constructor(private readonly job: DecisionsJob) {
@@ -74,7 +77,12 @@ export class DecisionTraffic {
     this.sent += 1;
     const drawn = this.fraction();
     const { kind, differs } = KINDS.find(({ upTo }) => drawn < upTo) ?? (KINDS[0] as Kind);
-    const usual = { agent: `a${n % NAMES}`, tool: `t${n % NAMES}`, amount: 5, env: `run-${n}` };
+    const usual = {
+      agent: `a${n % NAMES}`,
+      tool: `t${n % NAMES}`,
+      amount: 5,
+      env: `${this.run}-${n}`,
+    };
     return { kind, body: JSON.stringify(this.dialect.body({ ...usual, ...differs })) };
   }
 

@@ -95,6 +95,7 @@ export class WrkGenerator implements Generator {
       `${Math.max(1, Math.round(job.durationMs / 1000))}s`,
       '--timeout',
       `${RESPONSE_TIMEOUT_SECONDS}s`,
+      ...Object.entries(job.headers ?? {}).flatMap((header) => ['--header', header.join(': ')]),
       '--script',
       SCRIPT,
       url + job.path,

@@ -28,6 +28,8 @@ export interface LoadJob {
   readonly path: string;
   /** Default: devices. */
   readonly requestKind?: CredentialKind;
+  /** Sent in addition to `host` and the credential. Only wrk supports them. */
+  readonly headers?: Readonly<Record<string, string>>;
   readonly connections: number;
   readonly durationMs: number;
   /** Total requests/s. If omitted, each connection sends as fast as responses arrive. */

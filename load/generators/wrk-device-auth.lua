@@ -20,7 +20,9 @@ function init(args)
   for line in io.lines(args[1]) do
     local name, value, device, user, body =
       line:match('^([^\t]*)\t([^\t]*)\t([^\t]*)\t([^\t]*)\t(.*)$')
-    requests[#requests + 1] = wrk.format('GET', nil, { [name] = value })
+    local headers = { [name] = value }
+    for other, text in pairs(wrk.headers) do headers[other] = text end
+    requests[#requests + 1] = wrk.format('GET', nil, headers)
     bodyOf[#bodyOf + 1] = body
     expected[body] = { device = device, user = user }
     sent[body], received[body] = 0, 0

@@ -1,5 +1,5 @@
 /**
- * Compares the CPU time of two builds while both run on one core. The speed of a shared machine
+ * Compares the CPU time of two servers while both run on one core. The speed of a shared machine
  * changes from second to second, and then changes for both alike.
  */
 import { spawnSync } from 'node:child_process';
@@ -19,11 +19,11 @@ export async function cpuRatioOnOneCore(
   rounds: number,
   { progress, note }: Pick<RunContext, 'progress' | 'note'>,
 ): Promise<number> {
-  progress('both checkouts at once, on one core');
   const servers = [...ours.servers, ...theirs.servers];
+  progress(`${servers.map(({ name }) => name).join(' and ')} at once, on one core`);
   const cores = allowedCores();
   const isPinned = servers.every((server) => pin(server, String(Number.parseInt(cores, 10))));
-  if (!isPinned) note('Without taskset, both checkouts ran at once on all cores.');
+  if (!isPinned) note('Without taskset, the compared servers ran at once on all cores.');
   const ratios: number[] = [];
   while (ratios.length < rounds) {
     const [one, other] = await Promise.all([cpuPerRequest(ours), cpuPerRequest(theirs)]);

@@ -4,7 +4,13 @@ import { GENERATOR_NAMES, type GeneratorName } from '../generators/generator.js'
 import { PROFILES, type Profile, profileList, profileNamed } from './profile-list.js';
 
 /** The profiles that can be compared with another checkout. */
-const COMPARING: readonly string[] = ['device-auth', 'decisions', 'hook', 'conversation'];
+const COMPARING: readonly string[] = [
+  'device-auth',
+  'decisions',
+  'hook',
+  'conversation',
+  'restart',
+];
 
 export interface LoadOptions {
   readonly profile: Profile;

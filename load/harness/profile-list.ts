@@ -46,6 +46,16 @@ export const PROFILES = [
   },
   {
     ...SERVERS_IN_TURN,
+    name: 'restart',
+    title: 'A restart',
+    summary: 'time, CPU and memory until a restarted `halo up` is ready',
+    connections: 1,
+    rounds: 7,
+    durationSeconds: 7,
+    devices: 0,
+  },
+  {
+    ...SERVERS_IN_TURN,
     name: 'device-auth',
     title: 'Device authentication',
     summary: 'device authentication at saturation, compared with three baselines',

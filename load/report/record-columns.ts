@@ -60,9 +60,8 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     halosP95,
     ['p99 (ms)', halos('p99Ms')],
     ['Server CPU (µs)', halos('serverCpuUs')],
-    ['Halos CPU / bare uWebSockets.js', fact('cpuOfBare')],
-    ['Portable CPU / bare `node:http`', fact('cpuOfNodeHttp')],
-    ['Actor overhead (µs)', fact('hopAndCatchUpUs')],
+    ['CPU / the floor’s', fact('cpuOfFloor')],
+    ['16 headers: CPU / the floor’s', fact('cpuOfFloorWithHeaders')],
     ['Fastify CPU / Halos', fact('fastifyCpuOfHalos')],
     otherCores,
   ],
@@ -187,6 +186,11 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['LiteLLM first byte / Halos', fact('litellmFirstByte')],
     ['2 MB: CPU / bare proxy', fact('imagesOfBare')],
     ['2 MB: LiteLLM CPU / Halos', fact('litellmImagesCpu')],
+  ],
+  restart: [
+    ['Until ready (ms)', fact('readyMs')],
+    ['CPU (ms)', fact('cpuMs')],
+    ['Memory (MB)', fact('memoryMb')],
   ],
   gateway: [
     ['1 KB call CPU (µs)', fact('smallCpuUs')],

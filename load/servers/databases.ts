@@ -16,6 +16,9 @@ import { startNetwork } from './database-network.js';
 const CONNECTIONS_MAX = 300;
 /** Rows per INSERT: a few hundred kilobytes of parameters. */
 const ROWS_PER_INSERT = 5_000;
+const SEGMENT_MB = 16;
+/** As many as the default `max_wal_size` lets PostgreSQL keep. */
+const RECYCLED_SEGMENTS = 64;
 
 /**
  * Starts PostgreSQL for a profile with a Fastify baseline, and stops it when the run ends. With the
@@ -86,6 +89,20 @@ export class LoadDatabases {
   async bytes(database: string): Promise<number> {
     const rows = await this.server.sql(`SELECT pg_database_size('${database}') AS bytes`);
     return Number(rows[0]?.['bytes']);
+  }
+
+  /**
+   * Leaves recycled segments of the write-ahead log, as an installation that has run for a while
+   * has. A new server fills each new segment with zeros, and every commit waits for that.
+   */
+  async recycleWal(): Promise<void> {
+    const { server } = this;
+    await server.sql(`ALTER SYSTEM SET min_wal_size = '${RECYCLED_SEGMENTS * SEGMENT_MB}MB'`);
+    await server.sql('SELECT pg_reload_conf()');
+    for (let segment = 0; segment < RECYCLED_SEGMENTS; segment += 1) {
+      await server.sql("SELECT pg_logical_emit_message(false, 'load', ''), pg_switch_wal()");
+    }
+    await server.sql('CHECKPOINT');
   }
 
   /** Does now what autovacuum would do soon after a bulk load. */

@@ -7,12 +7,13 @@ import WebSocket from 'ws';
 import { chooseFront } from '#http/front/choose-front.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { checkedResponses, responseHeaders } from '#load/data/devices.js';
+import { WrkGenerator } from '#load/generators/generator-wrk.js';
 import { timedKill } from '#load/generators/stream-clients.js';
 import { ON_NODE_HTTP } from '#load/servers/bare-baselines.js';
 import { ServerProcess } from '#load/servers/server-process.js';
 import { systemRandom } from '#runtime/random.js';
 import { containing, matches } from '../fixtures/match.js';
-import { BARE, BARE_RATIO, checkedReport, folder, runWith } from './fixtures/load-run.js';
+import { BARE, checkedReport, folder, runWith } from './fixtures/load-run.js';
 
 const device = { id: 'dev_1', user: 'ann', credential: mintSecret('device', systemRandom) };
 
@@ -52,7 +53,7 @@ t.test('a short device-auth run reports its p95, front end and baselines', async
     measured.map(({ name }) => name),
     ['halos', BARE.constant, BARE.lookUp, 'fastify-pg', 'other'],
   );
-  t.ok(facts[BARE_RATIO]! > 0);
+  t.equal(facts['cpuOfFloorWithHeaders']! > 0, WrkGenerator.isInstalled());
   t.ok(facts['cpuOfOtherCheckout']! > 0);
 });
 

@@ -67,6 +67,7 @@ t.test('conversations through a new setup are measured, and each call is recorde
 });
 
 for (const [profile, fact, ...more] of [
+  ['restart', 'cpuMs', '--rounds', '1'],
   ['recording', 'cpuRatio', '--duration', '0.3'],
   ['gateway-soak', 'heapRatio', '--duration', '8'],
   ['reports', 'slowestMs', '--duration', '0.3', '--devices', '10'],

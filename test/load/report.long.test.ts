@@ -91,28 +91,27 @@ t.test('a run without responses fails', async (t) => {
   t.notOk(isOk(deviceAuthVerdicts(all, options), false));
 });
 
-t.test('the CPU target is the same for both backends', async (t) => {
-  const misses = (ratio: number, changes: Partial<LoadOptions>): boolean => {
-    const cpuUs = 6 * ratio;
-    const halos = { serverCpuUs: cpuUs, roundsCpuUs: [cpuUs, cpuUs, cpuUs] };
-    return verdictsFor(halos, changes).includes('target: CPU / bare uWebSockets.js');
-  };
-  const cases: readonly (readonly [limit: number, changes: Partial<LoadOptions>])[] = [
-    [1.2, { backend: 'file' }],
-    [1.2, { backend: 'postgres' }],
-    [1.2, { backend: 'postgres', connections: 256 }],
-  ];
-  for (const [limit, changes] of cases) {
-    t.notOk(misses(limit - 0.01, changes), `${limit} is met`);
-    t.ok(misses(limit + 0.01, changes), `${limit} is missed`);
+t.test('the CPU target depends on the backend and the front end', async (t) => {
+  const cases = [
+    [1.2, 'file', 'bare-look-up'],
+    [1.3, 'postgres', 'bare-look-up'],
+    [1.4, 'postgres', 'node-http-look-up'],
+  ] as const;
+  for (const [limit, backend, floor] of cases) {
+    const isMet = (cpuOfFloor: number) =>
+      deviceAuthVerdicts(
+        [measured('halos', 7), measured(floor, 7)],
+        { ...options, backend },
+        { cpuOfFloor },
+      ).every(({ met }) => met);
+    t.strictSame([isMet(limit - 0.01), isMet(limit + 0.01)], [true, false], String(limit));
   }
 });
 
-t.test('the targets are for one saturated server with 64 or 256 connections', async (t) => {
+t.test('the other targets are for one saturated server with 64 connections', async (t) => {
   const bad = { p99Ms: 20, roundsCpuUs: [100, 100, 100], serverCpuUs: 100 };
-  t.equal(verdictsFor(bad).length, 3);
+  t.equal(verdictsFor(bad).length, 2);
   t.strictSame(verdictsFor(bad, { connections: 63 }), []);
-  t.strictSame(verdictsFor(bad, { connections: 256 }), [], 'none for files');
   t.strictSame(verdictsFor(bad, { rate: 1000 }), []);
   t.strictSame(verdictsFor(bad, { backend: 'postgres', replicas: 2 }), []);
 });
@@ -157,7 +156,7 @@ t.test('the report fits the line width and does not identify the machine', async
     'p95',
     'halos',
     'fastify-pg',
-    '1.67 times',
+    '6.00 times',
     '0.25 cores',
     'load average',
     'fsync of 4 KiB',
@@ -181,23 +180,12 @@ t.test('the report fits the line width and does not identify the machine', async
   ]);
 });
 
-t.test('actor overhead is the CPU time of Halos minus that of the lookup baseline', async (t) => {
-  const all = [
-    measured('halos', 10),
-    measured('bare-uws', 5),
-    measured('bare-look-up', 8),
-    measured('fastify-pg', 60),
-  ];
-  const ratios = deviceAuthRatios(all);
-  matches(t, ratios, { cpuOfBare: 2, cpuOfLookUp: 1.25, hopAndCatchUpUs: 2 });
-});
-
-async function reportWith(directory: string, all: Measured[]): Promise<LoadReport> {
+async function reportWith(directory: string, all: Measured[], ofFloor = {}): Promise<LoadReport> {
   const context = { directory, startedAt: '2026-01-01T00:00:00.000Z', notes: ['A note.'] };
   const found = {
     measured: all,
-    facts: deviceAuthRatios(all),
-    verdicts: deviceAuthVerdicts(all, options),
+    facts: { ...ofFloor, ...deviceAuthRatios(all) },
+    verdicts: deviceAuthVerdicts(all, options, ofFloor),
   };
   return reportOf(options, context, undefined, found);
 }
@@ -205,16 +193,16 @@ async function reportWith(directory: string, all: Measured[]): Promise<LoadRepor
 t.test('targets and columns for absent baselines are neither applied nor recorded', async (t) => {
   const all = [measured('halos', 10), measured('node-http', 5), measured('node-http-look-up', 8)];
   const report = await reportWith(t.testdir({}), all);
-  t.strictSame(report.facts, { cpuOfNodeHttp: 2, cpuOfNodeHttpLookUp: 1.25 });
+  t.strictSame(report.facts, {});
   t.strictSame(
     report.verdicts.filter(({ mandatory }) => !mandatory).map(({ what }) => what),
-    ['CPU / bare node:http'],
+    [],
   );
   t.strictSame(
     RECORD_COLUMNS['device-auth']
       .filter(([, of]) => of(report) === undefined)
       .map(([title]) => title),
-    ['Halos CPU / bare uWebSockets.js', 'Actor overhead (µs)', 'Fastify CPU / Halos'],
+    ['CPU / the floor’s', '16 headers: CPU / the floor’s', 'Fastify CPU / Halos'],
   );
   t.strictSame(
     RECORD_COLUMNS.holds.find(([title]) => title === '`UPDATE` CPU / Halos')?.[1](report),
@@ -222,18 +210,15 @@ t.test('targets and columns for absent baselines are neither applied nor recorde
   );
 });
 
-t.test('the portable front end and another checkout each have a ratio and a target', async (t) => {
-  const bare = [measured('bare-uws', 2), measured('bare-look-up', 4), measured('node-http', 8)];
+t.test('another checkout has a ratio and a target', async (t) => {
+  const bare = [measured('node-http', 2), measured('node-http-look-up', 4)];
   const all = [measured('halos', 10), ...bare, measured('other', 8)];
   const { facts } = await reportWith(t.testdir({}), all);
-  const verdicts = deviceAuthVerdicts(all, options, 1.25);
-  matches(t, facts, { cpuOfBare: 5, cpuOfNodeHttp: 1.25, rateOfOtherCheckout: 1 });
+  const verdicts = deviceAuthVerdicts(all, options, { cpuOfOtherCheckout: 1.25 });
+  matches(t, facts, { rateOfOtherCheckout: 1 });
   t.strictSame(
     verdicts.filter(({ mandatory }) => !mandatory).map(({ what, met }) => [what, met]),
-    [
-      ['CPU / other checkout', false],
-      ['CPU / bare node:http', true],
-    ],
+    [['CPU / other checkout', false]],
   );
 });
 
@@ -250,12 +235,12 @@ t.test('a figure that was not measured is shown as missing and meets no target',
   const all = ['halos', 'bare-uws', 'bare-look-up'].map((name) =>
     measured(name, Number.NaN, missing),
   );
-  const report = await reportWith(t.testdir({}), all);
+  const report = await reportWith(t.testdir({}), all, { cpuOfFloor: Number.NaN });
   const text = reportText(report);
   t.notMatch(text, /NaN|HTTP front end/);
-  t.match(text, /^– +CPU \/ bare uWebSockets.js: not measured, target/m);
+  t.match(text, /^– +CPU \/ the floor’s: not measured, target/m);
   matches(t, text, containing('Background load was not measured.'));
-  t.strictSame(JSON.parse(JSON.stringify(report)).facts.cpuOfBare, null);
+  t.strictSame(JSON.parse(JSON.stringify(report)).facts.cpuOfFloor, null);
   t.ok(report.ok, 'the run passes');
   t.match(text, /\nRequirements\nmet +every server answered.*\nmet +halos p95.*\n\nTuning goals/);
   t.match(text, /\nhalos: \d+ requests a second, p95 .*\nPASSED\. .* goals met: 1 of 2\.$/);

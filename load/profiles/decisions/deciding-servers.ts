@@ -1,4 +1,5 @@
 /** The replicas of one installation in a decisions run, with a gateway that asks them. */
+
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -20,6 +21,7 @@ import {
   measureSaturation,
   type SaturationResult,
 } from './decisions-saturated.js';
+import { p95Of } from './decisions-targets.js';
 
 /** Before each measurement, for its new generator. */
 const WARM_UP_MS = 1_000;
@@ -118,14 +120,17 @@ export class DecidingServers {
     return measured;
   }
 
-  /** Also says what caused the measurement's longest pause. */
-  async measureWithPauses(differs: Partial<DecisionsJob>): Promise<[SaturationResult, string]> {
+  /**
+   * Repeats a measurement, and says what caused its longest pause. The sampler takes CPU time from
+   * the servers, so it runs only in such a repeat.
+   */
+  async describePauses(differs: Partial<DecisionsJob>): Promise<string> {
     // The proxy would delay the sampler's statements, and count them.
-    if (this.databases.network) return [await this.measure(differs), 'Pauses were not sampled.'];
-    const [measured, samples] = await this.connected((client) =>
+    if (this.databases.network) return 'Pauses were not sampled.';
+    const [{ result }, samples] = await this.connected((client) =>
       sampleWaits(client, this.measure(differs)),
     );
-    return [measured, describePauses(samples, measured.result)];
+    return `A repeat had a p95 of ${Math.round(p95Of(result))} ms. ${describePauses(samples, result)}`;
   }
 
   drained(): Promise<void> {

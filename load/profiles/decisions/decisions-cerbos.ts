@@ -34,6 +34,7 @@ forbid (principal, action == Action::"tool:call", resource)
 when { context has env && context.env == context.caller.id };
 `;
 const POLICY_POLL_MS = 100;
+const EVALUATIONS = 'halo_policy_evaluations_total';
 const ACCEPTED = 'halo_policy_accepted_total';
 
 /** Medians over the rounds. If Cerbos is not installed, only Halos's figures are present. */
@@ -63,7 +64,13 @@ export async function compareWithCerbos(
   };
   if (cerbos === undefined) return { facts: ours, ofCerbos: undefined, results: few.results };
   await addPolicyFile(server, join(policy, 'each.cedar'), UNCACHEABLE_POLICY);
+  const before = await metricOf(server, EVALUATIONS);
   const each = await rounds();
+  const evaluated = (await metricOf(server, EVALUATIONS)) - before;
+  const { answered } = each;
+  if (!(evaluated >= answered)) {
+    throw new Error(`Of ${answered} uncached decisions, only ${evaluated} missed the cache.`);
+  }
   return {
     facts: {
       ...ours,
@@ -84,6 +91,8 @@ interface Rounds {
   ours(fact: keyof SaturatedFacts): number;
   theirs(fact: keyof SaturatedFacts): number;
   readonly ofTheirs: number;
+  /** The number of Halos's decisions. */
+  readonly answered: number;
   readonly results: readonly DecisionsResult[];
 }
 
@@ -112,15 +121,17 @@ async function inTurn(
     theirs: (fact) => of(theirs, fact),
     ofTheirs: median(ratios),
     results: [...ours, ...theirs].map(({ result }) => result),
+    answered: ours.reduce((sum, { result }) => sum + result.answered, 0),
   };
+}
+
+async function metricOf({ ready }: ServerProcess, name: string): Promise<number> {
+  return sampleOf(await (await fetch(`${ready.metricsUrl}/metrics`)).text(), name);
 }
 
 /** Adds a policy file and waits until the server has loaded it. */
 async function addPolicyFile(server: ServerProcess, file: string, text: string): Promise<void> {
-  const accepted = async (): Promise<number> => {
-    const metrics = await fetch(`${server.ready.metricsUrl}/metrics`);
-    return sampleOf(await metrics.text(), ACCEPTED);
-  };
+  const accepted = (): Promise<number> => metricOf(server, ACCEPTED);
   const before = await accepted();
   writeFileSync(file, text);
   const untilMs = nowMs() + READY_WITHIN_MS;

@@ -13,7 +13,7 @@ import { OTHER_CHECKOUT } from '../../harness/device-auth-targets.js';
 import type { LoadOptions } from '../../harness/options.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
-import { warmUp } from '../../harness/warm-up.js';
+import { isSmokeTest, warmUp } from '../../harness/warm-up.js';
 import { HALOS, type LoadReport, P95_LIMIT_MS, reportOf, verdict } from '../../report/report.js';
 import { LoadDatabases } from '../../servers/databases.js';
 import { serverOf } from '../../servers/halo-servers.js';
@@ -32,6 +32,7 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   for (const { name, text } of policyFiles()) writeFileSync(join(policy, name), text);
   const databases = await LoadDatabases.start(context.directory);
   context.onEnd(() => databases.stop());
+  if (!isSmokeTest(options.durationSeconds)) await databases.recycleWal();
   const site = { options, context, databases, policy };
   const halos = await DecidingServers.start(site, HALOS);
   const { rate: ratePerSecond = 0, durationSeconds, against } = options;
@@ -40,11 +41,14 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   context.progress(`at maximum rate, seed ${halos.job.seed}`);
   const fast = await halos.measure(saturating);
   context.progress(`${ratePerSecond} decisions/s for ${durationSeconds} s, evenly paced`);
-  const [paced, pauses] = await halos.measureWithPauses({ ratePerSecond });
-  context.note(pauses);
+  const paced = await halos.measure({ ratePerSecond });
   const endedMs = nowMs();
   await halos.drained();
   const chainedAfterMs = nowMs() - endedMs;
+  if (!holdsLimit(paced.result)) {
+    context.progress('the same again, sampling the database’s wait events');
+    context.note(await halos.describePauses({ ratePerSecond }));
+  }
   context.progress('the same with autocannon');
   const autocannon = await halos.measure({ ratePerSecond }, 'autocannon');
   const isHeld = holdsLimit(paced.result) && holdsLimit(autocannon.result);

@@ -2,9 +2,11 @@
  * A coding agent's traffic through `halo up`, with everything that `halo init` turns on, compared
  * with a bare proxy and LiteLLM: CPU time per call under load, and the first byte of a single call.
  */
+
 import { setTimeout as wait } from 'node:timers/promises';
 import { type ConversationShape, conversations, requestTails } from '../../data/conversation.js';
 import { type Calls, sendCalls } from '../../generators/model-calls.js';
+import { OTHER_CHECKOUT } from '../../harness/device-auth-targets.js';
 import { cpuRatioOnOneCore } from '../../harness/one-core.js';
 import type { LoadOptions } from '../../harness/options.js';
 import {
@@ -60,6 +62,7 @@ function factsOf(measured: readonly Measured[]) {
   const cpu = (one: string, other: string, kind: string): number =>
     cpuRatio(of(`${one} ${kind}`), of(`${other} ${kind}`));
   const firstByteMs = of('halo-up alone').p50Ms;
+  const other = measured.find(({ name }) => name === `${OTHER_CHECKOUT} alone`);
   const hasLitellm = measured.some(({ name }) => name.startsWith('litellm'));
   return {
     cpuMs: of('halo-up text').serverCpuUs / 1000,
@@ -67,6 +70,7 @@ function factsOf(measured: readonly Measured[]) {
     imagesOfBare: cpu('halo-up', 'bare-proxy', 'images'),
     firstByteMs,
     bareFirstByteMs: of('bare-proxy alone').p50Ms,
+    ...(other && { firstByteOfOtherCheckout: firstByteMs / other.p50Ms }),
     ...(hasLitellm && {
       litellmCpu: cpu('litellm', 'halo-up', 'text'),
       litellmImagesCpu: cpu('litellm', 'halo-up', 'images'),

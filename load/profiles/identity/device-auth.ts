@@ -1,9 +1,10 @@
 /**
- * Device authentication at saturation. Compares Halos with the upper bound (bare uWebSockets.js),
- * with the same plus an in-thread lookup, and with a conventional baseline (Fastify with one query
- * per request). Where uWebSockets.js cannot load, `node:http` replaces it. The portable front end
- * is always compared with bare `node:http`, and `--against` adds the server of another checkout.
+ * Device authentication under load. Compares Halos with bare uWebSockets.js, with the floor, which
+ * also hashes and looks up the credential, and with a conventional baseline (Fastify with one query
+ * per request). For the portable front end, `node:http` replaces uWebSockets.js. `--against` adds
+ * the server of another checkout.
  */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { digestOf } from '#identity/secrets.js';
@@ -30,13 +31,18 @@ import { newGenerator, type RunContext } from '../../harness/run-context.js';
 import { meanBatch, type ReadBatches, readBatches } from '../../harness/server-metrics.js';
 import { untilVerified } from '../../harness/warm-up.js';
 import { HALOS, type LoadReport, reportOf } from '../../report/report.js';
-import { chooseBareBaselines, ON_NODE_HTTP } from '../../servers/bare-baselines.js';
+import {
+  type BareBaselines,
+  chooseBareBaselines,
+  ON_NODE_HTTP,
+} from '../../servers/bare-baselines.js';
 import { startBaseline } from '../../servers/baseline-servers.js';
 import { type LoadDatabases, startDatabasesIfAvailable } from '../../servers/databases.js';
 import { loggedFrontEnd } from '../../servers/front-end.js';
 import { type HaloServers, serverOf, startHalo } from '../../servers/halo-servers.js';
 import { makeHaloStorage, seedDevices } from '../../servers/halo-store.js';
 import type { ServerProcess } from '../../servers/server-process.js';
+import { compareWithFloor } from './device-auth-floor.js';
 
 /** Startup limit with empty storage, including migrations. Each device adds a millisecond. */
 const HALO_READY_MS = 30_000;
@@ -49,7 +55,9 @@ export async function runDeviceAuth(
 ): Promise<LoadReport> {
   const databases = await startDatabasesIfAvailable(options, context);
   const { halo, devices } = await startFleet(HALOS, undefined, options, databases, context);
-  const targets = await startTargets(halo, devices, databases, context);
+  const isPortable = loggedFrontEnd(context.directory) === 'portable';
+  const baselines = isPortable ? ON_NODE_HTTP : chooseBareBaselines(context);
+  const targets = await startTargets(halo, devices, baselines, databases, context);
   if (options.against !== undefined) {
     const script = serverOf(options.against);
     const other = await startFleet(OTHER_CHECKOUT, script, options, databases, context);
@@ -70,8 +78,13 @@ export async function runDeviceAuth(
   };
   const measured = await measureInTurn(targets, context.generator, plan);
   const batchesAfter = await batchesOf(halo);
+  const named = (wanted: string) => targets.find(({ name }) => name === wanted) as Target;
+  const isSaturating = options.rate === undefined && options.replicas === 1;
+  const ofFloor = isSaturating
+    ? await compareWithFloor([named(HALOS), named(baselines.lookUp)], plan, options, context)
+    : {};
   const loaded = (wanted: string): LoadedBuild => {
-    const target = targets.find(({ name }) => name === wanted) as Target;
+    const target = named(wanted);
     const generator = newGenerator(options, context.directory);
     context.onEnd(() => generator.stop());
     return { servers: target.servers, send: () => generator.run(jobFor(target, plan)) };
@@ -82,10 +95,11 @@ export async function runDeviceAuth(
       : await cpuRatioOnOneCore([loaded(HALOS), loaded(OTHER_CHECKOUT)], options.rounds, context);
   context.progress('checking each credential again');
   await checkHalo(halo, devices, lastOf(halo.servers));
-  const verdicts = deviceAuthVerdicts(measured, options, cpuOfOtherCheckout);
+  const verdicts = deviceAuthVerdicts(measured, options, { cpuOfOtherCheckout, ...ofFloor });
   return reportOf(options, context, databases, {
     measured,
     facts: {
+      ...ofFloor,
       ...deviceAuthRatios(measured),
       ...(cpuOfOtherCheckout !== undefined && { cpuOfOtherCheckout }),
       requestsPerCatchUp: meanBatch(batchesBefore, batchesAfter),
@@ -172,6 +186,7 @@ async function checkHalo(
 async function startTargets(
   halo: HaloServers,
   devices: EnrolledDevices,
+  baselines: BareBaselines,
   databases: LoadDatabases | undefined,
   context: RunContext,
 ): Promise<Target[]> {
@@ -182,17 +197,12 @@ async function startTargets(
   const responseFile = join(context.directory, 'answer.json');
   const headers = await responseHeaders(firstOf(halo.servers).url, firstOf(devices.valid));
   writeFileSync(responseFile, JSON.stringify({ headers, body: constant.body }));
-  const baselines = chooseBareBaselines(context);
-  const bareNames = new Set([baselines.constant]);
-  if (loggedFrontEnd(context.directory) === 'portable') bareNames.add(ON_NODE_HTTP.constant);
   const lookUps = [await startLookUp(baselines.lookUp, devices.valid, context)];
   if (databases !== undefined) lookUps.push(await startFastify(databases, devices.valid, context));
   const targets: Target[] = [{ name: HALOS, servers: halo.servers, answers }];
   const constants = answers.map(({ credential }) => ({ ...constant, credential }));
-  for (const name of bareNames) {
-    const bare = await startBaseline(name, ['--answer', responseFile], context);
-    targets.push({ name, servers: [bare], answers: constants });
-  }
+  const bare = await startBaseline(baselines.constant, ['--answer', responseFile], context);
+  targets.push({ name: bare.name, servers: [bare], answers: constants });
   for (const server of lookUps) {
     const own = await checkedResponses(server.url, devices.valid);
     targets.push({ name: server.name, servers: [server], answers: own });

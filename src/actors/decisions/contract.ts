@@ -221,6 +221,8 @@ export interface PolicyFacts {
   /** The active policy's digest, or null. */
   readonly digest: string | null;
   readonly policies: number;
+  /** The requests for which the active policy had no cached verdict. */
+  readonly evaluations: number;
   /** Whether `--policy-dir` is set. If so, the replica is not ready without an active policy. */
   readonly configured: boolean;
   /** Versions of the directory that were accepted or rejected since startup. */

@@ -45,6 +45,12 @@ export function policyFamilies(actors: readonly ActorSnapshot[]): MetricFamily[]
       samples: one(facts.refused),
     },
     {
+      name: 'halo_policy_evaluations_total',
+      help: 'Requests for which the active policy had no cached verdict. A new policy resets it.',
+      type: 'counter',
+      samples: one(facts.evaluations),
+    },
+    {
       name: 'halo_policy_stale',
       help: '1 while the newest version of the policy directory is not the active policy.',
       type: 'gauge',

@@ -182,6 +182,7 @@ export class PolicyHolder {
     return {
       digest: active?.digest ?? null,
       policies: active?.policies ?? 0,
+      evaluations: active?.evaluations ?? 0,
       configured,
       accepted,
       refused,
