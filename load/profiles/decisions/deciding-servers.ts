@@ -130,7 +130,8 @@ export class DecidingServers {
     const [{ result }, samples] = await this.connected((client) =>
       sampleWaits(client, this.measure(differs)),
     );
-    return `A repeat had a p95 of ${Math.round(p95Of(result))} ms. ${describePauses(samples, result)}`;
+    const p95Ms = Math.round(p95Of(result));
+    return `A repeat had a p95 of ${p95Ms} ms. ${describePauses(samples, result)}`;
   }
 
   drained(): Promise<void> {

@@ -8,7 +8,7 @@ import { PolicyWatch } from '#apps/server/policy/policy-watch.js';
 import { SavedPolicy } from '#apps/server/policy/saved-policy.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { policyFiles } from '../../../fixtures/policy-files.js';
+import { policyFiles } from '#test/fixtures/policy-files.js';
 
 const TEAMS = 'teams: [{name: red, users: [ann]}]\n';
 const later = { ...systemClock, wallMs: () => Date.now() + 60_000 };

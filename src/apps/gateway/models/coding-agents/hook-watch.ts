@@ -23,7 +23,7 @@ const RESULTS_MIN = 3;
 const MARKS_MAX = 10_000;
 /** The items at the end of a conversation that are searched for a mark. */
 const ITEMS_MAX = 128;
-/** These are searched first. A mark moves on after `RESULTS_MIN` results, so it is usually there. */
+/** These are searched first. A mark moves on after `RESULTS_MIN` results, so it is often there. */
 const NEWEST_ITEMS = 16;
 const ID_LENGTH_MAX = 128;
 /** The longest `withinMs` that the server accepts. */
