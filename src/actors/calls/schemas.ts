@@ -4,7 +4,6 @@ import { array, optional, type Struct } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import { CALL_KINDS, REASON_LENGTH_MAX } from '#client/calls/call-record.js';
 import { CALL_RULES_MAX, RULE_ID } from '#client/calls/call-rules.js';
-import { quickCheck, quickStruct } from '#http/schema/quick-check.js';
 import {
   count,
   fields,
@@ -37,13 +36,7 @@ export const ruleId = (description: string): Struct<string, Leaf> =>
   textLike(RULE_ID, 'the ID of a policy rule', description);
 
 const ruleList = listOf(ruleId('A rule that stopped the call, or would have.'), 1, CALL_RULES_MAX);
-const isRuleList = quickCheck(ruleList as unknown as Struct<unknown, unknown>);
 const rules = optional(ruleList);
-// A gateway's records get only the quick check, and `optional` does not keep that of a list.
-quickStruct(
-  rules as unknown as Struct<unknown, unknown>,
-  (value) => value === undefined || isRuleList(value),
-);
 
 export const dimensions = {
   user: optional(name('The user, or the user whom the agent acts for.')),

@@ -111,8 +111,9 @@ export class CredentialCache<Answer> {
         const nowMs = this.clock.monotonicMs();
         const isLeased = isValid && nowMs < this.leasedUntilMs;
         for (const pending of waiting) {
-          const hasFailed = isFailure(answer) && isStale(pending.startedMs, nowMs);
-          if (isLeased || hasFailed) pending.answered(answer, freshSinceMs);
+          // After a failed renewal, a request that has waited only briefly tries again.
+          const isTooLateToRetry = isFailure(answer) && isStale(pending.startedMs, nowMs);
+          if (isLeased || isTooLateToRetry) pending.answered(answer, freshSinceMs);
           else this.ask(pending);
         }
       },

@@ -33,6 +33,7 @@ async function buildDigest(): Promise<string> {
 export class SavedPolicy {
   /** The digest of the policy that the file is known to hold. */
   private saved: string | undefined;
+  private runningBuild: Promise<string> | undefined;
 
   constructor(
     private readonly file: string,
@@ -44,6 +45,7 @@ export class SavedPolicy {
   /** The saved result, if it is that of the directory as it is now. Never rejects. */
   async load({ path, stamp }: CheckDirectory): Promise<CheckedPolicy | undefined> {
     try {
+      await this.unchangedBuild();
       const text = await readFile(this.file, 'latin1');
       const [mac = '', result = ''] = text.split('\n');
       const files = await readPolicyDirectory(path);
@@ -73,6 +75,15 @@ export class SavedPolicy {
   }
 
   private async signed(digest: string, result: string): Promise<string> {
-    return `${await this.build()}\n${digest}\n${result}`;
+    return `${await this.unchangedBuild()}\n${digest}\n${result}`;
+  }
+
+  /** Throws after an upgrade in place, because the old validator may still be running. */
+  private async unchangedBuild(): Promise<string> {
+    const build = this.build();
+    this.runningBuild ??= build;
+    const [running, installed] = await Promise.all([this.runningBuild, build]);
+    if (running !== installed) throw new Error('the installed program has changed');
+    return running;
   }
 }
