@@ -156,7 +156,7 @@ t.test('the report fits the line width and does not identify the machine', async
     'p95',
     'halos',
     'fastify-pg',
-    '6.00 times',
+    '6 times',
     '0.25 cores',
     'load average',
     'fsync of 4 KiB',
