@@ -28,8 +28,9 @@ async function start(load: Load): Promise<void> {
   const args = process.argv.slice(2);
   const statePath = statePathOf(args);
   const isHook = statePath !== undefined && args[0] === 'hook' && !args.includes('--help');
+  // A job's hook neither uses nor starts a resident process, which would outlive the job.
   const handed =
-    isHook && isLaunchedFrom(statePath)
+    isHook && isLaunchedFrom(statePath) && !args.includes('--workload')
       ? await (await import('#apps/halod/resident/hand-over.js')).handOver(statePath, HALOD_DIGEST)
       : undefined;
   if (handed !== undefined && 'exitCode' in handed) {

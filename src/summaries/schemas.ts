@@ -5,6 +5,14 @@ import { RESULTS } from '#policy/verdict.js';
 /** Keeps a page of calls below a few megabytes. */
 export const LISTED_COMMAND_MAX = 2_000;
 
+/** What the issuer of a workload's token states about a job. */
+export const jobRun = fields({
+  repository: optional(name('Such as `acme/shop`.')),
+  commit: optional(name('The commit that the run was started for.')),
+  id: optional(name('The run’s ID, with its attempt if the issuer states one.')),
+  initiator: optional(name('The issuer’s name for the account that started the run.')),
+});
+
 /** What a reviewer needs of a call. All of it is masked as in the audit log. */
 export const callSummary = fields({
   action: optional(name('The action that determined the result.')),
@@ -14,6 +22,7 @@ export const callSummary = fields({
   arguments: optional(string()),
   omitted: optional(yesOrNo('The command or the arguments were too large to record.')),
   targets: optional(array(string())),
+  run: optional(jobRun),
   rules: array(
     fields({
       id: name('A rule that stopped the call or would have, or a built-in reason.'),

@@ -1,5 +1,7 @@
 /** A call's summary as one line of a command's output. */
+
 import type { Received } from '#cli/api/read-response.js';
+import { runText } from './run-text.js';
 import type { callSummary } from './schemas.js';
 
 export function summaryText(summary: Received<typeof callSummary>): string {
@@ -9,6 +11,7 @@ export function summaryText(summary: Received<typeof callSummary>): string {
     command ?? (programs ? `programs: ${programs.join(', ')}` : called),
     omitted && 'too large to record',
     ...targets,
+    summary.run && runText(summary.run),
     ...summary.rules.map(({ id, message }) => (message ? `${id}: ${message}` : id)),
     ...allowedBy.map(({ kind, id, by }) => (by ? `${kind} by ${by}` : `${kind} ${id}`)),
   ];

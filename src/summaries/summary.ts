@@ -36,6 +36,7 @@ export interface DecisionData {
     readonly observed?: Result | null;
     readonly confirmation?: string;
     readonly targets?: unknown;
+    readonly run?: CallSummary['run'];
   } | null;
 }
 
@@ -54,6 +55,7 @@ export function summaryOf(data: DecisionData): RecordedSummary {
     ...(resource?.id && { resource: resource.id }),
     ...inputOf(data),
     ...(targets.length > 0 && { targets }),
+    ...(hook?.run && { run: hook.run }),
     rules: restrictionsOf(data).map((id) => ({ id })),
     ...(hook?.observed && hook.observed !== 'allow' && { observed: hook.observed }),
     ...(allowedBy.length > 0 && { allowedBy }),

@@ -1,15 +1,17 @@
 /** The shipped agent sites of nginx, Caddy and Traefik in front of a real server. */
+
 import { join } from 'node:path';
 import t from 'tap';
 import { claimsOf, exchangeForm, MODELS } from '../fixtures/agents/issuer.js';
-import { agentSite, exchanged } from '../fixtures/agents/site.js';
+import { exchanged } from '../fixtures/agents/site.js';
+import { commandBody, jobSite, jobToken, runClaims } from '../fixtures/hooks/jobs.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { PROXIES, send } from './fixtures/proxies.js';
 
 const installation = newInstallation();
-const site = agentSite(installation.directory);
+const site = jobSite(installation.directory);
 const storage = ['--data-dir', join(installation.directory, 'data')];
 const server = await HaloServer.start(installation, storage, site.options);
 const application = await MockUpstream.start();
@@ -53,6 +55,26 @@ for (const [name, isInstalled, start] of PROXIES) {
     t.equal((await send(proxy, 'GET /', FORGED)).status, 401);
     await server.admin('PUT', `/api/v1/revocations/${claimsOf(token).jti}`, { reason: 'Leaked.' });
     t.equal(await visit('/', token), 403);
+  });
+
+  t.test(`${name} passes the calls of a job’s hook, and no approver’s`, async (t) => {
+    if (!requireInstalled(t, name, isInstalled)) return;
+    const proxy = await start(t, 'agents', ports);
+    const claims = { ...runClaims(name), repository: 'a'.repeat(200), actor: 'b'.repeat(200) };
+    const token = await jobToken(server, site, claims);
+    const call = (route: string, body = '') => {
+      const content = ['Content-Type: application/json', `Content-Length: ${body.length}`];
+      return send(proxy, route, [`Authorization: Bearer ${token}`, ...(body ? content : [])], body);
+    };
+    const large = JSON.stringify(commandBody('terraform apply')) + ' '.repeat(1_500_000);
+    const held = await call('POST /api/v1/hooks/calls', large);
+    const ref = /"approval":"([^"]+)"/.exec(held.text)?.[1];
+    t.equal((await call('GET /api/v1/hooks')).status, 200);
+    t.equal((await call(`GET /api/v1/decisions/${ref}`)).status, 200);
+    t.equal((await call(`POST /api/v1/hooks/calls/${ref}/cancel`, '{}')).status, 200);
+    t.equal((await send(proxy, 'GET /api/v1/halod', [])).status, 200);
+    const approval = await call(`POST /api/v1/decisions/${ref}/approve`, '{}');
+    t.equal(approval.status, 403, 'it belongs to the application, which needs another audience');
   });
 }
 

@@ -94,11 +94,11 @@ static_resources:
                     - name: agents
                       domains: [agents.example.com]
                       routes:
-                        # The routes that agents call to obtain tokens. The rest of the Halos API
-                        # stays private.
+                        # The routes that agents call to obtain tokens, and halod in a CI job. The
+                        # rest of the Halos API stays private.
                         - match:
                             safe_regex:
-                              regex: "/(oauth/token|api/v1/agent-credentials|[.]well-known/(jwks[.]json|oauth-authorization-server))"
+                              regex: "/(oauth/token|api/v1/(agent-credentials|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|decisions/[^/]+)|[.]well-known/(jwks[.]json|oauth-authorization-server))"
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:

@@ -42,10 +42,10 @@ http:
           {{- end }}{{ end }}
           {{- range $start, $letters := $next }}|{{ $start }}(?:[^{{ $letters }}]|$){{ end }}
           {{- range $keep }}|{{ . }}.{{ end }})
-    # Forward the body complete and with a Content-Length. Halos accepts at most 64 KB.
+    # Forward the body complete and with a Content-Length. A hook's call can have 2 MiB.
     agent-tokens-body:
       buffering:
-        maxRequestBodyBytes: 65536
+        maxRequestBodyBytes: 2097152
   routers:
     agent-site:
       # A proxy deletes the headers that Connection lists, which could include the identity. Traefik
@@ -55,12 +55,12 @@ http:
       tls: {}
       middlewares: [halos-agent, without-agent-token]
       service: agent-application
-    # The routes that agents call to obtain tokens. The rest of the Halos API stays private. The
-    # longer rule takes precedence.
+    # The routes that agents call to obtain tokens, and halod in a CI job. The rest of the Halos API
+    # stays private. The longer rule takes precedence.
     agent-tokens:
       rule: >-
         Host(`tools.example.com`) && !HeaderRegexp(`Connection`, `(?i)halo`)
-        && PathRegexp(`^/(oauth/token|api/v1/agent-credentials|[.]well-known/(jwks[.]json|oauth-authorization-server))$`)
+        && PathRegexp(`^/(oauth/token|api/v1/(agent-credentials|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|decisions/[^/]+)|[.]well-known/(jwks[.]json|oauth-authorization-server))$`)
       entryPoints: [websecure]
       tls: {}
       middlewares: [agent-tokens-headers, agent-tokens-body]

@@ -1,6 +1,8 @@
 /** The claims of Halos access tokens (RFC 9068), and what they mean to gateways and policies. */
+
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { KillTarget } from '#client/kill-list/frames.js';
+import { HOOKS_AUDIENCE, type Job, type Run } from '#identity/job.js';
 import type { AgentContext } from '#policy/request/agent-context.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 
@@ -20,6 +22,8 @@ export interface Root {
   readonly signedOut: number;
   /** Part of the thumbprint of a workload's holder key. It identifies one replica across tokens. */
   readonly holder?: string;
+  /** Only in a token for `HOOKS_AUDIENCE`, so that no other service learns it. */
+  readonly run?: Run;
 }
 
 /** The token that proved a sub-agent's identity. */
@@ -94,6 +98,19 @@ export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
     chain: actorsOf(chain),
     root: chain[0]?.jti ?? '',
   };
+}
+
+/**
+ * Undefined unless a workload obtained the token itself, and only for `HOOKS_AUDIENCE`. A service
+ * that received a token for several audiences could otherwise act as the run, or derive such a token.
+ */
+export function jobOf({ aud, halo, client_id: agent, scope, jti }: Claims): Job | undefined {
+  const { type, id: workload, holder, run } = halo.root;
+  const isOwn = type === 'workload' && halo.chain.length === 1;
+  if (!isOwn || aud.length !== 1 || aud[0] !== HOOKS_AUDIENCE) return undefined;
+  const parts = run?.id === undefined ? [holder ?? jti] : [run.repository ?? '', run.id];
+  const runKey = JSON.stringify(parts);
+  return { workload, agent, scope: words(scope), root: jti, runKey, run };
 }
 
 /** The token's kill targets, and the text that identifies its holder: see `Identified`. */

@@ -4,6 +4,7 @@ import type { Caller, Identified } from '#client/admissions/admission-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { Info } from '#http/schema/info.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
+import type { Run } from '#identity/job.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
@@ -44,6 +45,7 @@ export interface WorkloadToken extends Grant {
   readonly notBeforeMs: number;
   readonly expiresAtMs: number;
   readonly holder?: Holder;
+  readonly run?: Run | undefined;
 }
 
 /** An empty list selects the default. */

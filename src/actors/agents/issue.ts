@@ -1,5 +1,7 @@
 /** Decides exchanges, delegations and personal tokens. No token exceeds its grant or its parent. */
+
 import type { Party } from '#audit/format/event.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
 import type { AgentOwners } from '#policy/files/agent-owners.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import { toError } from '#runtime/failure.js';
@@ -68,13 +70,18 @@ export function exchange(draft: Issuing, input: Exchange): Claims {
 
 function forWorkload(draft: Issuing, token: WorkloadToken, request: TokenRequest): Planned {
   const checked = checkReplay(draft.unit, token, newId(draft));
-  const { agent, workload } = token;
+  const { agent, workload, run } = token;
+  // Opting in to the hook does not change what a caller gets who names no audience.
+  const others = token.audiences.filter((one) => one !== HOOKS_AUDIENCE);
+  const allowed = request.audiences.length === 0 && others.length > 0 ? others : token.audiences;
+  const aud = audiencesWithin(request, allowed, allowed.length === 1);
+  const root = { ...workloadRoot(token), ...(run && aud.includes(HOOKS_AUDIENCE) && { run }) };
   return {
     sub: `agent:${agent}`,
-    aud: audiencesWithin(request, token.audiences, token.audiences.length === 1),
+    aud,
     scope: scopeWithin(request, token.scope),
     exp: seconds(draft.nowMs + token.ttlMs),
-    halo: { root: workloadRoot(token), chain: [{ agent, jti: checked.jti }] },
+    halo: { root, chain: [{ agent, jti: checked.jti }] },
     by: { type: 'workload', id: workload },
     checked,
   };

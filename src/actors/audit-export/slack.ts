@@ -9,6 +9,7 @@ import { fixedDollars } from '#runtime/text/dollars.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { DAY_MS } from '#runtime/time/units.js';
+import { runText } from '#summaries/run-text.js';
 import { type DecisionData, summaryOf } from '#summaries/summary.js';
 import { EXCEPTION_KIND } from '../requests/exception-kind.js';
 
@@ -80,6 +81,14 @@ const NOTICES = new Map<string, (data: Data, source: Source) => MaybeNotice>([
       detail: `${agent} of ${user}, on device ${device}`,
     }),
   ],
+  [
+    'job-hook.missing',
+    ({ workload, agent }) => ({
+      title: 'A coding agent runs without its hook',
+      path: '/agents',
+      detail: `${agent}, in the workload ${workload}`,
+    }),
+  ],
 ]);
 
 /** The JSON body; undefined if none of the records needs human attention. */
@@ -121,7 +130,7 @@ async function approvalNotice(data: Data, source: Source): Promise<Notice | unde
   // Only the decision that opens an approval has an expiration.
   if (typeof expiresAt !== 'string' || Date.parse(expiresAt) <= nowMs) return undefined;
   if ((await statuses.approval(ref)) !== 'pending') return undefined;
-  const { command, targets = [], rules } = summaryOf(data as DecisionData);
+  const { command, targets = [], rules, run } = summaryOf(data as DecisionData);
   const who = caller?.user ? `${principal?.id} for ${caller.user}` : principal?.id;
   // Release 1.0 records the directory only in the context.
   const directory = hook && (hook.directory ?? data.context?.directory);
@@ -132,6 +141,7 @@ async function approvalNotice(data: Data, source: Source): Promise<Notice | unde
     detail: `${who}: ${(hook && command) || `${action} on ${resource?.id}`}`,
     fields: [
       ...(typeof directory === 'string' ? [`In ${repository}${directory}`] : []),
+      ...(run ? [`Job: ${runText(run)}`] : []),
       ...(targets.length > 0 ? [`Target: ${targets.join(', ')}`] : []),
       ...(rules.length > 0 ? [`Rule: ${rules.map(({ id }) => id).join(', ')}`] : []),
       `Expires in ${durationText(Date.parse(expiresAt) - nowMs)}`,

@@ -18,7 +18,7 @@ import {
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
-import { callSummary, LISTED_COMMAND_MAX } from '#summaries/schemas.js';
+import { callSummary, jobRun, LISTED_COMMAND_MAX } from '#summaries/schemas.js';
 
 /** $100,000, or far more tokens than a call has. A day's sums then stay exact. */
 const AMOUNT_MAX = 1e11;
@@ -86,6 +86,7 @@ export const sentCall = fields({
 export const call = fields({
   ...sentCall.schema,
   gateway: optional(name('The gateway ID.')),
+  run: optional(jobRun),
   command: optional(
     opaque(
       EVENT_BYTES_MAX,

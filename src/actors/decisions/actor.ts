@@ -40,6 +40,7 @@ import { KILL_LIST_STREAM } from '../kill-list/views/state.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
 import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
+import { isSameCaller } from './callers.js';
 import { type DecisionInfo, decisions, type GetDecision } from './contract.js';
 import { DecisionsDraft, decideRequests } from './decide.js';
 import { exactKey } from './exact-request.js';
@@ -283,12 +284,15 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     if (decided === undefined) return null;
     const { by, decision, expiresAtMs } = decided;
     if (caller !== undefined && (caller.type !== by.type || caller.id !== by.id)) return null;
-    if (expiresAtMs === undefined) return { decision };
+    // Only an approval's document names the run, so a job can read no other decision.
+    if (expiresAtMs === undefined) return caller?.runKey === undefined ? { decision } : null;
     const [document] = await store.documents(approvalKeys(ref));
     if (document === undefined) {
       return { decision, approval: { status: 'expired', expiresAtMs } };
     }
-    return { decision, approval: approvalInfo(approvalOf(document.body)) };
+    const approval = approvalOf(document.body);
+    if (caller !== undefined && !isSameCaller(approval.caller, caller)) return null;
+    return { decision, approval: approvalInfo(approval) };
   }
 }
 

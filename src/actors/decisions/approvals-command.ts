@@ -5,6 +5,7 @@ import type { CommandOutput } from '#cli/program/command.js';
 import { blockText, type Column, factsOfRow, tableText } from '#cli/program/console.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { visibleJson } from '#runtime/text/invisible.js';
+import { runText } from '#summaries/run-text.js';
 import { summaryText } from '#summaries/summary-text.js';
 import { linesOf } from './approval-lines.js';
 import { exactRequest, pendingApproval } from './schemas.js';
@@ -35,6 +36,7 @@ const RULES: Column<Waiting> = {
 };
 
 const LOCATION: ReadonlyArray<Column<Waiting>> = [
+  { heading: 'RUN', value: ({ summary }) => (summary?.run ? runText(summary.run) : '') },
   { heading: 'REPOSITORY', value: ({ repository = '' }) => repository },
   // Quoted, so that invisible characters cannot disguise one directory as another.
   { heading: 'DIRECTORY', value: ({ directory }) => (directory ? visibleJson(directory) : '') },

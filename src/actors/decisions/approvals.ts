@@ -11,6 +11,7 @@ import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { AccessRequest } from '../requests/record.js';
 import { backingGrants, cappedBy } from '../requests/views/grants.js';
+import { approvalCaller, isSameCaller } from './callers.js';
 import type {
   Decide,
   DecideApproval,
@@ -85,7 +86,7 @@ export class ApprovalsDraft {
     if (approval === undefined) return 'unknown';
     const { caller } = input;
     const isSame = this.recorder.isHmac(labelOf(input), canonical(input), approval.requestHmac);
-    const isCaller = approval.caller.type === caller.type && approval.caller.id === caller.id;
+    const isCaller = isSameCaller(approval.caller, caller);
     // A tool call's HMAC already covers its caller, except that all gateways count as one.
     if (!isSame || !(isCaller || input.arguments)) return 'of_another_request';
     if (approval.status !== 'approved') return approval.status;
@@ -106,7 +107,7 @@ export class ApprovalsDraft {
   ): void {
     const requestHmac = this.hmacOf(input);
     const expiresAtMs = this.unit.nowMs + ttlMs;
-    const caller = uidOf(input.caller);
+    const caller = approvalCaller(input.caller);
     this.put(keyOf(input, ref), { requestHmac, caller, ...facts, status: 'pending', expiresAtMs });
     if (facts.isMasked) {
       this.unit.putDocument(exactKey(ref), encryptRequest(ref, input, this.recorder), expiresAtMs);
@@ -142,14 +143,13 @@ export class ApprovalsDraft {
   }
 
   /** Ends the approval of a hook call that its client has canceled. */
-  cancel({ ref, device }: Cancel): boolean {
+  cancel({ ref, caller }: Cancel): boolean {
     const { key, approval } = this.find(ref);
-    const by = { type: 'device', id: device };
-    if (approval.caller.type !== by.type || approval.caller.id !== by.id) {
+    if (!isSameCaller(approval.caller, caller)) {
       throw problemError(decisionProblems.approval_unknown);
     }
     if (!isOpen(approval) || this.unit.nowMs >= approval.expiresAtMs) return false;
-    const input = { ref, by, reason: 'The coding agent canceled the call.' };
+    const input = { ref, by: uidOf(caller), reason: 'The coding agent canceled the call.' };
     return this.record(key, input, { ...approval, isCanceled: true }, 'withdrawn').isDone;
   }
 
@@ -261,7 +261,10 @@ function canonical(input: NormalizedDecide): string {
   return canonicalJson({
     // Names instead of token IDs, so that an approval survives a renewal.
     ...(agent && { agent: { user: agent.user ?? null, actors: agent.actors } }),
-    ...(all && { arguments: all, caller: caller.type === 'gateway' ? null : uidOf(caller) }),
+    ...(all && {
+      arguments: all,
+      caller: caller.type === 'gateway' ? null : approvalCaller(caller),
+    }),
     principal: uidOf(principal),
     action,
     resource: { ...uidOf(resource), attrs: resource.attrs ?? {} },

@@ -57,7 +57,7 @@ const reportOldPolicy: RedoEvent<Report> = ({ text, backupPolicy }) => {
 export const decisionAuditEvents = {
   'decision.made': {
     when: 'An authorization decision was made. Its ref is returned and identifies its approval.',
-    by: ['gateway', 'device', 'admin', 'user'],
+    by: ['gateway', 'device', 'workload', 'admin', 'user'],
     data: {
       principal: '`type` and `id`',
       caller:
@@ -81,6 +81,7 @@ export const decisionAuditEvents = {
         'for a hook call: its `session` and `tool`, whether the user must `confirm` it, and the ' +
         'result that observe mode `observed`; if it needs approval, its `directory` and ' +
         '`repository`; if it was confirmed in the console, the `confirmation`; ' +
+        'in a job, the `run` that its issuer states; ' +
         'if `context` lacks some of the call’s `targets`, all that are kept; otherwise null',
     },
     sentence: '{principal.id} asked to {action} on {resource.id}',
@@ -97,6 +98,13 @@ export const decisionAuditEvents = {
     },
     sentence: '{agent} ran tools without its hook on a device of {user}',
     restore: { harmless: 'The next check flags the device again.' },
+  },
+  'job-hook.missing': {
+    when: 'A workload that opted in ran tools without its hook. Not repeated while it is flagged.',
+    by: ['server'],
+    data: { workload: 'workload name', agent: 'its agent', session: 'the client’s session ID' },
+    sentence: '{agent} ran tools without its hook in the workload {workload}',
+    restore: { harmless: 'The next check flags the workload again.' },
   },
   'commands.erased': {
     when: 'The text of commands is about to be erased from the activity log.',
@@ -126,7 +134,7 @@ export const decisionAuditEvents = {
   },
   'decision.withdrawn': {
     when: 'An unredeemed approval or a pending approval request was withdrawn.',
-    by: ['admin', 'user', 'device'],
+    by: ['admin', 'user', 'device', 'workload'],
     data: { decision: 'decision ref', reason: 'stated reason' },
     sentence: '{by} withdrew an approval',
     restore: postWithReason('decisions', 'decision', 'withdraw'),

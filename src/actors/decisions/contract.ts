@@ -13,13 +13,11 @@ import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { CallSummary, RecordedSummary } from '#summaries/summary.js';
-import type { Requester } from '../devices/requester.js';
 import type { Posture } from '../fleet/contract.js';
+import type { ApprovalCaller, DecisionCaller } from './callers.js';
 import type { AgentCredential } from './credential.js';
 import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
 import { mandateCalls } from './mandates/contract.js';
-
-export type DecisionCaller = Requester;
 
 export interface Decide {
   readonly request: CanonicalRequest;
@@ -43,7 +41,7 @@ export interface Decide {
   readonly arguments?: JsonObject;
   /** For a tool call that may take several rounds: see `call-rounds.ts`. */
   readonly round?: string;
-  /** For a tool call on a device. `request` is then the first of its requests. */
+  /** For a tool call that a hook reports. `request` is then the first of its requests. */
   readonly hook?: HookCall;
   /** If set, no approval or mandate is consumed until the caller has placed its budget holds. */
   readonly awaitsHold?: boolean;
@@ -161,7 +159,7 @@ export interface Settled {
 /** `caller` is absent for an administrator, who may read every decision. */
 export interface GetDecision {
   readonly ref: string;
-  readonly caller?: { readonly type: string; readonly id: string };
+  readonly caller?: ApprovalCaller;
 }
 
 export interface DecisionInfo {

@@ -3,6 +3,7 @@
  * devices, a posture, the documents of a tool call's approval, mandates or budget holds. The active
  * policy determines which of these a request needs; most need none.
  */
+
 import { httpProblems } from '#http/problems/problems.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
@@ -17,6 +18,7 @@ import {
   type MissingInputs,
   type Prepared,
 } from './contract.js';
+import { agentOf } from './owners.js';
 import { lookUpPosture } from './posture.js';
 
 /**
@@ -82,10 +84,11 @@ async function withInputs(ask: Ask, input: Decide, missing: MissingInputs): Prom
   ]);
   const { hook, request } = input;
   const resource = missing.mandatesFor;
+  const user = agentOf(input)?.user;
   const mandates =
     hook &&
     resource &&
-    (await ask(decisions).findMandates({ agent: request.principal, user: hook.user, resource }));
+    (await ask(decisions).findMandates({ agent: request.principal, user, resource }));
   return {
     ...input,
     ...(hook && mandates && { hook: { ...hook, mandates } }),

@@ -3,9 +3,11 @@
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { Caller } from '#client/admissions/admission-types.js';
+import { DEFAULT_FACTS } from '#coding-agents/hooks/facts.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { Owners, Policy } from '#policy/policy.js';
 import { isAgentType } from '#policy/request/agent-context.js';
+import type { PolicyRequest } from '#policy/request/request.js';
 import type { Membership } from '#policy/request/request-entities.js';
 import { isUserType } from '#policy/request/user-name.js';
 import { denied, strictest, type Verdict } from '#policy/verdict.js';
@@ -36,9 +38,23 @@ export interface AssumedFacts {
 const NO_OMISSIONS = [[]];
 
 export function normalizeCall(asked: Decide, policy: Policy | undefined): NormalizedDecide {
-  const { request: sent, arguments: all } = asked;
+  const { arguments: all } = asked;
+  const sent = withoutClaimedWorkload(asked, policy);
   const request = policy?.normalize(sent, agentOf(asked), all) ?? sent;
   return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
+}
+
+/** The hook's route sets the fact `workload` from a token. A device must not supply it elsewhere. */
+function withoutClaimedWorkload(
+  { request, caller }: Decide,
+  policy: Policy | undefined,
+): PolicyRequest {
+  if (caller.type !== 'device' || request.context?.['workload'] === undefined) return request;
+  // In any other action, an existing schema may have declared the name for its own purpose.
+  const key = policy?.actionKey(request.action);
+  const isLocal = Object.keys(DEFAULT_FACTS).some((one) => policy?.actionKey(one) === key);
+  const { workload: _claimed, ...context } = request.context;
+  return isLocal ? { ...request, context } : request;
 }
 
 export class Evaluation {

@@ -13,12 +13,14 @@ import {
 } from '#http/routes/route.js';
 import { fields, jsonObject, name, opaque, timeText, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { ARGUMENTS_BYTES_MAX, checkedArguments } from '#policy/request/arguments.js';
 import { canonicalRequest } from '#policy/request/request.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import { requesterOf } from '../devices/requester.js';
 import { settle } from './approval-flow.js';
+import { approvalCaller, decisionCallerOf } from './callers.js';
 import { type ApprovalInfo, decisions, type Settled, type WaitingApproval } from './contract.js';
 import { credentialOf, resourceIdOf } from './credential.js';
 import { decide } from './decision-flow.js';
@@ -145,7 +147,8 @@ const getDecision = defineRoute({
   summary: 'Get a decision that the caller requested, with its approval status',
   method: 'GET',
   path: '/api/v1/decisions/{ref}',
-  callers: ['gateway', 'device', 'admin'],
+  callers: ['gateway', 'device', 'admin', 'agent'],
+  agentAudience: HOOKS_AUDIENCE,
   pathParameters: byRef,
   answers: [
     {
@@ -156,9 +159,9 @@ const getDecision = defineRoute({
   ],
   problems: [decisionProblems.decision_unknown],
   handle: async (call, { ask }) => {
-    const { type, id } = requesterOf(call.caller);
+    const caller = approvalCaller(decisionCallerOf(call.caller));
     const { ref } = call.path;
-    const own = isAdministrator({ type, id }) ? {} : { caller: { type, id } };
+    const own = isAdministrator(caller) ? {} : { caller };
     const found = await ask(decisions).get({ ref, ...own });
     if (found === null) throw new HttpProblem(decisionProblems.decision_unknown);
     const { decision, approval } = found;

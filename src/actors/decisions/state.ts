@@ -21,7 +21,8 @@ import { groupsView, type UserGroups } from '../directory/views/user-groups.js';
 import { GatewaysState } from '../gateways/views/state.js';
 import { ROLE_KIND } from '../requests/record.js';
 import { Grants } from '../requests/views/grants.js';
-import type { ApprovalInfo, DecisionCaller, PolicyFacts } from './contract.js';
+import type { ApprovalCaller, DecisionCaller } from './callers.js';
+import type { ApprovalInfo, PolicyFacts } from './contract.js';
 import { KillHistory } from './kill-history.js';
 
 /** A document kind. The document's ID is the decision's ref. */
@@ -43,7 +44,7 @@ export function approvalKeys(ref: string): DocumentKey[] {
 export interface Approval {
   readonly requestHmac: string;
   /** The caller that may redeem it. A gateway's tool call may be redeemed by any gateway. */
-  readonly caller: { readonly type: string; readonly id: string };
+  readonly caller: ApprovalCaller;
   /** Canonical names of the requester and the principal's owners, who may not settle it. */
   readonly askers: readonly string[];
   /** IDs of devices whose users may not settle it either. */
@@ -51,7 +52,7 @@ export interface Approval {
   /** The audit record hides part of the request: see `exact-request.ts`. */
   readonly isMasked?: boolean;
   readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed';
-  /** Withdrawn by its own device, so the identical call may request approval again. */
+  /** Withdrawn by its own hook, so the identical call may request approval again. */
   readonly isCanceled?: boolean;
   readonly by?: string;
   readonly atMs?: number;

@@ -30,9 +30,12 @@ export interface Feature {
   readonly count?: FunctionComponent;
   /** The URL of a search result, by its `kind`. */
   readonly results?: Readonly<Record<string, (id: string, name: string) => string>>;
-  /** The link of an overview problem, by its `code`; `subject` is its subject’s ID. */
+  /** The link of an overview problem, by its `code`; `subject` and `kind` name its subject. */
   readonly problems?: Readonly<
-    Record<string, (subject: string) => readonly [label: string, href: string] | undefined>
+    Record<
+      string,
+      (subject: string, kind?: string) => readonly [label: string, href: string] | undefined
+    >
   >;
 }
 

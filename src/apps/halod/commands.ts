@@ -13,7 +13,7 @@ import { CONNECT_OPTIONS, connectCommand } from './connect.js';
 import { refreshCoverage } from './coverage/report.js';
 import { Daemon } from './daemon.js';
 import type { Device } from './device.js';
-import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js';
+import { caOf, deviceOf, type Given, SHARED, stateOf, WORKLOAD_OPTIONS } from './device-options.js';
 import { enroll, readable, readToken } from './enroll.js';
 import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
 import { cleanUpAfter } from './hook/withdrawal.js';
@@ -31,7 +31,7 @@ import { LockedError } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
 import { UPDATE_OPTIONS, updateCommand } from './update/command.js';
 import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
-import { WORKLOAD_OPTIONS, workloadOf } from './workload.js';
+import { workloadOf } from './workload.js';
 
 const ANY_CLIENT = `${CODING_AGENTS.slice(0, -1).join(', ')} or ${CODING_AGENTS.at(-1)}`;
 

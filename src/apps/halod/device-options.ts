@@ -19,6 +19,15 @@ export const SHARED = [
   { name: 'ca-file', value: 'FILE', help: 'PEM certificates of a private CA; enroll saves them' },
 ];
 
+export const WORKLOAD_OPTIONS = [
+  {
+    name: 'workload',
+    value: 'SOURCE',
+    help: 'Without a device: exchange the token from github-actions, or from this file',
+  },
+  { name: 'url', value: 'URL', help: 'With --workload: the Halos server' },
+];
+
 export function stateOf(given: Given, host: Host): StateDirectory {
   const path = given.text('state-dir') ?? join(homedir(), '.halod');
   return new StateDirectory(resolve(parsePath(given.origin('state-dir'), path)), host);

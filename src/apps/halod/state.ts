@@ -195,7 +195,7 @@ export class StateDirectory {
     else rmSync(path, { force: true });
   }
 
-  /** The last model token of a coding agent. */
+  /** The last model token of a coding agent, or the token of a job's hook. */
   savedToken(agent: string): string | undefined {
     return this.read(`token-${agent}`)?.trim();
   }

@@ -17,14 +17,15 @@ const GITHUB = 'github-actions';
 const GITHUB_AUDIENCE = 'halos';
 const HOLDER_KEY = 'workload-key.pem';
 
-export const WORKLOAD_OPTIONS = [
-  {
-    name: 'workload',
-    value: 'SOURCE',
-    help: `Without a device: exchange the token from ${GITHUB}, or from this file`,
-  },
-  { name: 'url', value: 'URL', help: 'With --workload: the Halos server' },
-];
+interface TokenRequest {
+  readonly audiences: readonly string[];
+  readonly scope?: string | undefined;
+}
+
+export interface Exchanged {
+  readonly token: string;
+  readonly ttlMs: number;
+}
 
 export interface Workload {
   readonly url: string;
@@ -33,6 +34,12 @@ export interface Workload {
   readonly options: readonly string[];
   /** Each call does a new exchange, so repeating it renews the token. */
   token(audiences: readonly string[], scope?: string): Promise<string>;
+  /** Obtains the issuer's token. */
+  subject(): Promise<string>;
+  /** One attempt to exchange the issuer's token. */
+  exchange(subject: string, request: TokenRequest, timeoutMs?: number): Promise<Exchanged>;
+  /** A digest that differs for the next job on the same machine. It needs no network. */
+  fingerprint(): Promise<string>;
 }
 
 /** Undefined without `--workload`. */
@@ -53,7 +60,7 @@ export async function workloadOf(
   const client = new ServerClient({ url, ca: await caOf(given), environment }, host);
   const caFile = given.text('ca-file');
   const keyFile = join(stateOf(given, host).path, HOLDER_KEY);
-  return {
+  const workload: Workload = {
     url,
     client,
     options: [
@@ -64,26 +71,35 @@ export async function workloadOf(
       ...(caFile === undefined ? [] : ['--ca-file', resolve(caFile)]),
     ],
     token: async (audiences, scope) => {
-      const subject = await (source === GITHUB ? fromGitHub(environment, host) : fromFile(source));
+      const subject = await workload.subject();
+      return (await client.retrying(() => workload.exchange(subject, { audiences, scope }))).token;
+    },
+    subject: () => (source === GITHUB ? fromGitHub(environment, host) : fromFile(source)),
+    exchange: async (subject, request, timeoutMs) => {
       const key = await readOrCreatePrivateFile(keyFile, newKey, host.random);
-      return client.retrying(() => exchange({ subject, key, audiences, scope }, client, host));
+      return exchange({ subject, key, timeoutMs, ...request }, client, host);
+    },
+    fingerprint: async () => {
+      const secret = source === GITHUB ? gitHubAccess(environment) : await fromFile(source);
+      return digestOf(JSON.stringify([url, secret]));
     },
   };
+  return workload;
 }
 
-interface Exchange {
+interface Exchange extends TokenRequest {
   readonly subject: string;
   /** The holder key in PEM, which allows exchanging one workload token repeatedly. */
   readonly key: string;
-  readonly audiences: readonly string[];
-  readonly scope: string | undefined;
+  readonly timeoutMs: number | undefined;
 }
 
-async function exchange(request: Exchange, client: ServerClient, host: Host): Promise<string> {
-  const { subject, audiences, scope } = request;
+async function exchange(request: Exchange, client: ServerClient, host: Host): Promise<Exchanged> {
+  const { subject, audiences, scope, timeoutMs } = request;
   const key = createPrivateKey(request.key);
   // The public URL, which may differ from the address that this client uses.
-  const { issuer } = await client.call<{ issuer: string }>({ path: METADATA_PATH, isAtRoot: true });
+  const metadata = { path: METADATA_PATH, isAtRoot: true };
+  const { issuer } = await client.call<{ issuer: string }>(metadata, timeoutMs);
   const nowMs = host.clock.wallMs();
   const claims = {
     aud: issuer,
@@ -105,18 +121,27 @@ async function exchange(request: Exchange, client: ServerClient, host: Host): Pr
   for (const audience of audiences) body.append('audience', audience);
   if (scope !== undefined) body.set('scope', scope);
   const call = { path: TOKEN_PATH, isAtRoot: true, body };
-  const { access_token: token } = await client.call<{ access_token: string }>(call);
+  const response = await client.call<{ access_token: string; expires_in: number }>(call, timeoutMs);
+  const { access_token: token, expires_in: seconds = 0 } = response;
   if (typeof token !== 'string') throw new Error('the server returned no token');
-  return printable(token);
+  return { token: printable(token), ttlMs: seconds * 1_000 };
 }
 
-/** GitHub's tokens expire within minutes, so each exchange requests a new one. */
-async function fromGitHub(environment: Console['environment'], host: Host): Promise<string> {
+/** GitHub gives each job its own credential for ID tokens. */
+function gitHubAccess(
+  environment: Console['environment'],
+): Record<'address' | 'credential', string> {
   const { ACTIONS_ID_TOKEN_REQUEST_URL: address = '', ACTIONS_ID_TOKEN_REQUEST_TOKEN: credential } =
     environment;
   if (!URL.canParse(address) || !credential) {
     throw new UsageError('GitHub offers no ID token: give the job the permission id-token: write');
   }
+  return { address, credential };
+}
+
+/** GitHub's tokens expire within minutes, so each exchange requests a new one. */
+async function fromGitHub(environment: Console['environment'], host: Host): Promise<string> {
+  const { address, credential } = gitHubAccess(environment);
   const { origin, pathname, search } = new URL(address);
   const path = `${pathname}${search ? `${search}&` : '?'}audience=${GITHUB_AUDIENCE}`;
   const client = new ServerClient({ url: origin, environment }, host);

@@ -27,6 +27,7 @@ export function localRequest(
   { action, resource, targets = [], destinations = [], ...facts }: LocalAction,
   directory: string,
   project = directory,
+  workload?: string,
 ): CanonicalRequest {
   const type = RESOURCE_TYPES[action];
   const id = type === 'Host' ? (canonicalHost(resource, 443) ?? resource) : resource;
@@ -42,6 +43,7 @@ export function localRequest(
     ...(type === 'File' && { path: id }),
     directory,
     ...(action in DEFAULT_FACTS && { project }),
+    ...(workload !== undefined && { workload }),
     local: true,
   };
   const request = canonicalRequest({

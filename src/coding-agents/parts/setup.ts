@@ -17,6 +17,8 @@ export interface Target {
   readonly agent: string;
   /** For a workload, the options of `halod token` that replace `--agent`. */
   readonly workload?: readonly string[];
+  /** For a workload, the hook's `--wait`. */
+  readonly wait?: string | undefined;
   /** Whether the `halod` that will run is known to have `token --explain`. */
   readonly canExplain?: boolean;
   /** Undefined leaves the client's model calls and its login alone. */

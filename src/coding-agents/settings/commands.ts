@@ -19,9 +19,16 @@ export function tokenCommand(target: Target, audience: string, ...more: string[]
   return halod('token', ...workload, '--audience', audience, ...more);
 }
 
+/** A job has no prompt hook, because no user reads its notices. */
+function jobHook({ halod, agent, workload = [], wait }: Target): string[] {
+  return halod('hook', agent, ...workload, ...(wait === undefined ? [] : ['--wait', wait]));
+}
+
 export function hookSettings(target: Target, file: string): Setting[] {
   const { halod, agent, mcp, hookMode, workload, serverUrl } = target;
-  if (workload !== undefined) return [];
+  if (workload !== undefined) {
+    return hookMode === undefined ? [] : [hookSetting(file, commandLine(jobHook(target), target))];
+  }
   const servers = mcp.map(({ name }) => clientName(name)).join();
   const words = halod('hook', agent, ...(servers === '' ? [] : ['--gateway-mcp', servers]));
   const promptLine = commandLine(halod('prompt', agent), target, 'notice');
@@ -34,7 +41,9 @@ export function hookSettings(target: Target, file: string): Setting[] {
 /** Like `hookSettings`, for a client that starts its hooks without a shell. */
 export function directHookSettings(target: Target, file: string, ...options: string[]): Setting[] {
   const { halod, agent, hookMode, workload } = target;
-  if (workload !== undefined) return [];
+  if (workload !== undefined) {
+    return hookMode === undefined ? [] : [directHookSetting(file, DIRECT_HOOKS, jobHook(target))];
+  }
   const prompt = directHookSetting(file, PROMPT_HOOKS, halod('prompt', agent));
   if (hookMode === undefined) return [prompt];
   return [directHookSetting(file, DIRECT_HOOKS, halod('hook', agent, ...options)), prompt];

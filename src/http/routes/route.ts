@@ -5,6 +5,7 @@
 
 import type { Struct } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
+import type { Job } from '#identity/job.js';
 import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
 import type { ActorContract, Ask } from '#runtime/actors/contract.js';
 import type { Log } from '#runtime/log/log.js';
@@ -33,7 +34,13 @@ export type RouteCaller =
   | { readonly kind: 'none' }
   | { readonly kind: 'admin'; readonly name: string; readonly role: Role; readonly holder?: string }
   | UserCaller
-  | { readonly kind: 'agent'; readonly name: string; readonly user: string | undefined }
+  | {
+      readonly kind: 'agent';
+      readonly name: string;
+      readonly user: string | undefined;
+      /** Always set on a route whose `agentAudience` is that of hooks. */
+      readonly job?: Job | undefined;
+    }
   | { readonly kind: 'usage'; readonly device: string }
   | { readonly kind: 'scim'; readonly name: string }
   | DeviceCaller

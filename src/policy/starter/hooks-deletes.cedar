@@ -40,6 +40,7 @@ when {
 
 // Add the names of your own build directories.
 // Revised in 1.2: names are exact, so that templates no longer passes as temp.
+// Revised in 1.6: it does not apply to the checkout of a CI job.
 @id("confirm-delete-top-directory")
 @confirm
 @message("This deletes a top-level directory of the project. For committed files, use git rm -r.")
@@ -56,7 +57,8 @@ unless {
     "build", "_build", "cmake-build-debug", "cmake-build-release", "dist", "cache", "__pycache__",
     "coverage", "tmp", "temp", "venv", "playwright-report", "test-results", "test-output"
   ].contains(context.projectPath)
-};
+}
+unless { context has workload && context has place && context.place == "project" };
 
 // Git usually ignores these, so it cannot restore them.
 @id("confirm-delete-data")
@@ -79,13 +81,15 @@ when {
 // Well-known build folders do not count. Add your own, as in:
 //   unless { context.path like "*/shop/generated/*" }
 // Revised in 1.3: it covers file tools and edited files, and its message fits parallel work.
+// Revised in 1.6: it does not apply to the checkout of a CI job.
 @id("confirm-lose-earlier-work")
 @confirm
 @message("This deletes or overwrites a file from outside this session that Git cannot restore.")
 permit (principal is Agent, action == Action::"file:write", resource)
 when { context has unrecoverable && context.unrecoverable }
 // Claude Code rewrites its plan whenever it plans.
-unless { context has homePath && context.homePath like "~/.claude/plans/*" };
+unless { context has homePath && context.homePath like "~/.claude/plans/*" }
+unless { context has workload && context has place && context.place == "project" };
 
 // Such as: for f in *.mov; do mv "$f" "$new"; done
 @id("confirm-rename-to-unknown")

@@ -1,12 +1,15 @@
 // Uncommitted work, and history that others share.
 
+// Revised in 1.6: it does not apply to the checkout of a CI job.
 @id("confirm-discard-work")
 @confirm
 @message("This discards uncommitted work. Commit or stash it first, or undo only your own edits.")
 permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
 when { context has discardsWork && context.discardsWork }
-unless { context has subcommands && context.subcommands.contains("git branch") };
+unless { context has subcommands && context.subcommands.contains("git branch") }
+unless { context has workload && !(context has remote) };
 
+// Revised in 1.6: it does not apply to the checkout of a CI job.
 @id("confirm-delete-unmerged-branch")
 @confirm
 @message("This deletes a branch whose commits may exist nowhere else. Merge or push it first.")
@@ -14,7 +17,8 @@ permit (principal is Agent, action == Action::"shell:run", resource == Program::
 when {
   context has discardsWork && context.discardsWork &&
   context has subcommands && context.subcommands.contains("git branch")
-};
+}
+unless { context has workload && !(context has remote) };
 
 @id("confirm-force-push")
 @confirm

@@ -1,7 +1,8 @@
 import type { BearerAuthenticator } from '#http/callers/authenticators.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { CodedError } from '#runtime/failure.js';
 import { type Problem, problemError } from '#runtime/problem.js';
-import { isFor, userOf } from '../claims.js';
+import { isFor, jobOf, userOf } from '../claims.js';
 import { agentProblems } from '../problems.js';
 import type { AgentTokens } from '../tokens/agent-tokens.js';
 
@@ -23,7 +24,17 @@ export function agentAuthenticator(tokens: Pick<AgentTokens, 'inspect'>): Bearer
         const { claims, reason, detail } = await tokens.inspect(credential);
         if (reason !== undefined) throw new CodedError(reason, detail);
         if (!isFor(claims, agentAudience)) throw problemError(agentProblems.audience_mismatch);
-        const caller = { kind: 'agent', name: claims.client_id, user: userOf(claims) } as const;
+        const job = jobOf(claims);
+        if (agentAudience === HOOKS_AUDIENCE && job === undefined) {
+          const needed = `a workload’s own token with only the audience ${HOOKS_AUDIENCE}`;
+          throw problemError(agentProblems.audience_mismatch, `A hook needs ${needed}.`);
+        }
+        const caller = {
+          kind: 'agent',
+          name: claims.client_id,
+          user: userOf(claims),
+          job,
+        } as const;
         return { caller, freshSinceMs: 0 };
       };
     },

@@ -19,6 +19,7 @@ import {
   parseJws,
   timeMs,
 } from './jws.js';
+import { runOf } from './run-claims.js';
 
 export class WorkloadVerifier {
   /** By `sourceName`: entries with the same key source share its cache. */
@@ -50,7 +51,8 @@ export class WorkloadVerifier {
     const replayId = digestOf(JSON.stringify(['token', workload, hasId ? jti : jws.signed]));
     const issuance = hasId ? {} : issuanceOf(jws, replayId);
     const times = { notBeforeMs: Math.max(...starts), expiresAtMs };
-    return { workload, agent, scope, audiences, ttlMs, replayId, ...issuance, ...times };
+    const run = runOf(payload);
+    return { workload, agent, scope, audiences, ttlMs, replayId, run, ...issuance, ...times };
   }
 
   private async verifiedEntry(token: string, matching: readonly Workload[]): Promise<Workload> {

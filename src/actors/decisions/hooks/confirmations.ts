@@ -17,7 +17,7 @@ import { CONFIRMATION_TTL_MS } from '../audit-events.js';
 import type { DecisionOutcome, NormalizedDecide } from '../contract.js';
 import { decisionProblems } from '../problems.js';
 import type { DecisionsState } from '../state.js';
-import type { CallToConfirm, Confirm, Confirmation, HookCall, OwnRef } from './contract.js';
+import type { CallToConfirm, Confirm, Confirmation, DeviceCall, OwnRef } from './contract.js';
 
 const REQUEST_KIND = 'confirmation';
 export const PERMISSION_KIND = 'confirmed-call';
@@ -77,13 +77,13 @@ export class ConfirmationsDraft {
   ) {}
 
   /** The document that `find` and `note` need, unless it is already locked. */
-  missingLocks(input: NormalizedDecide, call: HookCall): DocumentKey[] {
+  missingLocks(input: NormalizedDecide, call: DeviceCall): DocumentKey[] {
     const key = permissionKey(this.bindingOf(input, call));
     return input.locks?.some((one) => documentName(one) === documentName(key)) ? [] : [key];
   }
 
   /** The ref of the denial at which the user confirmed this call. */
-  find(input: NormalizedDecide, call: HookCall): string | undefined {
+  find(input: NormalizedDecide, call: DeviceCall): string | undefined {
     const binding = this.bindingOf(input, call);
     const permission = parsed<Permission>(this.unit.document(permissionKey(binding)));
     if (permission === undefined) return undefined;
@@ -105,10 +105,11 @@ export class ConfirmationsDraft {
    */
   note(input: NormalizedDecide, { ref, decision, message }: Recorded): boolean {
     const { hook: call, hookOutcome } = input;
-    if (call && hookOutcome?.confirmation && decision === 'allow') {
+    if (call === undefined || 'workload' in call) return false;
+    if (hookOutcome?.confirmation && decision === 'allow') {
       this.unit.deleteDocument(permissionKey(this.bindingOf(input, call)));
     }
-    if (!call || !hookOutcome?.isUnconfirmed || this.unit.fill > FILL_MAX) return false;
+    if (!hookOutcome?.isUnconfirmed || this.unit.fill > FILL_MAX) return false;
     const { agent, device, user, tool, directory, repository } = call;
     const all = input.arguments ?? {};
     const shown = { agent, device, tool, directory, repository, message, arguments: all };
@@ -146,7 +147,7 @@ export class ConfirmationsDraft {
     return recorded;
   }
 
-  private bindingOf(input: NormalizedDecide, hook: HookCall): Binding {
+  private bindingOf(input: NormalizedDecide, hook: DeviceCall): Binding {
     const { device, agent, tool, directory, worstCases } = hook;
     // Release 1.2 knows neither remote actions nor a tool's `sql`. Both follow from the arguments.
     const requests = hook.requests.filter(({ context }) => context?.['remote'] !== true);

@@ -1,37 +1,58 @@
 /** The decisions actor's calls and types for the hooks of coding agents. */
+
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
 import type { CodingAgent } from '#coding-agents/names.js';
+import type { Run } from '#identity/job.js';
 import type { HookSettings } from '#policy/files/halos-file.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import { read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { ApprovalCaller } from '../callers.js';
 
 /** One conversation of a client on a device. */
-export interface HookSession {
+export interface DeviceSession {
   readonly device: string;
   readonly user: string;
   readonly agent: string;
   readonly session: string;
 }
 
-/** A tool call on a device. The strictest result of its requests applies. */
-export interface HookCall extends HookSession {
-  readonly agent: CodingAgent;
+/** One conversation of a client in a job. `agent` is the workload's, not the client's name. */
+export interface JobSession {
+  readonly workload: string;
+  readonly agent: string;
+  readonly session: string;
+}
+
+export type HookSession = DeviceSession | JobSession;
+
+/** The strictest result of its requests applies. */
+interface ToolCall {
   readonly tool: string;
   readonly directory: string;
   readonly repository?: string | undefined;
-  /** Whether the agent's `personal` entry covers the user. */
-  readonly isPersonal: boolean;
-  /** Whether the client can ask its user. */
-  readonly canConfirm: boolean;
   readonly requests: readonly CanonicalRequest[];
   /** If the device sent no facts: each request with the most harmful facts that it can have. */
   readonly worstCases?: readonly CanonicalRequest[];
   /** IDs of the mandates that may cover it. Supplied on a retry, after `MissingInputs` asked. */
   readonly mandates?: readonly string[];
 }
+
+export interface DeviceCall extends DeviceSession, ToolCall {
+  readonly agent: CodingAgent;
+  /** Whether the agent's `personal` entry covers the user. */
+  readonly isPersonal: boolean;
+  /** Whether the client can ask its user. */
+  readonly canConfirm: boolean;
+}
+
+export interface JobCall extends JobSession, ToolCall {
+  readonly run: Run | undefined;
+}
+
+export type HookCall = DeviceCall | JobCall;
 
 export interface HookOutcome {
   /** The action that determined the result. */
@@ -75,17 +96,14 @@ export interface Erasure {
 }
 
 /** The session has had several successful tool calls within the last `withinMs`. */
-export interface ToolResults extends HookSession {
-  readonly withinMs: number;
-}
+export type ToolResults = HookSession & { readonly withinMs: number };
 
-export interface MissingHook extends HookSession {
-  readonly atMs: number;
-}
+export type MissingHook = HookSession & { readonly atMs: number };
 
 export interface FindMandates {
   readonly agent: Party;
-  readonly user: string;
+  /** Undefined for a job, to which no user's mandate applies. */
+  readonly user: string | undefined;
   readonly resource: Party;
 }
 
@@ -120,7 +138,7 @@ export interface Confirm extends ByAdmin {
 
 export interface Cancel {
   readonly ref: string;
-  readonly device: string;
+  readonly caller: ApprovalCaller;
 }
 
 export const hookCalls = {
@@ -130,7 +148,7 @@ export const hookCalls = {
   confirm: write<Confirm, string | null>(),
   /** Who may approve a call of this user. */
   approvers: read<string, readonly string[]>(),
-  /** Withdraws the device's own approval. Returns false if it had already ended. */
+  /** Withdraws the caller's own approval. Returns false if it had already ended. */
   cancel: write<Cancel, boolean>(),
   /** Null if the policy does not declare `shell:run`. */
   hookSettings: read<void, HookSettings | null>(),
@@ -143,7 +161,7 @@ export const hookCalls = {
   noteErasure: write<Erasure, string>(),
   /** Notes a hook call that needs no decision. */
   noteHook: write<HookSession, true>(),
-  /** Flags the device and returns true if the session had no hook call within `withinMs`. */
+  /** Flags the device or workload, and returns true, if no hook call came within `withinMs`. */
   checkHook: read<ToolResults, boolean>(),
   /** Continues a `checkHook` that found no hook call. */
   flagUnlessHooked: write<ToolResults, boolean>(),

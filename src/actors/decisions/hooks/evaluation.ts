@@ -83,9 +83,11 @@ export function evaluateHook(
   const { policy } = evaluation;
   const all = evaluateActions(first, evaluation, call);
   const stopped = all.find(isBlocked);
+  const isJob = 'workload' in call;
+  const canConfirm = !isJob && call.canConfirm;
   const lead =
     stopped ??
-    (call.isPersonal
+    (isJob || call.isPersonal
       ? leadOf(all)
       : { input: first, verdict: denied({ code: 'agent_not_personal' }), parties: [] });
   const { verdict, parties } = lead;
@@ -100,13 +102,20 @@ export function evaluateHook(
     action,
     resource: { type: resource.type, id: resource.id },
     team: evaluation.callerOf(first)?.teams[0],
-    confirm: toConfirm !== undefined && call.canConfirm,
+    confirm: toConfirm !== undefined && canConfirm,
     observed: isObserved ? result : null,
     onOutage: stopped === undefined ? policy.hooks.onOutage : 'deny',
     ...(cause?.code === 'killed' && { kill: { kind: cause.kind, id: cause.id } }),
   });
   let hookOutcome = outcomeOf(lead.input);
-  if (toConfirm !== undefined && !call.canConfirm) {
+  if (toConfirm !== undefined && !canConfirm) {
+    // A job has no user who could confirm the call, even in the console.
+    if (isJob) {
+      return {
+        ...toConfirm,
+        input: { ...toConfirm.input, hookOutcome: outcomeOf(toConfirm.input) },
+      };
+    }
     const locks = confirmations.missingLocks(first, call);
     if (locks.length > 0) return { missing: { locks } };
     const confirmation = confirmations.find(first, call);
@@ -152,6 +161,7 @@ export function recordedHook(
     tool,
     confirm,
     observed,
+    ...('run' in hook && hook.run && { run: hook.run as JsonObject }),
     ...(targets && { targets: [...targets] }),
     ...(decision === 'needs_approval' && { directory, repository }),
     ...(decision === 'allow' && confirmation && { confirmation }),

@@ -1,4 +1,4 @@
-/** Tracks when each session last ran its hook, and flags devices that ran tools without it. */
+/** Tracks when each session last ran its hook, and flags who ran tools without it. */
 
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
@@ -9,6 +9,8 @@ import type { HookSession, MissingHook, ToolResults } from './contract.js';
 
 const SESSION_KIND = 'hook-session';
 const MISSING_KIND = 'missing-hook';
+/** A kind of its own, because release 1.5 expects a device in every `MISSING_KIND`. */
+const MISSING_IN_JOB_KIND = 'missing-job-hook';
 /** Marks a session that was flagged. Unlike `wasFlagged`, no hook call can overwrite it. */
 const FLAGGED_KIND = 'flagged-hook-session';
 /** A session's time is rewritten at most this often. */
@@ -29,12 +31,14 @@ interface SessionState {
   readonly wasFlagged?: boolean;
 }
 
-export function sessionKey({ device, agent, session }: HookSession): DocumentKey {
-  return { kind: SESSION_KIND, id: `${device} ${agent} ${session}` };
+export function sessionKey(of: HookSession): DocumentKey {
+  const owner = 'workload' in of ? `workload:${of.workload}` : `${of.device} ${of.agent}`;
+  return { kind: SESSION_KIND, id: `${owner} ${of.session}` };
 }
 
-function missingKey({ device, agent }: HookSession): RowKey {
-  return newRow({ kind: MISSING_KIND, id: `${device} ${agent}` });
+function missingKey(of: HookSession): RowKey {
+  if ('workload' in of) return newRow({ kind: MISSING_IN_JOB_KIND, id: of.workload });
+  return newRow({ kind: MISSING_KIND, id: `${of.device} ${of.agent}` });
 }
 
 function flaggedKey(of: HookSession): RowKey {
@@ -76,7 +80,8 @@ export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: Tool
   // Audit once per session: another session's hook may clear the flag between reports.
   const wasFlagged = state.wasFlagged || unit.document(flaggedKey(of)) !== undefined;
   if (unit.document(missingKey(of)) === undefined && !wasFlagged) {
-    unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
+    if ('workload' in of) unit.evidence.record({ kind: 'job-hook.missing', by: SERVER, data: of });
+    else unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
   }
   put(unit, sessionKey(of), { ...state, wasFlagged: true });
   unit.putDocument(flaggedKey(of), '{}', nowMs + SESSION_KEPT_MS);
@@ -85,8 +90,10 @@ export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: Tool
 }
 
 export async function missingHooks(store: Store): Promise<MissingHook[]> {
-  const documents = await store.listDocuments(MISSING_KIND, '', MISSING_LISTED_MAX);
-  return documents.map(({ body }) => fromJson(body) as MissingHook);
+  const lists = [MISSING_IN_JOB_KIND, MISSING_KIND].map((kind) =>
+    store.listDocuments(kind, '', MISSING_LISTED_MAX),
+  );
+  return (await Promise.all(lists)).flat().map(({ body }) => fromJson(body) as MissingHook);
 }
 
 function stateOf(body: string | undefined): SessionState {

@@ -50,7 +50,7 @@ export async function findMandates(
   at: Standing,
 ): Promise<string[]> {
   const all = { after: '', limit: DOCUMENTS_SCANNED_MAX, status: 'active' } as const;
-  const names = at.state.links.namesOf(user);
+  const names = user === undefined ? [] : at.state.links.namesOf(user);
   return (await listMandates(store, all, at)).items
     .filter((one) => one.agent.type === agent.type && one.agent.id === agent.id)
     .filter((one) => one.user === undefined || names.includes(one.user))

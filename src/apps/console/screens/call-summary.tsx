@@ -1,6 +1,8 @@
 /** The one summary of a call: its command, its targets, the rules, and who lifted them. */
+
 import type { VNode } from 'preact';
 import { visibleText } from '#runtime/text/invisible.js';
+import { runText } from '#summaries/run-text.js';
 import { withQuery } from '../api/client.js';
 import { useSession } from '../api/session.js';
 import type { CallSummary } from '../api/types.js';
@@ -58,6 +60,7 @@ export function Summary({ of, omitsInput = false }: SummaryProps): VNode {
       {programs && <div class="muted">Programs: {visibleText(programs.join(', '))}</div>}
       {omitted && <div class="muted">The input was too large to record.</div>}
       {all.length > 0 && <div>Target: {visibleText(all.join(', '))}</div>}
+      {of.run && <div>Job: {runText(of.run)}</div>}
       {rules.map(({ id, message }) => (
         <div key={id} class="muted">
           Rule <strong>{id}</strong>

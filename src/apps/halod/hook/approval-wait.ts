@@ -4,10 +4,10 @@ import type { CodingAgent } from '#coding-agents/names.js';
 import type { TurnState } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
-import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { isOutage } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
+import type { HookCaller } from './hook-caller.js';
 import { CANCELED, type HookResult } from './responses.js';
 import { withdraw, withdrawOnExit } from './withdrawal.js';
 
@@ -32,7 +32,7 @@ export class ApprovalWait {
 
   constructor(
     private readonly call: WaitingCall,
-    private readonly device: Device,
+    private readonly caller: HookCaller,
     private readonly state: StateDirectory,
     private readonly host: Host,
   ) {
@@ -53,12 +53,12 @@ export class ApprovalWait {
   }
 
   private async waitFor(ref: string): Promise<End> {
-    const cleanup = withdrawOnExit(ref, this.device, this.state, this.host);
+    const cleanup = withdrawOnExit(ref, this.caller, this.state, this.host);
     const end = await this.poll(ref).catch((error: unknown) => {
       cleanup.cancel();
       throw error;
     });
-    if (end !== 'canceled' || (await withdraw(ref, this.device))) cleanup.cancel();
+    if (end !== 'canceled' || (await withdraw(ref, this.caller))) cleanup.cancel();
     else cleanup.startNow();
     return end;
   }
@@ -99,7 +99,7 @@ export class ApprovalWait {
   private async isSettled(ref: string): Promise<boolean> {
     const call = { path: `/decisions/${encodeURIComponent(ref)}` };
     try {
-      const found = await this.device.call<{ approval: { status: string } }>(
+      const found = await this.caller.call<{ approval: { status: string } }>(
         call,
         POLL_CALL_MS_MAX,
       );

@@ -4,15 +4,16 @@ import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import type { Console } from '#cli/program/console.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { withAsciiOutput } from '../ascii-output.js';
-import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import { deviceOf, type Given, SHARED, stateOf, WORKLOAD_OPTIONS } from '../device-options.js';
 import type { Host } from '../host.js';
+import type { HookCaller } from './hook-caller.js';
 
 /**
  * The maximum leaves time for the hook's server calls within the clients' ten-minute hook timeout.
  */
 const WAIT_BOUNDS = { minMs: 0, maxMs: 8 * 60_000 };
 
-export const HOOK_OPTIONS = [
+const COMMON_OPTIONS = [
   { name: 'wait', value: 'DURATION', help: 'Time to wait for an approver (default: 5m)' },
   {
     name: 'gateway-mcp',
@@ -22,6 +23,25 @@ export const HOOK_OPTIONS = [
   ...SHARED,
 ];
 
+export const HOOK_OPTIONS = [...COMMON_OPTIONS, ...WORKLOAD_OPTIONS];
+
+export function waitMsOf(given: Given): number {
+  return parseDurationMs(given.origin('wait'), given.text('wait') ?? '5m', WAIT_BOUNDS);
+}
+
+/** Ignores `HALO_WORKLOAD`, so that no variable changes who a device's hook is. */
+function isJobHook(given: Given): boolean {
+  return given.text('workload') !== undefined && given.origin('workload') === '--workload';
+}
+
+async function callerOf(given: Given, console: Console, host: Host): Promise<HookCaller> {
+  const workload =
+    isJobHook(given) && (await (await import('../workload.js')).workloadOf(given, console, host));
+  if (!workload) return deviceOf(given, console, host);
+  const { JobClient } = await import('./job-client.js');
+  return new JobClient(workload, stateOf(given, host), host);
+}
+
 export async function hookCommand(
   given: Given,
   console: Console,
@@ -30,10 +50,10 @@ export async function hookCommand(
 ): Promise<number> {
   const options = {
     client: parseChoice('the client', word, CODING_AGENTS),
-    waitMs: parseDurationMs(given.origin('wait'), given.text('wait') ?? '5m', WAIT_BOUNDS),
+    waitMs: waitMsOf(given),
     gatewayServers: given.text('gateway-mcp')?.split(',') ?? [],
     state: stateOf(given, host),
-    device: () => deviceOf(given, console, host),
+    caller: () => callerOf(given, console, host),
   };
   // Loaded lazily, so that the daemon does not keep the shell parser in memory.
   const { runHook } = await import('./hook.js');
@@ -58,6 +78,7 @@ export function plainHookOptions(
   }
   const isSet = ({ name }: { name: string }): boolean =>
     !flags.has(name) && !!environment[`HALO_${name.toUpperCase().replaceAll('-', '_')}`];
-  if (HOOK_OPTIONS.some(isSet)) return undefined;
+  // Administrators often have HALO_URL set, which must not slow down their device's hook.
+  if ((flags.has('workload') ? HOOK_OPTIONS : COMMON_OPTIONS).some(isSet)) return undefined;
   return { text: (name) => flags.get(name), origin: (name) => `--${name}`, on: () => false };
 }

@@ -3,6 +3,7 @@
  * has a deadline, and a failure blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
+
 import { opendirSync } from 'node:fs';
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
@@ -11,7 +12,6 @@ import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import { HookRuns } from '../coverage/hook-runs.js';
-import type { Device } from '../device.js';
 import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
 import {
@@ -29,6 +29,7 @@ import { block, EXIT_BLOCKED } from './block.js';
 import { look, watchDeniedReads } from './denied-reads.js';
 import { bodyOf, type HookBody, parseEvent, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
+import { type HookCaller, isDevice } from './hook-caller.js';
 import { decideOnOlderServer, withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
@@ -55,7 +56,7 @@ export interface HookOptions {
   readonly waitMs: number;
   readonly gatewayServers: readonly string[];
   readonly state: StateDirectory;
-  readonly device: () => Promise<Device>;
+  readonly caller: () => Promise<HookCaller>;
 }
 
 /** Returns the exit code, and never rejects. */
@@ -108,18 +109,18 @@ async function decideEvent(
     look(() => opendirSync(body.directory).closeSync());
     if (wasDenied()) host.handBack();
   }
-  const device = await source.device();
+  const caller = await source.caller();
   // Another program's event does not show that this agent runs its hook.
   const isOwnEvent = sent.adapter === source.client && sent.sender === undefined;
   if (isOwnEvent) new HookRuns(source.state, source.client).note('tool', sent.major);
-  startUpkeep(device, source.state, host);
-  const hook = new Hook(body, device, source.state, host);
+  if (isDevice(caller)) startUpkeep(caller, source.state, host);
+  const hook = new Hook(body, caller, source.state, host);
   const call = { event, id: sent.callId, body, command: host.args };
   const result = await decideOnce(call, source.state, host, () =>
     hook.decide(source.waitMs, event, onWait),
   );
   if (result.decision === 'allow' || result.decision === 'confirm') sent.authorship.noteCall(body);
-  return result;
+  return isDevice(caller) ? result : { isInJob: true, ...result };
 }
 
 /**
@@ -132,10 +133,10 @@ async function decideUnreadable(
   host: Host,
 ): Promise<Partial<HookResult>> {
   const { state, client, home } = source;
-  const device = await source.device().catch(() => Promise.reject(cause));
+  const caller = await source.caller().catch(() => Promise.reject(cause));
   const allowsOutage = mayRunUnchecked({ agent: client }, state, host);
   try {
-    const requests = new HookRequests(device, state, host);
+    const requests = new HookRequests(caller, state, host);
     const { mode } = await requests.call<{ mode: string }>({ path: '/hooks' }, allowsOutage);
     if (mode !== 'observe') throw cause;
   } catch (error) {
@@ -143,7 +144,7 @@ async function decideUnreadable(
     if (isOutage(error) && allowsOutage) return { decision: 'allow' };
     throw isDeviceRejected(error) ? error : cause;
   }
-  const result = await new Hook(unreadableCall(client, home), device, state, host).decide(0);
+  const result = await new Hook(unreadableCall(client, home), caller, state, host).decide(0);
   // The mode can have changed in the meantime.
   if (result.decision !== 'deny' && result.onOutage !== undefined && !result.observed) throw cause;
   return result;
@@ -178,6 +179,9 @@ function explanationOf(error: Error): string {
   if (isRejected(error, 'device_killed', 'device_revoked')) {
     return `Halos denied this call: ${error.message}. Tell the user to run \`halod status\`.`;
   }
+  if (isRejected(error, 'agent_killed', 'agent_token_revoked', 'exchange_rejected')) {
+    return `Halos denied this call: ${error.message}. Stop, and report this in the job’s output.`;
+  }
   if (isRejected(error, SIGN_IN_REQUIRED)) {
     return `Halos denied this call: ${error.message}. Show the user this link; do not open it.`;
   }
@@ -198,7 +202,7 @@ async function eventText(host: Host): Promise<string> {
 class Hook {
   constructor(
     private readonly body: HookBody,
-    private readonly device: Device,
+    private readonly caller: HookCaller,
     private readonly state: StateDirectory,
     private readonly host: Host,
   ) {}
@@ -221,14 +225,14 @@ class Hook {
     onWait?.(result);
     // From here on an outage blocks the call, which is known to need approval.
     const call = { client: this.body.agent, event, stop, deadlineMs };
-    const wait = new ApprovalWait(call, this.device, this.state, this.host);
+    const wait = new ApprovalWait(call, this.caller, this.state, this.host);
     return wait.run(result, () => this.send());
   }
 
   /** An outage that allows the call is retried until `retryUntilMs`, on the monotonic clock. */
   private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
-    const { device, state } = this;
-    const requests = new HookRequests(device, state, this.host);
+    const { caller, state } = this;
+    const requests = new HookRequests(caller, state, this.host);
     const post = async ({ sender, ...body }: HookBody) => {
       const headers = sender === undefined ? {} : { [SENDER_HEADER]: sender };
       const call = { path: '/hooks/calls', body, headers };
@@ -243,7 +247,7 @@ class Hook {
         throw isLate && isOutage(error) ? new AllowedOutage() : error;
       });
     try {
-      const result = await device.client.retrying(attempt, RETRIES_MS);
+      const result = await caller.client.retrying(attempt, RETRIES_MS);
       // A call without actions has no `onOutage`, because the server does not evaluate it.
       if (result.onOutage === undefined) return result;
       new SeenKills(state).onDecision(this.body, result.reasons ?? []);
@@ -253,8 +257,8 @@ class Hook {
       // A killed or revoked device must not regain access by going offline.
       if (isDeviceRejected(error)) state.allowsDuringOutage = false;
       const mayBeUnknown = isRejected(error, 'validation_failed') && isNewerAgent(this.body.agent);
-      if (!mayBeUnknown) throw error;
-      return decideOnOlderServer(this.body, post, { device, requests }, error);
+      if (!mayBeUnknown || !isDevice(caller)) throw error;
+      return decideOnOlderServer(this.body, post, { device: caller, requests }, error);
     }
   }
 }

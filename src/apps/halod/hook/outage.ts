@@ -1,7 +1,8 @@
 /** Tells an outage from a rejection of one call, and limits how long an outage delays each call. */
+
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { AUTHENTICATE, type Device } from '../device.js';
+import { AUTHENTICATE } from '../device.js';
 import type { Host } from '../host.js';
 import {
   CallError,
@@ -12,6 +13,7 @@ import {
   TIMED_OUT,
 } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
+import { type HookCaller, isDevice } from './hook-caller.js';
 
 /**
  * One attempt of a call that an outage would block. It outlasts the server's own deadline for a
@@ -43,7 +45,7 @@ export class HookRequests {
   private readonly file: string;
 
   constructor(
-    private readonly device: Device,
+    private readonly caller: HookCaller,
     state: StateDirectory,
     private readonly host: Host,
   ) {
@@ -60,7 +62,7 @@ export class HookRequests {
     const isShort = allowsOutage && ageMs < SHORT_CALLS_MS;
     const fullMs = allowsOutage ? CALL_MS_MAX : BLOCKING_CALL_MS_MAX;
     try {
-      const result = await this.device.call<T>(call, isShort ? SHORT_CALL_MS_MAX : fullMs);
+      const result = await this.caller.call<T>(call, isShort ? SHORT_CALL_MS_MAX : fullMs);
       if (timedOutAtMs !== undefined) this.noteTimeout(false);
       return result;
     } catch (error) {
@@ -79,8 +81,9 @@ export class HookRequests {
     if (!(error instanceof ForeignResponse) && error.status !== 0) return false;
     try {
       // Never cut short, because its failure can allow the call.
+      if (!isDevice(this.caller)) return 'mode' in (await this.call({ path: '/hooks' }, false));
       const probe = await this.call<{ device: { id: string } }>({ path: AUTHENTICATE }, false);
-      return probe.device?.id === this.device.identity.id;
+      return probe.device?.id === this.caller.identity.id;
     } catch (failure) {
       if (isOutage(failure)) return false;
       throw failure;

@@ -18,6 +18,8 @@ export interface HookResult {
   readonly onOutage: 'deny' | 'allow';
   readonly link: string;
   readonly approvers: readonly string[];
+  /** Set by the hook itself: no user reads the reason. */
+  readonly isInJob: boolean;
 }
 
 /** The result of a call whose client no longer waits for it. */
@@ -30,6 +32,11 @@ const EXPLANATIONS: Readonly<Record<string, string>> = {
   approval_denied: 'An approver denied it.',
   approval_withdrawn: 'Its approval was withdrawn.',
   no_policy_permits: 'No policy permits it.',
+};
+
+const JOB_EXPLANATIONS: Readonly<Record<string, string>> = {
+  ...EXPLANATIONS,
+  confirmation_required: 'It needs a confirmation, and no user is there to confirm it in this job.',
 };
 
 /** Empty for an allowed call: an explicit `allow` would skip the user's own permission prompt. */
@@ -54,6 +61,7 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
     approval,
     link,
     approvers = [],
+    isInJob,
   } = result;
   const target = resource && `${resource.type}::${JSON.stringify(resource.id)}`;
   const what = target ? `${action} on ${target}` : 'it';
@@ -68,7 +76,9 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
       message,
       approvers.length > 0 ? `It can be approved by ${approvers.join(', ')}.` : undefined,
       link && `See ${link} for its status.`,
-      'Tell the user, and repeat the identical call once it is approved.',
+      isInJob
+        ? 'Repeat the identical call to wait again, or report that it was not approved in time.'
+        : 'Tell the user, and repeat the identical call once it is approved.',
     ];
   }
   const [first = ''] = reasons;
@@ -86,11 +96,12 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
       'Do not try to achieve the same in another way.',
     ];
   }
+  const explanations = isInJob ? JOB_EXPLANATIONS : EXPLANATIONS;
   // Claude Code shows its user only about 170 characters, so the explanation precedes the details.
   return [
     `Halos denied ${action ?? 'this call'}.`,
     message,
-    Object.hasOwn(EXPLANATIONS, first) ? EXPLANATIONS[first] : undefined,
+    Object.hasOwn(explanations, first) ? explanations[first] : undefined,
     `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''} (decision ${ref}).`,
     'Do not try to achieve the same in another way.',
   ];

@@ -4,6 +4,7 @@
  * withdraws the request if the hook exits without removing its marker. A resident process does not
  * exit, so a hook whose own attempt has failed writes into the marker.
  */
+
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { delay } from '#runtime/time/clock.js';
@@ -14,6 +15,7 @@ import type { Host } from '../host.js';
 import { CallError } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { statsOf } from './disk.js';
+import { type HookCaller, isDevice } from './hook-caller.js';
 
 /** Claude Code kills a hook about 1.5 seconds after it has signaled it. */
 const CALL_MS_MAX = 1_000;
@@ -34,6 +36,8 @@ interface Cleanup {
   startNow(): void;
 }
 
+const NO_CLEANUP: Cleanup = { cancel: () => undefined, startNow: () => undefined };
+
 function markerOf(state: StateDirectory, { ref, pid }: Waiter): string {
   return join(state.scratchPath, `waiting-${pid}-${encodeURIComponent(ref)}`);
 }
@@ -41,15 +45,17 @@ function markerOf(state: StateDirectory, { ref, pid }: Waiter): string {
 /** Never throws. */
 export function withdrawOnExit(
   ref: string,
-  device: Device,
+  caller: HookCaller,
   state: StateDirectory,
   host: Host,
 ): Cleanup {
+  // A job leaves no process behind. No other run can use its request, which expires.
+  if (!isDevice(caller)) return NO_CLEANUP;
   const marker = markerOf(state, { ref, pid: process.pid });
   try {
     mkdirSync(state.scratchPath, { recursive: true, mode: 0o700 });
     writeFileSync(marker, '', { mode: 0o600 });
-    const ca = device.caFile === undefined ? [] : ['--ca-file', device.caFile];
+    const ca = caller.caFile === undefined ? [] : ['--ca-file', caller.caFile];
     host.startDetached(['hook-cleanup', ref, `${process.pid}`, '--state-dir', state.path, ...ca]);
     return {
       cancel: () => rmSync(marker, { force: true }),
@@ -57,14 +63,18 @@ export function withdrawOnExit(
     };
   } catch {
     // A full disk must not keep a call from being approved.
-    return { cancel: () => undefined, startNow: () => undefined };
+    return NO_CLEANUP;
   }
 }
 
 /** False if it is worth trying again. */
-export async function withdraw(ref: string, device: Device, ms = CALL_MS_MAX): Promise<boolean> {
+export async function withdraw(
+  ref: string,
+  caller: HookCaller,
+  ms = CALL_MS_MAX,
+): Promise<boolean> {
   try {
-    await device.call({ path: `/hooks/calls/${encodeURIComponent(ref)}/cancel`, body: {} }, ms);
+    await caller.call({ path: `/hooks/calls/${encodeURIComponent(ref)}/cancel`, body: {} }, ms);
     return true;
   } catch (error) {
     return error instanceof CallError && !error.isTransient && error.code !== '';

@@ -6,11 +6,13 @@ import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { CODING_AGENTS, isNewerAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { refreshCoverage } from '../coverage/report.js';
-import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import { deviceOf, type Given, SHARED, stateOf, WORKLOAD_OPTIONS } from '../device-options.js';
+import { waitMsOf } from '../hook/command.js';
 import type { Host } from '../host.js';
 import { refreshAfterSetup, undoWithProfile, whileProfileIsRemoved } from '../profile/command.js';
 import { serverUrl } from '../server-client.js';
-import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
+import { type Workload, workloadOf } from '../workload.js';
+import type { JobChoice } from './job-offer.js';
 import { enrollIfLocal } from './local-enrollment.js';
 import { isInstalled } from './machine.js';
 import { printManagedScript } from './managed-script.js';
@@ -35,6 +37,8 @@ export const SETUP_OPTIONS = [
   { name: 'user', value: 'USER', help: 'Enroll for this user (default: its administrator)' },
   ...WORKLOAD_OPTIONS,
   { name: 'gateway-url', value: 'URL', help: 'With --workload: the gateway (default: --url)' },
+  { name: 'with-hook', help: 'With --workload: install the hook even in an outage, or fail' },
+  { name: 'wait', value: 'DURATION', help: 'With --workload: time to wait for an approver' },
   ...SHARED,
 ];
 
@@ -71,6 +75,9 @@ export async function setupCommand(
   }
   const workload = await workloadOf(given, console, host);
   if (workload === undefined) {
+    const isForJob =
+      given.on('with-hook') || (given.text('wait') && given.origin('wait') === '--wait');
+    if (isForJob) throw new UsageError('--with-hook and --wait need --workload');
     await enrollIfLocal({ directory: given.text('dir'), user: given.text('user') }, setup);
     const device = await deviceOf(given, console, host);
     if (given.on('print')) {
@@ -88,11 +95,23 @@ export async function setupCommand(
       await refreshAfterSetup(device, state, console, host);
       await refreshCoverage(device, surroundings, REPORT_MS_MAX);
     }
-  } else if (given.on('hooks-only') || given.on('print')) {
-    throw new UsageError('--hooks-only and --print need a device, not --workload');
+  } else if (given.on('print')) {
+    throw new UsageError('--print needs a device, not --workload');
   } else {
-    const url = serverUrl(given.origin('gateway-url'), given.text('gateway-url') ?? workload.url);
-    await setUpWorkload(setup, workload, url);
+    await setUpWorkload(setup, jobChoiceOf(given, workload));
   }
   return EXIT_DONE;
+}
+
+function jobChoiceOf(given: Given, workload: Workload): JobChoice {
+  const url = serverUrl(given.origin('gateway-url'), given.text('gateway-url') ?? workload.url);
+  const isHooksOnly = given.on('hooks-only');
+  // An invalid duration would otherwise block every tool call.
+  waitMsOf(given);
+  return {
+    workload,
+    gatewayUrl: isHooksOnly ? undefined : url,
+    requiresHook: isHooksOnly || given.on('with-hook'),
+    wait: given.text('wait'),
+  };
 }

@@ -1,5 +1,4 @@
 /** What the server offers a client: its gateway, MCP servers and hook mode. */
-import { METADATA_PATH } from '#actors/agents/oauth-names.js';
 import type { Catalog } from '#actors/catalog/contract.js';
 import { isLoopback } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
@@ -11,7 +10,6 @@ import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import type { Device } from '../device.js';
 import { CallError, isRejected } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
-import type { Workload } from '../workload.js';
 
 export const INITIALIZE = {
   jsonrpc: '2.0',
@@ -144,25 +142,6 @@ export function explainUndeclared(agent: CodingAgent): (error: unknown) => never
 /** Unlike an untrusted certificate or another site's response, this may pass without a change. */
 export function isUnavailable(error: unknown): error is CallError {
   return error instanceof CallError && error.isOutage && error.isTransient;
-}
-
-/**
- * Returns a warning if the server is unavailable. That is checked first, because an image build
- * does not have the workload's token either.
- */
-export async function verifyWorkload(
-  { client, token }: Workload,
-  gatewayUrl: string,
-): Promise<string | undefined> {
-  try {
-    await client.retrying(() => client.call({ path: METADATA_PATH, isAtRoot: true }));
-  } catch (error) {
-    if (isUnavailable(error)) return `the connection was not verified: ${error.message}`;
-    throw error;
-  }
-  const credential = await token([MODEL_AUDIENCE]);
-  await client.callGateway(`${gatewayUrl}/v1/models`, { credential });
-  return undefined;
 }
 
 /** Throws if the user may not run the agent, whose hook would then deny every call. */

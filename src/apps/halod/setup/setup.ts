@@ -18,9 +18,9 @@ import { installLauncher } from '../launcher.js';
 import { ResidentSockets } from '../resident/sockets.js';
 import { overridesOf } from '../status/overrides.js';
 import { programCommand } from '../update/installation.js';
-import type { Workload } from '../workload.js';
 import { choicesOf, desiredSettings } from './desired.js';
 import { copyFileOf, recordedInstallations, recordFileOf } from './installations.js';
+import { type JobChoice, jobOfferOf, UNKNOWN_MODE } from './job-offer.js';
 import { filesOf } from './machine.js';
 import {
   type Choice,
@@ -31,7 +31,6 @@ import {
   offerOf,
   verify,
   verifyAgent,
-  verifyWorkload,
 } from './offer.js';
 import { originalTable, type Replacement, replaceSettings } from './settings.js';
 import { settingsAlone } from './settings-file.js';
@@ -138,21 +137,25 @@ async function repeatOffline(setup: Setup, error: Error): Promise<undefined> {
   );
 }
 
-/** A workload has no device, and therefore no hook and no list of MCP servers. */
-export async function setUpWorkload(
-  setup: Setup,
-  workload: Workload,
-  gatewayUrl: string,
-): Promise<void> {
-  const warning = await verifyWorkload(workload, gatewayUrl);
+/** A workload has no device, and therefore no list of MCP servers. */
+export async function setUpWorkload(setup: Setup, choice: JobChoice): Promise<void> {
+  const { workload, gatewayUrl, wait } = choice;
+  const { hookMode, warning } = await jobOfferOf(choice, setup);
   if (warning !== undefined) warn(setup.console, warning);
-  const offer = { gatewayUrl, hookMode: undefined, allowsWebSearch: false, mcp: [] };
-  const files = await writeSettings(setup, { ...offer, workload: workload.options });
+  const hasGateway = gatewayUrl !== undefined;
+  const offer = { gatewayUrl, hookMode, allowsWebSearch: !hasGateway, mcp: [] };
+  const files = await writeSettings(setup, { ...offer, workload: workload.options, wait });
+  const { title } = PRODUCTS[setup.name];
+  const { searchPath, remainingStep } = SETUP_PARTS[setup.name];
+  const mode = hookMode === UNKNOWN_MODE ? '' : ` in ${hookMode} mode`;
   print(setup.console, [
-    `${PRODUCTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
-    SETUP_PARTS[setup.name].searchPath !== undefined && 'Its web search is off.',
+    hasGateway
+      ? `${title} uses ${gatewayUrl} as this workload, and renews its own token.`
+      : `${title} keeps its own login, and Halos sees none of its model calls.`,
+    hasGateway && searchPath !== undefined && 'Its web search is off.',
+    hookMode !== undefined && `Its tool calls are checked${mode}.`,
     ...files.map((file) => `Updated ${file}`),
-    SETUP_PARTS[setup.name].remainingStep?.(ownFiles(setup)),
+    hasGateway && remainingStep?.(ownFiles(setup)),
   ]);
 }
 
@@ -191,7 +194,7 @@ export async function undo(setup: Setup): Promise<void> {
 /** Returns the changed files. */
 async function writeSettings(
   setup: Setup,
-  offer: Offer & Pick<Target, 'earlierProviders' | 'workload' | 'reportsUsage'>,
+  offer: Offer & Pick<Target, 'earlierProviders' | 'workload' | 'wait' | 'reportsUsage'>,
   device?: Device,
 ): Promise<string[]> {
   const { name, state, console, host } = setup;

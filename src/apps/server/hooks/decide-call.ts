@@ -1,6 +1,6 @@
 /**
- * Decides one tool call that a coding agent's hook reports. The agent is the principal, and acts
- * for the device's user.
+ * Decides one tool call that a coding agent's hook reports. On a device, that agent is the
+ * principal, and acts for the device's user. In a job, the principal is the workload's agent.
  */
 
 import type { Infer } from 'superstruct';
@@ -8,9 +8,11 @@ import { agents } from '#actors/agents/contract.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
 import { recordCall } from '#actors/calls/records/record-call.js';
 import { killMessage } from '#actors/catalog/kill-reasons.js';
-import { type Decided, decisions } from '#actors/decisions/contract.js';
+import { jobCaller } from '#actors/decisions/callers.js';
+import { type Decide, type Decided, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { messageWithLink } from '#actors/decisions/exceptions.js';
+import type { JobCall } from '#actors/decisions/hooks/contract.js';
 import type { Requester } from '#actors/devices/requester.js';
 import type { KillTarget } from '#actors/kill-list/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -18,12 +20,18 @@ import { rulesOf } from '#client/calls/call-rules.js';
 import { confirmationAdvice, WAITING_PATH } from '#coding-agents/hooks/links.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
+import type { Job } from '#identity/job.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { problemError } from '#runtime/problem.js';
 import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
 
 type Result = Infer<typeof hookResult>;
+type SentCall = Infer<typeof hookCall> & { readonly sender?: string };
+type Device = Extract<Requester, { type: 'device' }>;
+/** What the hook reported, apart from who it is. */
+type Reported = Omit<JobCall, 'workload' | 'agent' | 'run'>;
+type Identity = Pick<Decide, 'caller' | 'credential' | 'hook'>;
 
 const OUTCOMES = {
   allow: 'ok',
@@ -39,45 +47,34 @@ const OBSERVED_OUTCOMES = {
 } as const;
 
 export async function decideHookCall(
-  call: Infer<typeof hookCall> & { readonly sender?: string },
-  caller: Extract<Requester, { type: 'device' }>,
+  call: SentCall,
+  caller: Device | Job,
   context: RouteContext,
 ): Promise<Result> {
-  const { agent, session, tool, directory, repository, canConfirm = false } = call;
-  const { id: device, user } = caller;
-  const principal = { type: 'Agent', id: agent };
-  const readings = requestsOf(principal, call);
+  const { session, tool, directory, repository } = call;
+  const isJob = 'workload' in caller;
+  const agent = isJob ? caller.agent : call.agent;
+  const workload = isJob ? caller.workload : undefined;
+  const readings = requestsOf({ type: 'Agent', id: agent }, call, workload);
   const [request] = readings.requests;
   const client = call.sender === undefined ? {} : { client: call.sender };
-  const shown = { kind: 'hook', user, agent, device, session, ...client } as const;
+  const origin = isJob
+    ? caller.run && { run: caller.run }
+    : { user: caller.user, device: caller.id };
+  const shown = { kind: 'hook', agent, session, ...origin, ...client } as const;
   if (request === undefined) {
-    await context.ask(decisions).noteHook({ device, user, agent, session });
+    const owner = isJob ? { workload: caller.workload } : { device: caller.id, user: caller.user };
+    await context.ask(decisions).noteHook({ agent, session, ...owner });
     const requestId = `req_${Buffer.from(context.random.bytes(12)).toString('hex')}`;
     recordCall(context, { ...shown, requestId, tool, outcome: 'ok' });
     return { decision: 'allow', reasons: [] };
   }
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
-  const scope = await context.ask(agents).personalScope({ agent, user, device });
+  const reported = { session, tool, directory, repository, ...readings };
   const decided = await decide(context.ask, {
     request,
-    caller,
-    credential: {
-      caller: { user, device, agent, chain: [agent] },
-      agent: { user, actor: agent, actors: [agent], depth: 0, scope: scope?.toSorted() ?? [] },
-    },
     arguments: checkedArguments(call.arguments as JsonObject),
-    hook: {
-      device,
-      user,
-      agent,
-      session,
-      tool,
-      directory,
-      repository,
-      canConfirm,
-      ...readings,
-      isPersonal: scope !== null,
-    },
+    ...(isJob ? inJob(caller, reported) : await onDevice(caller, call, reported, context)),
   });
   const { ref, approval, mandate, message, exceptable, hook } = decided;
   const result: Result = {
@@ -103,7 +100,39 @@ export async function decideHookCall(
     result.message = messageWithLink(message, exceptable, context.signIn.settings.origin);
   }
   if (hook?.kill) result.message = await killMessage(hook.kill, context.ask);
-  return { ...result, ...(await nextStep(decided, call, user, context)) };
+  // The links lead to a user's own pages, and a job has no user.
+  if (isJob) return result;
+  return { ...result, ...(await nextStep(decided, call, caller.user, context)) };
+}
+
+async function onDevice(
+  caller: Device,
+  { agent, canConfirm = false }: SentCall,
+  reported: Reported,
+  { ask }: RouteContext,
+): Promise<Identity> {
+  const { id: device, user } = caller;
+  const scope = await ask(agents).personalScope({ agent, user, device });
+  return {
+    caller,
+    credential: {
+      caller: { user, device, agent, chain: [agent] },
+      agent: { user, actor: agent, actors: [agent], depth: 0, scope: scope?.toSorted() ?? [] },
+    },
+    hook: { device, user, agent, canConfirm, isPersonal: scope !== null, ...reported },
+  };
+}
+
+function inJob(job: Job, reported: Reported): Identity {
+  const { workload, agent, scope, root, run } = job;
+  return {
+    caller: jobCaller(job),
+    credential: {
+      caller: { workload, agent, chain: [agent], root },
+      agent: { actor: agent, actors: [agent], depth: 0, scope: scope.toSorted() },
+    },
+    hook: { workload, agent, run, ...reported },
+  };
 }
 
 /** Where the user can act on a call that was stopped. */

@@ -79,12 +79,15 @@ interface Call {
   readonly project?: string | undefined;
 }
 
+/** `workload` comes from a verified token, never from the call. */
 export function requestsOf(
   principal: EntityUid,
   { actions: sent, arguments: input = {}, directory, project }: Call,
+  workload?: string,
 ): Pick<HookCall, 'requests' | 'worstCases'> {
   const actions = withArgumentFacts(sent, input as JsonObject);
-  const request = (action: LocalAction) => localRequest(principal, action, directory, project);
+  const request = (action: LocalAction) =>
+    localRequest(principal, action, directory, project, workload);
   if (project !== undefined) return { requests: actions.map(request) };
   const readings = readingsOf(actions, directory);
   return {

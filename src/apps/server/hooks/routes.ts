@@ -1,29 +1,43 @@
 /**
  * The routes that `halod hook` calls, and the one with which gateways check that a hook is running.
  */
+
 import { array, optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
+import { workloadsFile } from '#actors/agents/settings.js';
+import { approvalCaller, decisionCallerOf } from '#actors/decisions/callers.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { requesterOf } from '#actors/devices/requester.js';
 import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { CODING_AGENTS, isCodingAgent } from '#coding-agents/names.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
 import { fields, integerBetween, name, userName, word, yesOrNo } from '#http/schema/schema.js';
+import { fieldProblem } from '#http/schema/validation.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
 import { commandRoutes } from './command-routes.js';
 import { decideHookCall } from './decide-call.js';
-import { client, hookCall, hookResult, onOutage, session } from './schemas.js';
+import { hookCall, hookResult, onOutage, session } from './schemas.js';
 import { userRoutes } from './user-routes.js';
+
+function hookCallerOf(caller: RouteCaller): Parameters<typeof decideHookCall>[1] {
+  if (caller.kind === 'agent' && caller.job !== undefined) return caller.job;
+  const device = requesterOf(caller);
+  if (device.type !== 'device') throw new Error('only a device or a job can run a hook');
+  return device;
+}
 
 const decideCall = defineRoute({
   operationId: 'decideHookCall',
-  summary: 'Authorize a coding agent’s tool call on a device; the strictest result applies',
+  summary:
+    'Authorize a coding agent’s tool call on a device or in a job; the strictest result applies',
   method: 'POST',
   path: '/api/v1/hooks/calls',
-  callers: ['device'],
+  callers: ['device', 'agent'],
+  agentAudience: HOOKS_AUDIENCE,
   showsKillReason: true,
   isFrequent: true,
   body: {
@@ -51,20 +65,19 @@ const decideCall = defineRoute({
   readsAhead: ({ actions }) => (actions.length > 0 ? [agents] : []),
   handle: async (request, context) => {
     const { body, caller } = request;
-    const device = requesterOf(caller);
-    if (device.type !== 'device') throw new Error('only a device can run a hook');
     const sender = request.header(SENDER_HEADER);
     const call = isSender(sender) ? { ...body, sender } : body;
-    return { status: 200, body: await decideHookCall(call, device, context) };
+    return { status: 200, body: await decideHookCall(call, hookCallerOf(caller), context) };
   },
 });
 
 const cancelCall = defineRoute({
   operationId: 'cancelHookCall',
-  summary: 'Withdraw the device’s own approval, because the client has canceled its call',
+  summary: 'Withdraw the hook’s own approval, because the client has canceled its call',
   method: 'POST',
   path: '/api/v1/hooks/calls/{ref}/cancel',
-  callers: ['device'],
+  callers: ['device', 'agent'],
+  agentAudience: HOOKS_AUDIENCE,
   pathParameters: fields({ ref: name('The approval’s ref.') }),
   answers: [
     {
@@ -75,8 +88,8 @@ const cancelCall = defineRoute({
   ],
   problems: [decisionProblems.approval_unknown],
   handle: async ({ path, caller }, { ask }) => {
-    const { id: device } = requesterOf(caller);
-    return { status: 200, body: { withdrawn: await ask(decisions).cancel({ ...path, device }) } };
+    const own = { ref: path.ref, caller: approvalCaller(decisionCallerOf(caller)) };
+    return { status: 200, body: { withdrawn: await ask(decisions).cancel(own) } };
   },
 });
 
@@ -85,7 +98,8 @@ const getSettings = defineRoute({
   summary: 'Get how the policy treats hook calls',
   method: 'GET',
   path: '/api/v1/hooks',
-  callers: ['device', 'gateway'],
+  callers: ['device', 'gateway', 'agent'],
+  agentAudience: HOOKS_AUDIENCE,
   isFrequent: true,
   answers: [
     {
@@ -106,16 +120,17 @@ const getSettings = defineRoute({
 
 const checkSession = defineRoute({
   operationId: 'checkHook',
-  summary: 'Report that a session ran several tools; its device is flagged if no hook call came',
+  summary: 'Report that a session ran several tools; without a hook call, its caller is flagged',
   method: 'POST',
   path: '/api/v1/hooks/checks',
   callers: ['gateway'],
   isReceipt: true,
   body: {
     struct: fields({
-      device: name('The device ID.'),
-      user: userName(),
-      agent: client,
+      device: optional(name('The device ID. Required with `user`, unless `workload` is sent.')),
+      user: optional(userName()),
+      workload: optional(name('A job’s workload. It is flagged only if it has opted in.')),
+      agent: name('The coding agent, or the workload’s agent.'),
       session,
       withinMs: integerBetween(0, WITHIN_MS_MAX, 'All of the tools started within this time.'),
     }),
@@ -128,10 +143,20 @@ const checkSession = defineRoute({
       body: fields({ missing: yesOrNo('Whether the hook is missing.') }),
     },
   ],
-  handle: async ({ body }, { ask }) => ({
-    status: 200,
-    body: { missing: await ask(decisions).checkHook(body) },
-  }),
+  handle: async ({ body: { device, user, workload, ...results } }, { ask, settings }) => {
+    if (workload !== undefined) {
+      const entry = settings.of(workloadsFile).workloads.find((one) => one.name === workload);
+      const hasOptedIn = entry?.audiences.includes(HOOKS_AUDIENCE) ?? false;
+      const missing = hasOptedIn && (await ask(decisions).checkHook({ workload, ...results }));
+      return { status: 200, body: { missing } };
+    }
+    if (device === undefined) throw fieldProblem('body', '/device', 'is required');
+    if (user === undefined) throw fieldProblem('body', '/user', 'is required');
+    if (!isCodingAgent(results.agent))
+      throw fieldProblem('body', '/agent', 'must be a coding agent');
+    const missing = await ask(decisions).checkHook({ device, user, ...results });
+    return { status: 200, body: { missing } };
+  },
 });
 
 export const hookRoutes: readonly Route[] = [

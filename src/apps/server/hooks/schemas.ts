@@ -28,7 +28,7 @@ import {
 import { callSummary } from '#summaries/schemas.js';
 import { actionFacts, project } from './facts.js';
 
-export const client = word(CODING_AGENTS, 'The client, which is also the name of its agent.');
+export const client = word(CODING_AGENTS, 'The client. On a device, it is also the agent’s name.');
 export const session = textLike(
   /^[!-~]{1,128}$/,
   '1 to 128 visible ASCII characters',

@@ -1,31 +1,48 @@
-/** Overview problems about devices whose coding agents run without their hook. */
+/** Overview problems about devices and workloads whose coding agents run without their hook. */
 import { decisions } from '#actors/decisions/contract.js';
+import type { DeviceSession, JobSession } from '#actors/decisions/hooks/contract.js';
 import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = Info<typeof overviewProblem>;
 
-/** Devices reported individually. One summary problem covers the rest. */
+/** Devices and workloads reported individually. One summary problem covers the rest. */
 const NAMED_MAX = 10;
+const SHARED = { code: 'hook_missing', severity: 'warning' } as const;
 
 export async function checkHooks({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
   const missing = await ask(decisions).missingHooks();
-  const shared = { code: 'hook_missing', severity: 'warning' } as const;
-  const problems: Problem[] = missing.slice(0, NAMED_MAX).map(({ device, user, agent }) => ({
-    ...shared,
+  const problems = missing
+    .slice(0, NAMED_MAX)
+    .map((one) => ('workload' in one ? jobProblem(one) : deviceProblem(one)));
+  if (missing.length > NAMED_MAX) {
+    problems.push({
+      ...SHARED,
+      title: 'More devices or workloads run a coding agent without the Halos hook',
+      detail: 'Policies do not apply to their commands and file access.',
+      nextStep: 'Search the audit log for the kinds `hook.missing` and `job-hook.missing`.',
+    });
+  }
+  return { problems };
+}
+
+function deviceProblem({ device, user, agent }: DeviceSession): Problem {
+  return {
+    ...SHARED,
     title: `${user} runs ${agent} without the Halos hook`,
     detail: `Policies do not apply to its commands and file access on device ${device}.`,
     nextStep: `Ask the user to run \`halod setup ${agent}\`. The next hook call clears this.`,
     subject: { kind: 'device', id: device },
-  }));
-  if (missing.length > NAMED_MAX) {
-    problems.push({
-      ...shared,
-      title: 'More devices run a coding agent without the Halos hook',
-      detail: 'Policies do not apply to their commands and file access.',
-      nextStep: 'Search the audit log for the kind `hook.missing`.',
-    });
-  }
-  return { problems };
+  };
+}
+
+function jobProblem({ workload, agent, session }: JobSession): Problem {
+  return {
+    ...SHARED,
+    title: `The workload ${workload} runs ${agent} without the Halos hook`,
+    detail: `Policies did not apply to its commands and file access in session ${session}.`,
+    nextStep: 'Add `--with-hook` to the job’s `halod setup`. The next hook call clears this.',
+    subject: { kind: 'workload', id: workload },
+  };
 }

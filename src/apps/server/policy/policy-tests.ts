@@ -59,6 +59,8 @@ const absolute = optional(
 const sharedFields = {
   agent: optional(name),
   user: optional(name),
+  /** The entry of `workloads.yaml` whose job runs the hook, instead of a device. */
+  workload: optional(name),
   teams: optional(array(name)),
   posture: optional(word('compliant', 'noncompliant', 'unknown')),
   at: optional(refine(name, 'time', (one) => isInstant(one) || 'must be an RFC 3339 time')),
@@ -188,7 +190,7 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
     if (resource === undefined) {
       const call = callOf(one, home, directory);
       const requests = withArgumentFacts(call.actions, call.arguments).map((action) =>
-        localRequest(principal, action, directory, one.project),
+        localRequest(principal, action, directory, one.project, one.workload),
       );
       return decide(policy, one, requests, call.arguments);
     }
@@ -253,7 +255,10 @@ function decide(
   const isAgent = isAgentType(type);
   // Without an explicit `user`, an agent that is given as `principal` is a workload and has no
   // user.
-  const named = one.user ?? (one.principal === undefined ? 'ann' : undefined);
+  const { workload } = one;
+  const named = workload
+    ? undefined
+    : (one.user ?? (one.principal === undefined ? 'ann' : undefined));
   const user = isUserType(type) ? id : named && canonicalUser(named);
   const agent = { ...(user && { user }), actor: id, actors: [id], depth: 0, scope: [] };
   const state = new DecisionsState();
@@ -270,16 +275,17 @@ function decide(
   const atMs = one.at === undefined ? systemClock.wallMs() : instantMs(one.at);
   const evaluation = new Evaluation(state, policy, atMs, { membership, posture: one.posture });
   const isHook = one.action === undefined;
+  const hookCaller: Decide['caller'] = workload
+    ? { type: 'workload', id: workload, runKey: 'test' }
+    : { type: 'device', id: 'test', user: user ?? '' };
   const input: Decide = {
     request,
-    caller: isHook
-      ? { type: 'device', id: 'test', user: user ?? '' }
-      : { type: 'gateway', id: 'test' },
+    caller: isHook ? hookCaller : { type: 'gateway', id: 'test' },
     ...(isAgent && { credential: { caller: {}, agent } }),
     ...(all && { arguments: all }),
   };
   // Only a hook call can prompt its user for confirmation, and not in every coding agent.
-  const canConfirm = isHook && (!isCodingAgent(id) || PRODUCTS[id].canConfirm);
+  const canConfirm = isHook && !workload && (!isCodingAgent(id) || PRODUCTS[id].canConfirm);
   const hook = isHook ? { requests } : undefined;
   const actions = evaluateActions(normalizeCall(input, policy), evaluation, hook);
   return strictest(

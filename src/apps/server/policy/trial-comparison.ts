@@ -21,7 +21,8 @@ export interface Comparison {
  * look like the trial's effect.
  */
 export function compare(call: DecidedCall, active: Policy, proposed: Policy): Comparison {
-  if (call.input.hook?.isPersonal === false) return { matched: [], difference: undefined };
+  const { hook } = call.input;
+  if (hook && 'device' in hook && !hook.isPersonal) return { matched: [], difference: undefined };
   const before = verdictsUnder(active, call);
   const after = verdictsUnder(proposed, call);
   const matched = [...new Set([...before, ...after].flatMap(rulesBehind))];
@@ -31,8 +32,8 @@ export function compare(call: DecidedCall, active: Policy, proposed: Policy): Co
 function verdictsUnder(policy: Policy, { input, atMs, state }: DecidedCall): Verdict[] {
   const evaluation = new Evaluation(state, policy, atMs);
   const actions = evaluateActions(normalizeCall(input, policy), evaluation, input.hook);
-  // Only a hook can have its user confirm a call.
-  const canConfirm = input.hook !== undefined;
+  // Only a device's hook has a user who can confirm a call.
+  const canConfirm = input.hook !== undefined && 'device' in input.hook;
   return actions.map(({ verdict }) => ({ ...verdict, result: resultOf(verdict, canConfirm) }));
 }
 

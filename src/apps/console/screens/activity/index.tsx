@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import { runText } from '#summaries/run-text.js';
 import { path, type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -71,7 +72,10 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
     </Named>
   );
   const called = (call: ActivityCall): VNode => {
-    const { command, summary = command === undefined ? undefined : { command, rules: [] } } = call;
+    const { command, run } = call;
+    const {
+      summary = command === undefined ? undefined : { command, rules: [], ...(run && { run }) },
+    } = call;
     const kind = call.provider ?? KINDS[call.kind] ?? sentenceCase(call.kind);
     return (
       <>
@@ -134,6 +138,7 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             'Paying team': linked('teams', call.team),
             Session: call.session && <SessionLink of={call} isOwn={isOwn} />,
             Repository: call.repository,
+            Job: call.run && !call.summary && runText(call.run),
             Client: call.client,
             Provider: call.provider,
             'Provider’s status': call.status,

@@ -16,5 +16,10 @@ export const devices: Feature = {
     '/console/devices/:id': screen('OneDevice'),
   },
   results: { device: deviceHref },
-  problems: { hook_missing: (id) => ['Open device', id ? deviceHref(id) : '/console/devices'] },
+  problems: {
+    hook_missing: (id, kind) =>
+      kind === 'workload'
+        ? ['Open agents', '/console/agents']
+        : ['Open device', id ? deviceHref(id) : '/console/devices'],
+  },
 };

@@ -22,7 +22,7 @@ function Problems({ problems }: Pick<Overview, 'problems'>): VNode {
         {problems.map(({ code, severity, title, detail, nextStep, subject }) => {
           const link = features
             .find((feature) => feature.problems?.[code])
-            ?.problems?.[code]?.(subject?.id ?? '');
+            ?.problems?.[code]?.(subject?.id ?? '', subject?.kind);
           return (
             <li
               key={`${code} ${subject?.id ?? title}`}

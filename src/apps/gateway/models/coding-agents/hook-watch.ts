@@ -63,14 +63,16 @@ export class HookWatch {
   ) {}
 
   /** Call before the request is forwarded. */
-  observe({ device, user, agent }: Caller, session: string | undefined, body: JsonObject): void {
-    if (!device || !user || !session || !isCodingAgent(agent)) return;
+  observe(caller: Caller, session: string | undefined, body: JsonObject): void {
+    const owner = session && hookOwnerOf(caller);
+    if (!owner) return;
     // During an outage, hooks may allow calls that no server has seen.
     if (!this.outage.isUp) {
       this.marks.clear();
       return;
     }
-    const keyOf = ({ id }: ToolResult): string => `${device} ${session} ${id}`;
+    const keyOf = ({ id }: ToolResult): string =>
+      `${caller.device ?? caller.workload} ${session} ${id}`;
     const isMark = (result: ToolResult): boolean => this.marks.has(keyOf(result));
     const newest = resultsOf(body, NEWEST_ITEMS);
     const results = newest.some(isMark) ? newest : resultsOf(body, ITEMS_MAX);
@@ -82,7 +84,7 @@ export class HookWatch {
     const withinMs = Math.ceil(nowMs - ((mark && this.marks.get(keyOf(mark))) ?? -Infinity));
     if (mark !== undefined && withinMs <= WITHIN_MS_MAX) {
       if (results.slice(at + 1).filter(({ isHooked }) => isHooked).length < RESULTS_MIN) return;
-      void this.report({ device, user, agent, session, withinMs });
+      void this.report({ session, withinMs, ...owner });
     }
     if (mark !== undefined) this.marks.delete(keyOf(mark));
     this.marks.set(keyOf(last), nowMs);
@@ -96,6 +98,12 @@ export class HookWatch {
     await this.send(results);
     this.reports -= 1;
   }
+}
+
+/** Who would run the hook. Only the server knows whether a workload has opted in. */
+function hookOwnerOf({ device, user, agent, workload, chain = [] }: Caller): object | undefined {
+  if (workload !== undefined) return chain.length === 1 ? { workload, agent } : undefined;
+  return device && user && isCodingAgent(agent) ? { device, user, agent } : undefined;
 }
 
 /** From the last `count` of Anthropic's `messages` or OpenAI's `input`, in order. */

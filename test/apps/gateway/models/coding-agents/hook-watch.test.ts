@@ -48,6 +48,12 @@ t.test('three new successful results are reported, with the time since the mark'
   );
 });
 
+t.test('a workload’s own agent is reported under any name, but not its sub-agents', async (t) => {
+  const job = { device: undefined, user: undefined, workload: 'ci', agent: 'bot' };
+  t.strictSame(watching({ ...job, chain: ['bot'] }).converse(claude), [3_000]);
+  t.strictSame(watching({ ...job, chain: ['parent', 'bot'] }).converse(claude), []);
+});
+
 t.test('results that do not imply a hook call are not reported', async (t) => {
   const run = 'await tools.exec_command({cmd: "ls"})';
   const cases: Record<string, (turns: number) => object> = {

@@ -1,0 +1,30 @@
+/** Reads what an issuer states about a run from the claims of its verified token. */
+import type { Run } from '#identity/job.js';
+import type { Members } from './jws.js';
+
+/** The claims of GitHub Actions, then those of GitLab. */
+const CLAIMS = {
+  repository: ['repository', 'project_path'],
+  commit: ['sha'],
+  id: ['run_id', 'job_id'],
+  initiator: ['actor', 'user_login'],
+} as const;
+/** Four such values fit in a token. A longer value is omitted, since a part could be ambiguous. */
+const VALUE = /^[!-~]{1,200}$/;
+
+/** Undefined if the issuer states nothing. */
+export function runOf(payload: Members): Run | undefined {
+  const stated = Object.entries(CLAIMS).flatMap(([field, names]) => {
+    const value = names.map((name) => claimText(payload, name)).find((one) => VALUE.test(one));
+    return value === undefined ? [] : [[field, value] as const];
+  });
+  return stated.length === 0 ? undefined : Object.fromEntries(stated);
+}
+
+function claimText(payload: Members, name: string): string {
+  const value = payload[name];
+  const text = typeof value === 'string' || Number.isSafeInteger(value) ? String(value) : '';
+  // GitHub keeps the ID when a run is repeated, which must not inherit the earlier approvals.
+  const attempt = name === 'run_id' ? claimText(payload, 'run_attempt') : '';
+  return text === '' || attempt === '' ? text : `${text}/${attempt}`;
+}

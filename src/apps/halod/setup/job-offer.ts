@@ -1,0 +1,72 @@
+/** Verifies a workload's connection, and finds out whether its job gets the hook. */
+import { METADATA_PATH } from '#actors/agents/oauth-names.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
+import { JobClient } from '../hook/job-client.js';
+import { isRejected } from '../server-client.js';
+import type { Workload } from '../workload.js';
+import type { Surroundings } from './installations.js';
+import { type HookSettings, isUnavailable } from './offer.js';
+
+export interface JobChoice {
+  readonly workload: Workload;
+  /** Undefined leaves the client's model calls alone. */
+  readonly gatewayUrl: string | undefined;
+  /** The job must not run without the hook. */
+  readonly requiresHook: boolean;
+  /** The hook's `--wait`. */
+  readonly wait: string | undefined;
+}
+
+export interface JobOffer {
+  /** Undefined if no hook is installed. */
+  readonly hookMode: string | undefined;
+  readonly warning?: string;
+}
+
+/** The mode of a hook that was installed without the server. */
+export const UNKNOWN_MODE = 'unknown';
+
+/** Checks for an outage first, because an image build does not have the workload's token either. */
+export async function jobOfferOf(
+  choice: JobChoice,
+  surroundings: Pick<Surroundings, 'state' | 'host'>,
+): Promise<JobOffer> {
+  const { workload, gatewayUrl, requiresHook } = choice;
+  const { client } = workload;
+  try {
+    await client.retrying(() => client.call({ path: METADATA_PATH, isAtRoot: true }));
+  } catch (error) {
+    if (!isUnavailable(error)) throw error;
+    const warning = `the connection was not verified: ${error.message}`;
+    if (requiresHook) return { hookMode: UNKNOWN_MODE, warning };
+    return { hookMode: undefined, warning: `${warning}. Without --with-hook, there is no hook` };
+  }
+  if (gatewayUrl !== undefined) {
+    const credential = await workload.token([MODEL_AUDIENCE]);
+    await client.callGateway(`${gatewayUrl}/v1/models`, { credential });
+  }
+  return hookOfferOf(choice, surroundings);
+}
+
+async function hookOfferOf(
+  { workload, requiresHook }: JobChoice,
+  { state, host }: Pick<Surroundings, 'state' | 'host'>,
+): Promise<JobOffer> {
+  const job = new JobClient(workload, state, host);
+  let server: Partial<HookSettings>;
+  try {
+    server = await job.client.retrying(() => job.call<HookSettings>({ path: '/hooks' }));
+  } catch (error) {
+    if (!isRejected(error, 'invalid_target')) throw error;
+    if (!requiresHook) return { hookMode: undefined };
+    throw new UsageError(`add ${HOOKS_AUDIENCE} to the workload’s audiences in workloads.yaml`);
+  }
+  // An outage can come before the hook's first call.
+  state.allowsDuringOutage = server.onOutage === 'allow';
+  if (server.mode !== undefined) return { hookMode: server.mode };
+  const warning = 'the policy does not cover tool calls: declare shell:run in its schema';
+  if (requiresHook) throw new UsageError(warning);
+  return { hookMode: undefined, warning };
+}

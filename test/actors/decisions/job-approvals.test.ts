@@ -1,0 +1,72 @@
+/** The approvals of CI jobs, on both backends. No command is ever run. */
+import t from 'tap';
+import { ACTOR_AUDIENCE, type Claims, jobOf, type Root } from '#actors/agents/claims.js';
+import type { JobCaller } from '#actors/decisions/callers.js';
+import { type Decide, decisions } from '#actors/decisions/contract.js';
+import { decide } from '#actors/decisions/decision-flow.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
+import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import { adminParty } from '#storage/writes/audit-event-kinds.js';
+import { keepAlive } from '../../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../../fixtures/match.js';
+import { onEachBackend } from '../../fixtures/replicas/each-backend.js';
+import { BASE, deciding, hookInput, policyOf, rule } from './fixtures/hook-calls.js';
+
+keepAlive(t);
+
+const RULES = rule('approve', 'approval', 'deploy') + rule('confirm', 'confirm', 'reboot');
+const withRules = (environment: StorageEnvironment) =>
+  deciding(environment, policyOf({ ...BASE, 'own.cedar': RULES }));
+
+const callerOf = (runKey: string): JobCaller => ({ type: 'workload', id: 'ci', runKey });
+
+function jobInput(runKey: string, line: string): Decide {
+  const { hook, ...input } = hookInput('ann', line);
+  const { agent, session, tool, directory, requests } = hook!;
+  return {
+    ...input,
+    caller: callerOf(runKey),
+    credential: {
+      caller: { workload: 'ci', agent, chain: [agent] },
+      agent: { actor: agent, actors: [agent], depth: 0, scope: [] },
+    },
+    hook: { workload: 'ci', run: undefined, agent, session, tool, directory, requests },
+  };
+}
+
+onEachBackend('an approval belongs to its run', { actors: [withRules] }, async (one, two, t) => {
+  const { ref } = await decide(one.ask, jobInput('first', 'deploy'));
+  await one.ask(decisions).approve({ ref, by: adminParty('boss'), reason: 'a test', users: [] });
+  const other = { ref, caller: callerOf('second') };
+  t.equal(await two.ask(decisions).get(other), null);
+  await rejectsWith(t, two.ask(decisions).cancel(other), { code: 'approval_unknown' });
+  matches(t, await decide(two.ask, jobInput('second', 'deploy')), { decision: 'needs_approval' });
+  matches(t, await decide(two.ask, jobInput('first', 'deploy')), {
+    decision: 'allow',
+    approval: ref,
+  });
+  matches(t, await decide(two.ask, jobInput('first', 'reboot')), {
+    decision: 'deny',
+    isConfirmable: undefined,
+  });
+});
+
+t.test('only a workload’s own token for the hook alone is that of a job', async (t) => {
+  const link = { agent: 'bot', jti: 'one' };
+  const claims = (type: Root['type'], aud: string[], chain = [link]) =>
+    ({
+      aud,
+      scope: '',
+      jti: 'one',
+      halo: { root: { type, id: 'ci' }, chain },
+    }) as unknown as Claims;
+  matches(t, jobOf(claims('workload', [HOOKS_AUDIENCE])), { workload: 'ci' });
+  const others = [
+    claims('device', [HOOKS_AUDIENCE]),
+    claims('session', [HOOKS_AUDIENCE]),
+    claims('workload', [ACTOR_AUDIENCE]),
+    claims('workload', [HOOKS_AUDIENCE, 'halo:gateway']),
+    claims('workload', [HOOKS_AUDIENCE], [link, link]),
+  ];
+  t.strictSame(others.filter(jobOf), []);
+});

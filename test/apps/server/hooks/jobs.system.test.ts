@@ -1,0 +1,215 @@
+/** The hook's routes with a workload's token. No command is ever run. */
+import { join } from 'node:path';
+import t from 'tap';
+import { slackMessage } from '#actors/audit-export/slack.js';
+import { HOOKS_AUDIENCE } from '#identity/job.js';
+import {
+  claimsOf,
+  delegationForm,
+  exchangeForm,
+  Issuer,
+  TOOLS,
+} from '#test/fixtures/agents/issuer.js';
+import { exchanged, PUBLIC_URL, postForm } from '#test/fixtures/agents/site.js';
+import {
+  COMMIT,
+  commandBody,
+  jobSite,
+  jobToken,
+  runClaims,
+  sendCall,
+} from '#test/fixtures/hooks/jobs.js';
+import { containing, matches } from '#test/fixtures/match.js';
+import { eventually, HaloServer, newInstallation } from '#test/fixtures/programs/halo-server.js';
+
+const WHY = { reason: 'a test' };
+const FOR_HOOKS = { audience: HOOKS_AUDIENCE };
+const RUN = { repository: 'acme/shop', commit: COMMIT, id: '7/1', initiator: 'octo' };
+
+const installation = newInstallation();
+const site = jobSite(installation.directory, {
+  'own.cedar': `@id("only-in-jobs") forbid (principal, action == Action::"shell:run", resource)
+    when { resource == Program::"ship" } unless { context has workload };`,
+});
+const storage = ['--data-dir', join(installation.directory, 'data')];
+const server = await HaloServer.start(installation, storage, site.options);
+t.teardown(() => server.stop('SIGKILL'));
+
+const tokenOfRun = (id: string, more = {}) => jobToken(server, site, { ...runClaims(id), ...more });
+const send = async (token: string, line: string, more?: object) =>
+  (await sendCall(server, token, line, more)).json;
+const poll = (token: string, ref: string) =>
+  server.call('GET', `/api/v1/decisions/${ref}`, { token });
+const cancel = (token: string, ref: string) =>
+  server.call('POST', `/api/v1/hooks/calls/${ref}/cancel`, { token, body: {} });
+const approve = (ref: string) => server.admin('POST', `/api/v1/decisions/${ref}/approve`, WHY);
+
+async function firstOf(path: string, isWanted = (_item: any) => true): Promise<any> {
+  const find = async () => (await server.admin('GET', `/api/v1${path}`)).json.items.find(isWanted);
+  await eventually(async () => (await find()) !== undefined, 10_000, path);
+  return find();
+}
+
+const recordOf = (ref: string) => firstOf('/audit?kind=decision.made', (one) => one.ref === ref);
+
+t.test('only a token for the hook has the run, and the default audience stays', async (t) => {
+  const subject = await site.cluster.token('builder', runClaims('7'));
+  const plain = claimsOf(await exchanged(server, exchangeForm(subject, {})));
+  t.strictSame([plain.aud, plain.halo.root.run], [[TOOLS], undefined]);
+  const runIn = async (claims: Record<string, unknown>) =>
+    claimsOf(await jobToken(server, site, claims)).halo.root.run;
+  t.strictSame(await runIn(runClaims('7')), RUN);
+  const gitLab = { project_path: 'acme/shop', sha: COMMIT, job_id: 12, user_login: 'octo' };
+  t.strictSame(await runIn(gitLab), { ...RUN, id: '12' });
+  t.equal(await runIn({ run_id: 'x'.repeat(201), actor: 'a\nb', sha: { id: 1 } }), undefined);
+});
+
+t.test('a command is decided for the workload’s agent, and recorded with its run', async (t) => {
+  const { decision, ref } = await send(await tokenOfRun('7'), 'ship');
+  t.equal(decision, 'allow');
+  matches(t, await recordOf(ref), {
+    by: { type: 'workload', id: 'builder-pod' },
+    data: {
+      principal: { id: 'builder' },
+      caller: { workload: 'builder-pod', teams: ['release'], user: undefined },
+      context: { workload: 'builder-pod' },
+      hook: { run: RUN },
+    },
+  });
+  const call = await firstOf(`/calls?requestId=${ref}`);
+  matches(t, call, { agent: 'builder', team: 'release', run: RUN });
+});
+
+t.test('a rule that needs a confirmation denies, without a link', async (t) => {
+  const result = await send(await tokenOfRun('7'), 'git push -f origin x', { canConfirm: true });
+  matches(t, result, { decision: 'deny', message: /^A force push/, link: undefined });
+  t.equal(result.reasons[0], 'confirmation_required');
+});
+
+t.test('a device can claim neither the fact nor a run', async (t) => {
+  const { credential: token } = await server.enroll('ann');
+  matches(t, await send(token, 'ship'), { reasons: ['only-in-jobs'] });
+  const actions = commandBody('ship').actions.map((one) => ({ workload: 'builder-pod', ...one }));
+  for (const claim of [{ actions }, { workload: 'builder-pod' }, { run: RUN }]) {
+    matches(t, await send(token, 'ship', claim), { code: 'validation_failed' });
+  }
+  const issuing = { token, body: { agent: 'codex', audiences: [HOOKS_AUDIENCE] } };
+  const personal = (await server.call('POST', '/api/v1/agent-credentials', issuing)).json;
+  matches(t, await send(personal.access_token, 'ship'), { code: 'audience_mismatch' });
+  const body = {
+    principal: { type: 'Agent', id: 'codex' },
+    credential: personal.access_token,
+    audience: HOOKS_AUDIENCE,
+    action: 'shell:run',
+    resource: { type: 'Program', id: 'ship' },
+    context: { command: 'ship', args: [], computed: false, directory: '/', workload: 'w' },
+  };
+  const { json } = await server.call('POST', '/api/v1/decisions', { token, body });
+  matches(t, json, { reasons: ['only-in-jobs'] });
+});
+
+t.test('only a workload’s own token for the hook alone is accepted', async (t) => {
+  const subject = (agent = 'builder') => site.cluster.token(agent, runClaims('7'));
+  const notOptedIn = await postForm(server, exchangeForm(await subject('planner'), FOR_HOOKS));
+  t.equal(notOptedIn.json.error, 'invalid_target');
+  const own = await tokenOfRun('7');
+  const { ref } = await send(own, 'terraform apply audiences');
+  const both = { audience: `${TOOLS} ${HOOKS_AUDIENCE}` };
+  const shared = await exchanged(server, exchangeForm(await subject(), both));
+  const tokens = {
+    'another audience': await exchanged(server, exchangeForm(await subject())),
+    'two audiences': shared,
+    narrowed: await exchanged(server, delegationForm(shared, undefined, FOR_HOOKS)),
+    delegated: await exchanged(server, delegationForm(own, await subject('helper'))),
+  };
+  for (const [name, token] of Object.entries(tokens)) {
+    const responses = [
+      await sendCall(server, token, 'ls'),
+      await poll(token, ref),
+      await cancel(token, ref),
+      await server.call('GET', '/api/v1/hooks', { token }),
+    ];
+    const codes = new Set(responses.map(({ json }) => json.code));
+    t.strictSame([...codes], ['audience_mismatch'], name);
+  }
+  const approval = { token: own, body: WHY };
+  t.equal((await server.call('POST', `/api/v1/decisions/${ref}/approve`, approval)).status, 401);
+});
+
+t.test('no other run can poll, cancel or redeem an approval', async (t) => {
+  const line = 'terraform apply runs';
+  const { ref, link } = await send(await tokenOfRun('7'), line);
+  t.equal(link, undefined);
+  matches(t, await firstOf('/approvals', (one) => one.ref === ref), { summary: { run: RUN } });
+  const text = JSON.stringify(await recordOf(ref));
+  const notice = await slackMessage([{ text }], PUBLIC_URL, Date.now());
+  matches(t, notice, containing(`Job: acme/shop, commit ${COMMIT}, run 7/1, started by octo`));
+  await approve(ref);
+  const others = {
+    'another run': await tokenOfRun('8'),
+    'another attempt': await tokenOfRun('7', { run_attempt: '2' }),
+    'another repository': await tokenOfRun('7', { repository: 'acme/fork' }),
+    'another workload': await jobToken(server, site, runClaims('7'), 'helper'),
+    'no run': await jobToken(server, site, {}),
+    'a device': (await server.enroll('bob')).credential,
+  };
+  for (const [name, token] of Object.entries(others)) {
+    const statuses = [(await poll(token, ref)).status, (await cancel(token, ref)).status];
+    t.strictSame(statuses, [404, 404], name);
+    t.equal((await send(token, line)).decision, 'needs_approval', name);
+  }
+  const renewed = await tokenOfRun('7');
+  matches(t, (await poll(renewed, ref)).json, { approval: { status: 'approved' } });
+  const allowed = await send(renewed, line);
+  matches(t, allowed, { decision: 'allow', approval: ref });
+  t.equal((await poll(others['another run'], allowed.ref)).status, 404);
+  const again = await send(renewed, line);
+  matches(t, (await cancel(renewed, again.ref)).json, { withdrawn: true });
+});
+
+t.test('without a run, an approval belongs to the holder key', async (t) => {
+  const tokenOf = async (key: Issuer) => {
+    const subject = await site.cluster.token('builder');
+    const proof = await key.holder(subject, PUBLIC_URL);
+    return exchanged(server, exchangeForm(subject, { ...FOR_HOOKS, ...proof }));
+  };
+  const key = new Issuer();
+  const line = 'terraform apply holders';
+  await approve((await send(await tokenOf(key), line)).ref);
+  t.equal((await send(await tokenOf(new Issuer()), line)).decision, 'needs_approval');
+  t.equal((await send(await tokenOf(key), line)).decision, 'allow');
+});
+
+t.test('a kill stops the next command, and voids an earlier approval', async (t) => {
+  const token = await tokenOfRun('9');
+  const line = 'terraform apply kills';
+  await approve((await send(token, line)).ref);
+  for (const target of ['agent/builder', 'workload/builder-pod', 'team/release']) {
+    await server.admin('PUT', `/api/v1/kill-list/${target}`, WHY);
+    const { code, reasons } = await send(token, 'ls');
+    t.equal(code ?? reasons[0], target.startsWith('team') ? `killed:${target}` : 'agent_killed');
+    await server.admin('DELETE', `/api/v1/kill-list/${target}`);
+  }
+  t.equal((await send(token, line)).decision, 'needs_approval');
+  await server.admin('PUT', `/api/v1/revocations/${claimsOf(token).jti}`, WHY);
+  t.equal((await send(token, 'ls')).code, 'agent_token_revoked');
+});
+
+t.test('a workload that opted in is flagged until its next hook call', async (t) => {
+  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
+  const isMissing = async (agent: string, session: string) => {
+    const body = { workload: `${agent}-pod`, agent, session, withinMs: 60_000 };
+    return (await server.call('POST', '/api/v1/hooks/checks', { token, body })).json.missing;
+  };
+  const flagged = async () =>
+    (await server.admin('GET', '/api/v1/overview')).json.problems
+      .filter(({ code }: any) => code === 'hook_missing')
+      .map(({ subject }: any) => subject);
+  t.equal(await isMissing('planner', 'bare'), false);
+  t.equal(await isMissing('builder', 'bare'), true);
+  t.strictSame(await flagged(), [{ kind: 'workload', id: 'builder-pod' }]);
+  matches(t, await firstOf('/audit?kind=job-hook.missing'), { data: { session: 'bare' } });
+  await send(await tokenOfRun('7'), 'ls', { session: 'hooked' });
+  t.equal(await isMissing('builder', 'hooked'), false);
+  t.strictSame(await flagged(), []);
+});
