@@ -155,6 +155,7 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
     'src/actors/devices/windows-enrollment.ts',
     'src/actors/kill-list/ack-status.ts',
     'src/client/admissions/model-lists.ts',
+    'src/summaries/run-text.ts',
     'src/summaries/sentences.ts',
     'src/actors/directory/listed-role-text.ts',
     'src/policy/changes/setting-changes.ts',

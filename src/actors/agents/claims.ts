@@ -102,7 +102,7 @@ export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
 
 /**
  * Undefined unless a workload obtained the token itself, and only for `HOOKS_AUDIENCE`. A service
- * that received a token for several audiences could otherwise act as the run, or derive such a token.
+ * that received a token for several audiences could otherwise act as the run.
  */
 export function jobOf({ aud, halo, client_id: agent, scope, jti }: Claims): Job | undefined {
   const { type, id: workload, holder, run } = halo.root;

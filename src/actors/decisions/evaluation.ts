@@ -44,7 +44,7 @@ export function normalizeCall(asked: Decide, policy: Policy | undefined): Normal
   return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
 }
 
-/** The hook's route sets the fact `workload` from a token. A device must not supply it elsewhere. */
+/** The hook's route sets the fact `workload` from a token. A device must not claim it. */
 function withoutClaimedWorkload(
   { request, caller }: Decide,
   policy: Policy | undefined,

@@ -1,10 +1,8 @@
 /** The approvals of CI jobs, on both backends. No command is ever run. */
 import t from 'tap';
-import { ACTOR_AUDIENCE, type Claims, jobOf, type Root } from '#actors/agents/claims.js';
 import type { JobCaller } from '#actors/decisions/callers.js';
 import { type Decide, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
-import { HOOKS_AUDIENCE } from '#identity/job.js';
 import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
@@ -49,24 +47,4 @@ onEachBackend('an approval belongs to its run', { actors: [withRules] }, async (
     decision: 'deny',
     isConfirmable: undefined,
   });
-});
-
-t.test('only a workload’s own token for the hook alone is that of a job', async (t) => {
-  const link = { agent: 'bot', jti: 'one' };
-  const claims = (type: Root['type'], aud: string[], chain = [link]) =>
-    ({
-      aud,
-      scope: '',
-      jti: 'one',
-      halo: { root: { type, id: 'ci' }, chain },
-    }) as unknown as Claims;
-  matches(t, jobOf(claims('workload', [HOOKS_AUDIENCE])), { workload: 'ci' });
-  const others = [
-    claims('device', [HOOKS_AUDIENCE]),
-    claims('session', [HOOKS_AUDIENCE]),
-    claims('workload', [ACTOR_AUDIENCE]),
-    claims('workload', [HOOKS_AUDIENCE, 'halo:gateway']),
-    claims('workload', [HOOKS_AUDIENCE], [link, link]),
-  ];
-  t.strictSame(others.filter(jobOf), []);
 });

@@ -1,6 +1,7 @@
 /**
- * The real coding agents in a CI job, set up by the guide's recipe. The file runs itself in a network
- * namespace that has only loopback. The remote is a local folder, and `deploy` only writes a file.
+ * The real coding agents in a CI job, set up by the guide's recipe. The file runs itself in a
+ * network namespace that has only loopback. The remote is a local folder, and `deploy` only writes
+ * a file.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -71,7 +72,8 @@ async function testOrdinaryJob(t: Test, runner: CiRunner, { shell }: Client): Pr
   t.equal(out, 'First\nSecond\nFirst\n', 'the checkout was reset, and the remote was not');
   t.equal(run.deployed(), 'staging\n');
   t.strictSame(processesIn(join(setup.home, 'run-1/.halod')), []);
-  const calls = await itemsOf(runner, '/calls?kind=hook&agent=release-bot', steps.length);
+  const all = await itemsOf(runner, '/calls?agent=release-bot', 2 * steps.length);
+  const calls = all.filter(({ kind }) => kind === 'hook');
   t.strictSame([...new Set(calls.map(({ run }) => `${run.id} ${run.commit}`))], [`1/1 ${COMMIT}`]);
   t.strictSame(await itemsOf(runner, '/audit?kind=job-hook.missing', 0), []);
 }

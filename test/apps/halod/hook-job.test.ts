@@ -154,7 +154,7 @@ t.test('every coding agent gets the hook in a job', async (t) => {
     const hooks = SETUP_PARTS[agent]
       .settings({
         agent,
-        home: '/home/a',
+        home: '/Users/a',
         environment: {},
         halod: (...words) => ['halod', ...words],
         workload: ['--workload', 'token'],

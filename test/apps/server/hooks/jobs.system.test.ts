@@ -211,5 +211,6 @@ t.test('a workload that opted in is flagged until its next hook call', async (t)
   matches(t, await firstOf('/audit?kind=job-hook.missing'), { data: { session: 'bare' } });
   await send(await tokenOfRun('7'), 'ls', { session: 'hooked' });
   t.equal(await isMissing('builder', 'hooked'), false);
-  t.strictSame(await flagged(), []);
+  // The server shares one overview among the requests of a second.
+  await eventually(async () => (await flagged()).length === 0, 10_000, 'the end of the flag');
 });
