@@ -110,6 +110,7 @@ export const SLOW = [
   'policy/names',
   'policy/policy',
   'policy/shapes',
+  'policy/starter-jobs',
   'pricing/download-review',
   'runtime/after-commit',
   'runtime/compile-cache',
