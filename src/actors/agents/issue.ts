@@ -75,7 +75,8 @@ function forWorkload(draft: Issuing, token: WorkloadToken, request: TokenRequest
   const others = token.audiences.filter((one) => one !== HOOKS_AUDIENCE);
   const allowed = request.audiences.length === 0 && others.length > 0 ? others : token.audiences;
   const aud = audiencesWithin(request, allowed, allowed.length === 1);
-  const root = { ...workloadRoot(token), ...(run && aud.includes(HOOKS_AUDIENCE) && { run }) };
+  const isForHook = aud.length === 1 && aud.includes(HOOKS_AUDIENCE);
+  const root = { ...workloadRoot(token), ...(run && isForHook && { run }) };
   return {
     sub: `agent:${agent}`,
     aud,

@@ -15,6 +15,7 @@ import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
+import { runText } from '#summaries/run-text.js';
 import { summaryText } from '#summaries/summary-text.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
@@ -27,7 +28,7 @@ const CENT = 10_000;
 export const DOLLAR = MICROUSD_PER_DOLLAR;
 const KEY_END_LENGTH = 6;
 /** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
-const OMITTED_FIELDS = ['calls', ...ADDED_FIELDS.flatMap(({ names }) => names)];
+const OMITTED_FIELDS = ['calls', 'run', ...ADDED_FIELDS.flatMap(({ names }) => names)];
 const CALL_FIELDS = Object.keys(call.schema).filter((name) => !OMITTED_FIELDS.includes(name));
 const PROMPT_FIELDS = ['prompts', 'promptMicrousd', 'microusdPerPrompt', 'cachedShare'];
 const PROMPT_COLUMNS: readonly Column<Item>[] = [
@@ -169,10 +170,15 @@ export function callsText(items: readonly ShownCall[], requestId: string | undef
   const hasSummaries = items.some((one) => SUMMARY.value(one) !== '');
   const columns = hasSummaries ? [...CALL_COLUMNS, SUMMARY] : CALL_COLUMNS;
   if (requestId === undefined) return tableText(columns, items);
-  const factsOf = (one: ShownCall) =>
-    Object.entries(one).map(
-      ([name, value]) => [name, name === 'summary' ? SUMMARY.value(one) : String(value)] as const,
+  const factsOf = (one: ShownCall) => {
+    const texts: Record<string, string | undefined> = {
+      summary: SUMMARY.value(one),
+      run: one.run && runText(one.run),
+    };
+    return Object.entries(one).map(
+      ([name, value]) => [name, texts[name] ?? String(value)] as const,
     );
+  };
   return items.map((one) => factsText(factsOf(one))).join('\n');
 }
 

@@ -51,10 +51,11 @@ function withoutClaimedWorkload(
 ): PolicyRequest {
   if (caller.type !== 'device' || request.context?.['workload'] === undefined) return request;
   // In any other action, an existing schema may have declared the name for its own purpose.
+  // A hook's other actions have the fact `local`.
   const key = policy?.actionKey(request.action);
   const isLocal = Object.keys(DEFAULT_FACTS).some((one) => policy?.actionKey(one) === key);
   const { workload: _claimed, ...context } = request.context;
-  return isLocal ? { ...request, context } : request;
+  return isLocal || context['local'] !== undefined ? { ...request, context } : request;
 }
 
 export class Evaluation {

@@ -109,6 +109,8 @@ t.test('a kill holds during an outage, and the issuer’s failure is no outage',
   state.aheadMs = 3_600_000;
   state.replies['id'] = [401, {}];
   matches(t, await hook(), { exitCode: 2, err: /no token from its issuer/ });
+  state.replies = { token: problem(503, 'workload_keys_unavailable') };
+  matches(t, await hook(), { exitCode: 2, err: /cannot fetch the keys of the job’s issuer/ });
   const rejections: Record<string, Reply>[] = [
     { calls: problem(403, 'agent_killed') },
     { token: problem(400, 'exchange_rejected') },

@@ -115,7 +115,9 @@ async function decideEvent(
   if (isOwnEvent) new HookRuns(source.state, source.client).note('tool', sent.major);
   if (isDevice(caller)) startUpkeep(caller, source.state, host);
   const hook = new Hook(body, caller, source.state, host);
-  const call = { event, id: sent.callId, body, command: host.args };
+  // A job and a device on one machine have different rules and kills, so they share no result.
+  const shared = isDevice(caller) ? body : { job: body };
+  const call = { event, id: sent.callId, body: shared, command: host.args };
   const result = await decideOnce(call, source.state, host, () =>
     hook.decide(source.waitMs, event, onWait),
   );

@@ -22,6 +22,9 @@ const RENEWAL_MS = 60_000;
 /** How release 1.5 rejects an agent token on the hook's routes. */
 const OLDER_SERVER_CODES = ['token_unknown', 'device_unknown'];
 
+/** The status is 503, but the issuer has failed, and the server has not yet looked for a kill. */
+const KEYS_UNAVAILABLE = 'workload_keys_unavailable';
+
 type Call = Omit<DeviceRequest, 'credential'>;
 
 interface SavedToken {
@@ -89,7 +92,12 @@ export class JobClient {
     });
     const startMs = this.host.clock.wallMs();
     const request = { audiences: [HOOKS_AUDIENCE] };
-    const { token, ttlMs } = await this.workload.exchange(subject, request, timeoutMs);
+    const { token, ttlMs } = await this.workload
+      .exchange(subject, request, timeoutMs)
+      .catch((error: unknown) => {
+        if (!(error instanceof CallError) || error.code !== KEYS_UNAVAILABLE) throw error;
+        throw new Error('Halos cannot fetch the keys of the job’s issuer');
+      });
     const renewAtMs = startMs + ttlMs - Math.min(RENEWAL_MS, ttlMs / 2);
     const saved: SavedToken = { fingerprint, token, renewAtMs };
     this.state.saveToken(TOKEN_NAME, JSON.stringify(saved));

@@ -140,6 +140,8 @@ async function repeatOffline(setup: Setup, error: Error): Promise<undefined> {
 /** A workload has no device, and therefore no list of MCP servers. */
 export async function setUpWorkload(setup: Setup, choice: JobChoice): Promise<void> {
   const { workload, gatewayUrl, wait } = choice;
+  // No daemon removes the files that earlier jobs have left on a persistent runner.
+  setup.state.sweep();
   const { hookMode, warning } = await jobOfferOf(choice, setup);
   if (warning !== undefined) warn(setup.console, warning);
   const hasGateway = gatewayUrl !== undefined;
