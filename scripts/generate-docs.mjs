@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { AUDIT_EVENT_KINDS } from '../dist/src/apps/server/modules.js';
 import { commandPages } from './command-pages.mjs';
 import { errorsPage } from './errors-page.mjs';
+import { overviewPage } from './overview-page.mjs';
 
 /** Replaces the rows of the table of event kinds, and keeps the rest of the page. */
 function auditEventsPage(page) {
@@ -19,5 +20,6 @@ const update = (path, change) =>
   writeFileSync(fileAt(path), change(readFileSync(fileAt(path), 'utf8')));
 
 update('docs/reference/errors.md', errorsPage);
+update('docs/reference/http-api.md', overviewPage);
 update('docs/reference/audit-events.md', auditEventsPage);
 for (const [path, text] of Object.entries(await commandPages())) writeFileSync(fileAt(path), text);

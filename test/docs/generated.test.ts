@@ -1,4 +1,4 @@
-/** The CLI and configuration references match the programs' help. */
+/** The generated parts of the reference match the code. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { SERVE_OPTIONS } from '#apps/server/options.js';
@@ -12,6 +12,13 @@ t.test('the pages are current; `npm run docs:generate` updates them', async (t) 
   for (const [path, text] of Object.entries(pages)) {
     t.equal(readFileSync(new URL(path, ROOT), 'utf8'), text, path);
   }
+});
+
+t.test('the list of the overview’s problems is current', async (t) => {
+  const { overviewPage } = await import(new URL('scripts/overview-page.mjs', ROOT).href);
+  const page = readFileSync(new URL('docs/reference/http-api.md', ROOT), 'utf8');
+  t.equal(page, overviewPage(page));
+  t.match(page, /^\| `audit_broken` \|/m);
 });
 
 t.test('the CLI reference includes nested commands of every program', async (t) => {

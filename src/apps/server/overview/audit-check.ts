@@ -1,11 +1,9 @@
 /** Overview problems from the replicas' own verification of the audit log. */
+
 import { brokenLogNextStep } from '#actors/audit-chain/verification/broken-log.js';
 import type { ReplicaStatus } from '#actors/leader/contract.js';
-import type { Info } from '#http/schema/info.js';
 import { DAY_MS } from '#runtime/time/units.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** Three daily passes. */
 const OVERDUE_MS = 3 * DAY_MS;

@@ -1,5 +1,5 @@
 /** The overview's check of the daily backup. */
-import type { Info } from '#http/schema/info.js';
+
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import {
   BACKUP_STATUS_FILE,
@@ -8,7 +8,7 @@ import {
   readBackupStatus,
 } from '../backup-status.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
 
 declare module '#http/routes/route.js' {
   interface RouteContext {
@@ -16,8 +16,6 @@ declare module '#http/routes/route.js' {
     readonly dailyBackups: DailyBackups | undefined;
   }
 }
-
-type Problem = Info<typeof overviewProblem>;
 
 /** The timeout of halos-backup.service. */
 const RUN_MAX_MS = 4 * HOUR_MS;

@@ -4,14 +4,11 @@ import { type Catalog, catalogs } from '#actors/catalog/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { matches } from '#client/admissions/hold-plan.js';
 import { ALIAS_SUFFIX } from '#client/catalog.js';
-import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { OverviewContext } from './context.js';
 import { onHosts } from './host-list.js';
+import type { Problem } from './problem-codes.js';
 import { failingProviders } from './provider-check.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
 
 /** The most gateways or models to name per kind of problem. */
 const NAMED_MAX = 3;

@@ -34,16 +34,17 @@ import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
 import { policySpreadProblems } from './policy-spread-check.js';
 import { checkPrices } from './prices-check.js';
+import type { Problem } from './problem-codes.js';
 import { provisionProblems } from './provisions-check.js';
 import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
-import type { overview, overviewProblem } from './schemas.js';
+import type { overview } from './schemas.js';
 import { checkTeamless } from './teamless-check.js';
 import { checkTrial } from './trial-check.js';
 
-type Problem = Info<typeof overviewProblem>;
-
-export type Findings = Partial<Omit<Info<typeof overview>, 'asOfMs'>>;
+export type Findings = Partial<Omit<Info<typeof overview>, 'asOfMs' | 'problems'>> & {
+  readonly problems?: readonly Problem[];
+};
 
 /** Runs at most once a second on each HTTP thread, for all callers together. */
 export interface OverviewCheck {
@@ -232,7 +233,7 @@ function budgetProblems({ budget, exhausted, nearlyExhausted }: BudgetSummary): 
       : `${count} ${budget.subjects === 'user' ? 'users' : others} have`;
   const names = ({ count, first }: BudgetSummary['exhausted']): string =>
     first.join(', ') + (count > first.length ? ` and ${count - first.length} more` : '');
-  const over = {
+  const over: Problem = {
     ...shared,
     code: 'budget_exhausted',
     title: `${who(exhausted)} exhausted the ${budget.name} budget`,
@@ -240,7 +241,7 @@ function budgetProblems({ budget, exhausted, nearlyExhausted }: BudgetSummary): 
     nextStep: 'Raise the limit if the usage is expected, or kill the agent that causes it.',
   };
   const percent = Math.round(budget.alertAt * 100);
-  const near = {
+  const near: Problem = {
     ...shared,
     code: 'budget_nearly_exhausted',
     title: `${who(nearlyExhausted)} nearly exhausted the ${budget.name} budget`,

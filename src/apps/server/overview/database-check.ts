@@ -1,13 +1,13 @@
 /** The overview's problems about the database: lost writes, and a blocked vacuum. */
+
 import { leader } from '#actors/leader/contract.js';
-import type { Info } from '#http/schema/info.js';
 import { CodedError } from '#runtime/failure.js';
 import type { VacuumBlocker } from '#storage/store.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
 
 interface Findings {
-  readonly problems: Info<typeof overviewProblem>[];
+  readonly problems: Problem[];
 }
 
 export async function checkLosses({ ask }: OverviewContext): Promise<Findings> {

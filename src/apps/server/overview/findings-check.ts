@@ -1,10 +1,8 @@
 /** The overview problem about secrets that have reached a model provider. */
-import { secretFindings } from '#actors/findings/contract.js';
-import type { Info } from '#http/schema/info.js';
-import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
 
-type Problem = Info<typeof overviewProblem>;
+import { secretFindings } from '#actors/findings/contract.js';
+import type { OverviewContext } from './context.js';
+import type { Problem } from './problem-codes.js';
 
 const COUNTED_MAX = 50;
 

@@ -1,13 +1,11 @@
 /** Overview problems about device posture and the release pointer. */
+
 import { fleet } from '#actors/fleet/contract.js';
 import type { FleetFacts } from '#actors/fleet/metrics.js';
 import type { PointerStatus } from '#actors/fleet/pointer/contract.js';
-import type { Info } from '#http/schema/info.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 const RENEW = 'Sign a new pointer with `halo fleet sign-pointer`, and publish it.';
 

@@ -1,10 +1,8 @@
 /** The overview's problem about devices whose `halod` is older than the server. */
-import { fleet } from '#actors/fleet/contract.js';
-import type { Info } from '#http/schema/info.js';
-import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
 
-type Problem = Info<typeof overviewProblem>;
+import { fleet } from '#actors/fleet/contract.js';
+import type { OverviewContext } from './context.js';
+import type { Problem } from './problem-codes.js';
 
 export async function checkHalodVersions({
   ask,

@@ -1,11 +1,9 @@
 /** Overview problems about devices and workloads whose coding agents run without their hook. */
+
 import { decisions } from '#actors/decisions/contract.js';
 import type { DeviceSession, JobSession } from '#actors/decisions/hooks/contract.js';
-import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** Devices and workloads reported individually. One summary problem covers the rest. */
 const NAMED_MAX = 10;

@@ -2,15 +2,12 @@
 
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { findKeyBudget } from '#actors/api-keys/key-limit.js';
-import type { Info } from '#http/schema/info.js';
 import { keyLabel } from '#identity/api-keys.js';
 import { durationText } from '#runtime/text/duration-text.js';
 import { MINUTE_MS } from '#runtime/time/units.js';
 import { expiringKeys } from '../api-keys/key-usage.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** The others follow as these are resolved. */
 const NAMED_MAX = 10;

@@ -1,12 +1,10 @@
 /** The overview's problem about deprovisioned users whom a policy file still gives powers. */
+
 import { directory } from '#actors/directory/contract.js';
 import { listedRoleText } from '#actors/directory/listed-role-text.js';
-import type { Info } from '#http/schema/info.js';
 import { listedRoles } from '../teams/listed-roles.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** Further users appear as these are dealt with. */
 const NAMED_MAX = 10;

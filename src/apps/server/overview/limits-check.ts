@@ -1,15 +1,13 @@
 /**
  * The overview's problems about limits and lists of models that no longer do what they were for.
  */
+
 import { budgets } from '#actors/budgets/contract.js';
 import { catalogs } from '#actors/catalog/contract.js';
 import { allowsNoServedModel } from '#client/admissions/model-lists.js';
-import type { Info } from '#http/schema/info.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 const NAMED_MAX = 10;
 

@@ -1,16 +1,13 @@
 /** Overview problems about names in kills, limits and the policy directory that match nothing. */
 
 import { budgets } from '#actors/budgets/contract.js';
-import type { Info } from '#http/schema/info.js';
 import { type NameResult, nounOf } from '#policy/names/name-check.js';
 import { isNameKind, type Named } from '#policy/names/references.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { type KnownNames, knownNames } from '../names/known-names.js';
 import { findUnmatchedKills, unknownNameDetail } from '../names/unmatched-kills.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** Reported individually for each of kills, limits and files. One more problem covers the rest. */
 const NAMED_MAX = 10;

@@ -2,7 +2,8 @@ import type { Info } from '#http/schema/info.js';
 import { type PolicyOrigin, readOrigin } from '../policy/policy-origin.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
-import type { overview, overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
+import type { overview } from './schemas.js';
 
 declare module '#http/routes/route.js' {
   interface RouteContext {
@@ -19,7 +20,9 @@ export async function checkPolicyOrigin({
   status,
   readiness,
   clock,
-}: OverviewContext): Promise<Partial<Pick<Info<typeof overview>, 'problems' | 'policyCommit'>>> {
+}: OverviewContext): Promise<
+  Pick<Info<typeof overview>, 'policyCommit'> & { problems?: Problem[] }
+> {
   const origin = policyDir ? await readOrigin(policyDir) : undefined;
   if (origin === undefined) return {};
   const { branch, commit, digest, checkedAtMs } = origin;
@@ -31,7 +34,7 @@ export async function checkPolicyOrigin({
   };
 }
 
-function problemsOf(origin: PolicyOrigin, nowMs: number): Info<typeof overviewProblem>[] {
+function problemsOf(origin: PolicyOrigin, nowMs: number): Problem[] {
   const { branch, commit, failure, checkedAtMs } = origin;
   const shared = { code: 'policy_sync_failing', severity: 'warning' } as const;
   const kept = `Commit ${commit.slice(0, COMMIT_SHOWN)} stays deployed.`;

@@ -1,9 +1,9 @@
 /** Reports replicas that have had no policy in common for five minutes. */
+
 import type { ReplicaStatus } from '#actors/leader/contract.js';
-import type { Info } from '#http/schema/info.js';
 import { POLICY_SPREAD_MS } from '../policy/recent-policies.js';
+import type { Problem } from './problem-codes.js';
 import { replicaName } from './replicas.js';
-import type { overviewProblem } from './schemas.js';
 
 const DIGEST_SHOWN = 12;
 
@@ -11,9 +11,7 @@ const DIGEST_SHOWN = 12;
  * At most one. It does not claim which policy is the right one: a replica that restarted on old
  * files has loaded its policy last.
  */
-export function policySpreadProblems(
-  all: readonly ReplicaStatus[],
-): Info<typeof overviewProblem>[] {
+export function policySpreadProblems(all: readonly ReplicaStatus[]): Problem[] {
   const sharing = ({ policy }: ReplicaStatus): number =>
     all.filter((other) => other.policy.digest === policy.digest).length;
   const describe = (replica: ReplicaStatus): string => {

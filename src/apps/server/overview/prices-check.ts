@@ -1,16 +1,15 @@
 /** The overview's problems about outdated prices. */
+
 import { calls, type SpendReport } from '#actors/calls/contract.js';
 import { catalogs, type ProcessPrices } from '#actors/catalog/contract.js';
 import { PRICES_OUTDATED_WEEKS } from '#client/catalog.js';
-import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { MICROUSD_PER_DOLLAR, roundedText } from '#runtime/text/dollars.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { OverviewContext } from './context.js';
 import { onHosts } from './host-list.js';
-import type { overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
 
-type Problem = Info<typeof overviewProblem>;
 type Context = Pick<OverviewContext, 'ask' | 'clock'>;
 
 const DAYS = 7;

@@ -1,11 +1,8 @@
 /** Overview problems for the providers that gateways report as failing. */
 
 import type { Catalog } from '#actors/catalog/contract.js';
-import type { Info } from '#http/schema/info.js';
 import { onHosts } from './host-list.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** The most providers, and models of one provider, to name. */
 const NAMED_MAX = 5;

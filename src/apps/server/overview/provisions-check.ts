@@ -1,15 +1,14 @@
 /** Overview problems about replicas that lack a key or an address that the policy needs. */
+
 import { workloadsFile } from '#actors/agents/settings.js';
 import { connectionsFile } from '#actors/connections/settings.js';
 import { decisions } from '#actors/decisions/contract.js';
 import type { Provisions, ReplicaStatus } from '#actors/leader/contract.js';
 import { isLoopback } from '#cli/options/option-values.js';
-import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
+import type { Problem } from './problem-codes.js';
 import { replicaName } from './replicas.js';
-import type { overviewProblem } from './schemas.js';
 
-type Problem = Info<typeof overviewProblem>;
 type Replica = ReplicaStatus & { readonly provisions: Provisions };
 
 /** The features that the policy uses. */

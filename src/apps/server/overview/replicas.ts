@@ -1,12 +1,12 @@
 /** The replicas of the installation, for the overview and the System screen. */
+
 import { leader, type ReplicaStatus, type Replicas } from '#actors/leader/contract.js';
 import { replicaList } from '#actors/leader/schemas.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import type { Info } from '#http/schema/info.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
 
 /** Long enough to be noticed. The System screen keeps the replica for a day. */
 const VANISHED_REPORTED_MS = HOUR_MS;
@@ -43,7 +43,7 @@ export function replicaName({ id, host }: Pick<ReplicaStatus, 'id' | 'host'>): s
 }
 
 /** At most one, which names the latest. */
-export function vanishedProblems({ vanished, nowMs }: Replicas): Info<typeof overviewProblem>[] {
+export function vanishedProblems({ vanished, nowMs }: Replicas): Problem[] {
   const recent = vanished.filter(({ lastSeenAtMs }) => nowMs - lastSeenAtMs < VANISHED_REPORTED_MS);
   const [latest] = recent;
   if (latest === undefined) return [];

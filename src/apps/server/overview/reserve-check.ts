@@ -1,11 +1,11 @@
 /** The overview's problems about the file backend's disk reserve. */
-import type { Info } from '#http/schema/info.js';
+
 import type { ReserveStatus } from '#storage/disk-reserve.js';
-import type { overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
 
 const MEBIBYTE = 1024 * 1024;
 
-export function reserveProblems(status: ReserveStatus | null): Info<typeof overviewProblem>[] {
+export function reserveProblems(status: ReserveStatus | null): Problem[] {
   if (status === null) return [];
   const { bytes, wantedBytes, isDiskFull, fault } = status;
   const left = (Math.floor((10 * bytes) / MEBIBYTE) / 10).toFixed(1);

@@ -1,11 +1,9 @@
 /** The overview's checks of audit retention and of free disk space. */
-import { type DiskSpace, retention } from '#actors/audit-retention/contract.js';
-import type { Info } from '#http/schema/info.js';
-import type { OverviewContext } from './context.js';
-import { reserveProblems } from './reserve-check.js';
-import type { overviewProblem } from './schemas.js';
 
-type Problem = Info<typeof overviewProblem>;
+import { type DiskSpace, retention } from '#actors/audit-retention/contract.js';
+import type { OverviewContext } from './context.js';
+import type { Problem } from './problem-codes.js';
+import { reserveProblems } from './reserve-check.js';
 
 /** With less time left, the problem is critical. */
 const URGENT_DAYS = 2;

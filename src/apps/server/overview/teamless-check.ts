@@ -1,14 +1,12 @@
 /** The overview's problem about users whose calls no team's budget limits. */
+
 import { agents } from '#actors/agents/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { calls } from '#actors/calls/contract.js';
-import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
-
-type Problem = Info<typeof overviewProblem>;
+import type { Problem } from './problem-codes.js';
 
 /** Today and yesterday, so that the problem does not disappear at midnight. */
 const DAYS = 2;

@@ -1,11 +1,8 @@
 import { decisions } from '#actors/decisions/contract.js';
-import type { Info } from '#http/schema/info.js';
 import type { OverviewContext } from './context.js';
-import type { overviewProblem } from './schemas.js';
+import type { Problem } from './problem-codes.js';
 
-export async function checkTrial({
-  ask,
-}: OverviewContext): Promise<{ problems: Info<typeof overviewProblem>[] }> {
+export async function checkTrial({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
   const trial = await ask(decisions).trial({ flush: false });
   const issue = trial?.issues.find(({ severity }) => severity === 'error');
   if (issue === undefined) return { problems: [] };
