@@ -24,7 +24,7 @@ when {
 };
 
 // Without a keychain, Copilot CLI keeps its login in config.json.
-// Revised in 1.3: it covers the database of OpenCode 2, and the password of its service.
+// Revision 2
 @id("protect-more-agent-credentials")
 @message("The logins of coding agents are off limits. Ask the user for what you need.")
 forbid (principal, action in [Action::"file:read", Action::"file:write"], resource)

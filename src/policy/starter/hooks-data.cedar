@@ -1,6 +1,6 @@
 // Databases, volumes and data sets.
 
-// Revised in 1.3: it covers local MCP tools, if the schema gives tool:call the field sql.
+// Revision 2
 @id("confirm-destructive-sql")
 @confirm
 @message("This drops, deletes or overwrites data in a database.")

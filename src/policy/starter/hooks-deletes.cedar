@@ -1,6 +1,6 @@
 // Deletes that reach further than the agent's own work.
 
-// Revised in 1.2: caches are known by their exact names.
+// Revision 2
 @id("confirm-delete-outside-project")
 @confirm
 @message("This deletes files outside the project.")
@@ -26,7 +26,7 @@ permit (principal is Agent, action == Action::"file:write", resource)
 when { context has recursive && context.recursive && context has place &&
     context.place == "unknown" };
 
-// Revised in 1.2: it covers emptying the temporary directory of Windows.
+// Revision 2
 @id("confirm-delete-project")
 @confirm
 @message("This deletes the whole project, or its Git history.")
@@ -39,8 +39,7 @@ when {
 };
 
 // Add the names of your own build directories.
-// Revised in 1.2: names are exact, so that templates no longer passes as temp.
-// Revised in 1.6: it does not apply to the checkout of a CI job.
+// Revision 3
 @id("confirm-delete-top-directory")
 @confirm
 @message("This deletes a top-level directory of the project. For committed files, use git rm -r.")
@@ -80,8 +79,7 @@ when {
 
 // Well-known build folders do not count. Add your own, as in:
 //   unless { context.path like "*/shop/generated/*" }
-// Revised in 1.3: it covers file tools and edited files, and its message fits parallel work.
-// Revised in 1.6: it does not apply to the checkout of a CI job.
+// Revision 3
 @id("confirm-lose-earlier-work")
 @confirm
 @message("This deletes or overwrites a file from outside this session that Git cannot restore.")
@@ -105,7 +103,7 @@ unless { (
   ) };
 
 // Halos does not see the paths of these.
-// Revised in 1.2: it leaves out the scripts of cmd and PowerShell that the hook has read.
+// Revision 2
 @id("confirm-delete-elsewhere")
 @confirm
 @message("This deletes a directory tree whose path Halos cannot check.")
@@ -134,7 +132,7 @@ when {
   )))
 };
 
-// Revised in 1.2: it covers the programs of Windows.
+// Revision 2
 @id("confirm-erase-disk")
 @confirm
 @message("This erases a disk.")

@@ -1,6 +1,6 @@
 // Uncommitted work, and history that others share.
 
-// Revised in 1.6: it does not apply to the checkout of a CI job.
+// Revision 2
 @id("confirm-discard-work")
 @confirm
 @message("This discards uncommitted work. Commit or stash it first, or undo only your own edits.")
@@ -9,7 +9,7 @@ when { context has discardsWork && context.discardsWork }
 unless { context has subcommands && context.subcommands.contains("git branch") }
 unless { context has workload && !(context has remote) };
 
-// Revised in 1.6: it does not apply to the checkout of a CI job.
+// Revision 2
 @id("confirm-delete-unmerged-branch")
 @confirm
 @message("This deletes a branch whose commits may exist nowhere else. Merge or push it first.")

@@ -1,6 +1,6 @@
 // The processes, services and software of a laptop or a server.
 
-// Revised in 1.3: it covers fuser.
+// Revision 2
 @id("confirm-kill-by-name")
 @confirm
 @message("This also stops processes that the agent did not start. Stop yours by its process ID.")
@@ -40,7 +40,7 @@ when {
   ])
 };
 
-// Revised in 1.2: it covers the registry of Windows.
+// Revision 2
 @id("confirm-change-system")
 @confirm
 @message("This changes or removes software, settings or data that other programs depend on.")
@@ -65,7 +65,7 @@ when {
   )))
 };
 
-// Revised in 1.2: it covers the locations on Windows.
+// Revision 2
 @id("confirm-write-system-file")
 @confirm
 @message("This changes a file of the operating system, or the startup file of the user's shell.")

@@ -1,7 +1,7 @@
 // Secrets that would end up in the conversation.
 // Loading a file of them, as with source .env, or passing on a command's token is fine.
 
-// Revised in 1.2: it covers the locations on Windows.
+// Revision 2
 @id("confirm-print-secret-file")
 @confirm
 @message("This shows a file of secrets to the model. List only the names, as with cut -d= -f1.")

@@ -14,7 +14,7 @@ permit (
 permit (principal is Agent, action in [Action::"tool:call", Action::"egress"], resource)
 when { context has local };
 
-// Revised in 1.4: it allows reading an ~/.aws/config that holds no key.
+// Revision 2
 @id("protect-credentials")
 @message("SSH keys and cloud credentials are off limits. Ask the user for what you need.")
 forbid (principal, action in [Action::"file:read", Action::"file:write"], resource)
@@ -48,7 +48,7 @@ unless {
 unless { context has namesOnly && context.namesOnly }
 unless { context has keyless && context.keyless };
 
-// Revised in 1.2: it covers more locations, such as those on Windows.
+// Revision 2
 @id("protect-agent-settings")
 @message("Only the user can change the settings of a coding agent.")
 forbid (principal, action == Action::"file:write", resource)

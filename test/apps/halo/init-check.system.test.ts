@@ -57,7 +57,7 @@ testWithRelease(
       .map(([id]) => id);
     const { out } = await setup.run('--check');
     const reported = [...out.matchAll(/: outdated (.*)/g)].map(([, id]) => id);
-    t.strictSame(reported.sort(), changed.sort(), 'each needs a "Revised in" comment');
+    t.strictSame(reported.sort(), changed.sort(), 'each needs a higher revision');
     if (release !== RELEASE_1_1) return;
     t.ok(changed.includes('confirm-lose-earlier-work'));
     t.match(out, /schema.cedarschema: missing .*unrecoverable/);

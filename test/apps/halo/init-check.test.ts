@@ -1,6 +1,9 @@
 /** `halo init --check` compares a setup with what `halo init` writes today. */
+
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import t from 'tap';
+import { RULE_REVISIONS } from '#apps/halo/init/rule-revisions.js';
+import { revisionsOf } from '#apps/halo/init/template-parts.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { DOMAIN, Setup } from './fixtures/checked-setup.js';
 
@@ -69,14 +72,35 @@ t.test('a rule from before its last revision is outdated, and an adapted one is 
   const setup = await new Setup(t).init();
   setup.edit('policy/hooks-deletes.cedar', (text) =>
     text
-      .replace(/^.. Revised in 1.3: it covers file tools.*\n/m, '')
+      .replace(/^.. Revision 3\n(?=@id\("confirm-lose-earlier-work)/m, '')
       .replace('"dist", ', '"ours", '),
   );
   t.strictSame(await setup.missing(), ['policy/hooks-deletes.cedar: confirm-lose-earlier-work']);
   matches(t, await setup.run('--check'), {
     exitCode: 1,
-    out: /outdated confirm-lose-earlier-work\n {4}Reason: Revised in 1.3: it covers file tools/,
+    out: /outdated confirm-lose-earlier-work\n {4}Reason: Revision 2, from Halos 1.3: it covers file tools/,
   });
+});
+
+t.test('the comment of an earlier release counts if it names the last change', async (t) => {
+  const setup = await new Setup(t).init();
+  const marker = /^.. Revis.*\n(?=@id\("protect-credentials)/m;
+  const mark = (comment: string) =>
+    setup.edit('policy/hooks.cedar', (text) => text.replace(marker, `// ${comment}\n`));
+  mark('Revised in 1.4: in our own words.');
+  t.strictSame(await setup.missing(), []);
+  mark('Revised in 1.2: an earlier change.');
+  t.strictSame(await setup.missing(), ['policy/hooks.cedar: protect-credentials']);
+  mark('Revision 9');
+  t.strictSame(await setup.missing(), [], 'a newer release wrote it');
+});
+
+t.test('a new setup has no history, and halo explains each revision', async (t) => {
+  const rules = [...(await new Setup(t).init()).files().values()].join('\n');
+  t.notMatch(rules, /Revised in/);
+  const revised = [...revisionsOf(rules)].filter(([, revision]) => revision > 1);
+  const explained = [...RULE_REVISIONS].map(([id, changes]) => [id, changes.length + 1]);
+  t.strictSame(revised.sort(), explained.sort());
 });
 
 t.test('the user’s rules are named if their file has something to update', async (t) => {
@@ -85,7 +109,7 @@ t.test('the user’s rules are named if their file has something to update', asy
   setup.edit('policy/hooks-git.cedar', (text) => text + own('in-a-current-file'));
   setup.edit('policy/hooks.cedar', (text) => text + own('no-publishing') + own('no-sudo'));
   t.notMatch((await setup.run('--check')).out, /no-publishing/);
-  setup.edit('policy/hooks.cedar', (text) => text.replace(/^.. Revised in .*\n/gm, ''));
+  setup.edit('policy/hooks.cedar', (text) => text.replace(/^.. Revision .*\n/gm, ''));
   const { out } = await setup.run('--check');
   t.match(out, /of your own:\n {2}policy.hooks.cedar: no-publishing, no-sudo\n\n/);
   t.notMatch(out, /in-a-current-file/);

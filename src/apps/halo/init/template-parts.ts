@@ -2,8 +2,10 @@
  * Finds the parts of a file from `halo init` that a setup's own version lacks. Values are the
  * user's choice and are never compared. A part's reason is its comment in the template.
  */
+
 import { isMap, isScalar, isSeq, type Node, parseDocument } from 'yaml';
 import { isRecord } from '#runtime/json.js';
+import { changesSince, revisionOf } from './rule-revisions.js';
 
 export interface MissingPart {
   /** A variable, a path of YAML keys, a rule's ID, or else the line itself. */
@@ -18,10 +20,10 @@ const COMMENT = /^\s*(?:#|\/\/) ?(.*)$/;
 const TRAILING_COMMENT = /\s+# (.*)$/;
 /** A setting that is commented out, which explains nothing. */
 const EXAMPLE = /^(\s*- |HALO_\w+=|@id|forbid )/;
+/** A rule's revision number is no reason to add that rule. */
+const REVISION_LINE = /(^|\n)Revision \d+$/;
 const ASSIGNMENT = /^\s*(?:export\s+)?([A-Za-z_]\w*)=/;
 const RULE_ID = /^\s*@id\(\s*"([^"]+)"\s*\)/;
-/** Marks a starter rule that has changed. Users keep this comment when they adapt the rule. */
-const REVISION = /^Revised in \d+\.\d+:/;
 /** An action's declaration in a schema, with its names. */
 const ACTION = /^[ \t]*action\s([^{;]*)[^;]*;/gm;
 const WORD = /[\w./@-]+/g;
@@ -65,6 +67,7 @@ function partAt(lines: readonly string[], index: number, key: string): MissingPa
   for (let at = index - 1; reason === '' && at >= 0 && lines[at] !== ''; at -= 1) {
     reason = commentAbove(lines, at);
   }
+  reason = reason.replace(REVISION_LINE, '');
   const line = (lines[index] ?? '').replace(TRAILING_COMMENT, '').trim();
   return { key, line, reason: reason || purposeOf(lines.join('\n')) };
 }
@@ -92,28 +95,23 @@ export function missingRules(template: string, own: string): MissingPart[] {
   return missingNames(template, own, RULE_ID);
 }
 
-/** The rules that `own` has, but without the template's note of a revision above them. */
+/** The rules that `own` has at an earlier revision than the template. */
 export function outdatedRules(template: string, own: string): MissingPart[] {
   const present = revisionsOf(own);
-  return [...revisionsOf(template)].flatMap(([key, notes]) => {
-    const known = present.get(key)?.map((note) => REVISION.exec(note)?.[0]);
-    const lacking = notes.filter((note) => known?.includes(REVISION.exec(note)?.[0]) === false);
-    return lacking.length === 0 ? [] : [{ key, line: key, reason: lacking.join('\n') }];
+  return [...revisionsOf(template)].flatMap(([key, current]) => {
+    const revision = present.get(key) ?? current;
+    if (revision >= current) return [];
+    return [{ key, line: key, reason: changesSince(key, revision).join('\n') }];
   });
 }
 
-/** By rule. */
-function revisionsOf(text: string): Map<string, string[]> {
+/** By rule ID. */
+export function revisionsOf(text: string): Map<string, number> {
   const lines = text.split(/\r?\n/);
-  const revisions = new Map<string, string[]>();
+  const revisions = new Map<string, number>();
   for (const [index, line] of lines.entries()) {
     const id = RULE_ID.exec(line)?.[1];
-    if (id === undefined) continue;
-    const comments = commentAbove(lines, index).split('\n');
-    revisions.set(
-      id,
-      comments.filter((one) => REVISION.test(one)),
-    );
+    if (id !== undefined) revisions.set(id, revisionOf(id, commentAbove(lines, index).split('\n')));
   }
   return revisions;
 }
