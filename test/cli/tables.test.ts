@@ -60,8 +60,20 @@ t.test('a long host name moves below its row', async (t) => {
   t.strictSame(linesAt(80, columns), [
     'PROCESS   STATE',
     'fe6d11f3  not connected',
-    `  host  ${host}`,
+    `  host: ${host}`,
   ]);
+});
+
+t.test('only as many columns move as must, and they share a line', async (t) => {
+  const columns = [
+    column('ID', ID),
+    below(column('BY', 'ann')),
+    below(column('WHY', 'a leak')),
+    minor(column('OS', 'linux')),
+  ];
+  t.strictSame(linesAt(53, columns)[1], `${ID}  ann  a leak`);
+  t.strictSame(linesAt(45, columns).slice(1, 3), [`${ID}  ann`, '  why: a leak']);
+  t.strictSame(linesAt(40, columns).slice(1, 3), [ID, '  by: ann  why: a leak']);
 });
 
 t.test('wrapping counts terminal cells, and replaces control characters', async (t) => {

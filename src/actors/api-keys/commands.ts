@@ -2,13 +2,20 @@
 
 import { array } from 'superstruct';
 import { type Api, ApiError } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
 import { warnAndAsk } from '#cli/api/warn-and-ask.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandSpec, Output } from '#cli/program/command.js';
-import { type Column, printable, tableText, timeColumn } from '#cli/program/console.js';
+import {
+  below,
+  type Column,
+  minor,
+  printable,
+  tableText,
+  timeColumn,
+} from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { fields } from '#http/schema/schema.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
@@ -34,32 +41,41 @@ const PAGE_MAX = 100;
 
 type Listed = Received<typeof listedApiKey>;
 
-const dollars = (microusd: number): string => roundedText(microusd, 'microusd');
+const CENT = 10_000;
+
+/** An amount below one cent is not rounded, because it would look like nothing. */
+const dollars = (microusd: number): string =>
+  microusd < CENT ? dollarsText(microusd) : roundedText(microusd, 'microusd');
 
 const COLUMNS: readonly Column<Listed>[] = [
-  { heading: 'ID', value: ({ id }) => id },
+  below({ heading: 'ID', value: ({ id }) => id }),
   { heading: 'USER', value: ({ user }) => user },
-  { heading: 'NAME', value: ({ name }) => name },
-  { heading: 'AUDIENCES', value: ({ audiences }) => audiences.join(' ') },
+  below({ heading: 'NAME', value: ({ name }) => name }),
+  minor({ heading: 'AUDIENCES', value: ({ audiences }) => audiences.join(' ') }),
   { heading: 'POSTURE', value: ({ postureExempt }) => (postureExempt ? 'exempt' : '') },
-  timeColumn('EXPIRES', ({ expiresAt }) => expiresAt),
+  below(timeColumn('EXPIRES', ({ expiresAt }) => expiresAt)),
   { heading: 'LAST USED', value: ({ lastUsedOn }) => lastUsedOn ?? '' },
   {
     heading: `${USAGE_DAYS} DAYS`,
     value: ({ microusd }) => (microusd === undefined ? '' : dollars(microusd)),
   },
-  {
+  below({
     heading: 'BUDGET',
     value: ({ budget }) =>
       budget ? `${dollars(budget.used)} of ${dollarsText(budget.limit)} (${budget.period})` : '',
-  },
+  }),
 ];
 
 /** The columns that are shown only if a key needs them. */
 const RARE_COLUMNS: readonly Column<Listed>[] = [
-  { heading: 'MODELS', value: ({ models = [] }) => models.join(' ') },
-  { heading: 'NOTE', value: noteOn },
+  below({ heading: 'MODELS', value: ({ models = [] }) => models.join(' ') }),
+  below({ heading: 'NOTE', value: noteOn }),
 ];
+
+function keysText(keys: readonly Listed[]): string {
+  const needed = RARE_COLUMNS.filter(({ value }) => keys.some((key) => value(key) !== ''));
+  return keys.length === 0 ? 'No API keys.\n' : tableText([...COLUMNS, ...needed], keys);
+}
 
 function noteOn(key: Listed): string {
   const rejected = key.lastRejectedAt && `expired secret used ${minuteOf(key.lastRejectedAt)}`;
@@ -167,10 +183,7 @@ const LIST: CommandSpec = {
     const query = { user: given.text('user'), limit: limitOf(given) };
     return async (api) => {
       const { items, more } = await fetchKeys(api, query);
-      const needed = RARE_COLUMNS.filter(({ value }) => items.some((key) => value(key) !== ''));
-      const table =
-        items.length === 0 ? 'No API keys.\n' : tableText([...COLUMNS, ...needed], items);
-      return { value: { items, more }, text: table + moreText(more, query.limit) };
+      return { value: { items, more }, text: listingText({ items, more }, query.limit, keysText) };
     };
   },
 };

@@ -148,14 +148,20 @@ function callerText(one: ShownCall): string {
 
 const CALL_COLUMNS: readonly Column<ShownCall>[] = [
   { heading: 'TIME (UTC)', value: ({ at }) => timeText(at) },
-  { heading: 'CALLER', value: callerText },
+  below({ heading: 'CALLER', value: callerText }),
   below({ heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' }),
   { heading: 'OUTCOME', value: ({ outcome, toolError }) => (toolError ? 'tool error' : outcome) },
   {
     heading: 'COST',
     value: ({ microusd, estimated }) => (microusd ? markedCost(microusd, estimated) : '-'),
   },
-  below({ heading: 'REQUEST', value: ({ requestId }) => requestId }),
+  {
+    heading: 'REQUEST',
+    value: ({ requestId }) => requestId,
+    isMinor: true,
+    // `halo calls ID` explains a denial.
+    isNeededFor: ({ outcome }) => outcome !== 'ok',
+  },
 ];
 
 const SUMMARY: Column<ShownCall> = {

@@ -1,5 +1,5 @@
 import { type Api, ApiError } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, moreText, type OnPage } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText, moreText, type OnPage } from '#cli/api/pages.js';
 import { readAs } from '#cli/api/read-response.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs, parseMomentMs } from '#cli/options/option-values.js';
@@ -188,7 +188,7 @@ const CALLS: CommandSpec = {
       const reach = isForUsers ? await fetchReach(api) : '';
       const text = isCsv
         ? callsCsv(items)
-        : callsText(items, requestId) + moreText(more, limit) + reach;
+        : listingText(value, limit, (calls) => callsText(calls, requestId), reach);
       return { value, text, hasFailed: requestId !== undefined && items.length === 0 };
     };
   },

@@ -1,5 +1,5 @@
 import type { Api } from '#cli/api/api.js';
-import { fetchItems, moreText } from '#cli/api/pages.js';
+import { fetchItems, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { blockText, type Column, factsOfRow, tableText } from '#cli/program/console.js';
@@ -59,7 +59,10 @@ export async function listApprovals(api: Api, limit: number): Promise<CommandOut
     { limit },
     PAGE_LIMIT_MAX,
   );
-  const waiting = found.items;
+  return { value: found, text: listingText(found, limit, approvalsText) };
+}
+
+function approvalsText(waiting: readonly Waiting[]): string {
   const text = waiting.length === 0 ? 'No pending approvals.\n' : waitingText(waiting);
   const gap = terminalWidth() === undefined ? ' ' : '\n  ';
   const hints = waiting
@@ -67,7 +70,7 @@ export async function listApprovals(api: Api, limit: number): Promise<CommandOut
     .map(
       ({ ref }) => `Partly hidden; before approving, run:${gap}halo approvals --reveal ${ref}\n`,
     );
-  return { value: found, text: text + hints.join('') + moreText(found.more, limit) };
+  return text + hints.join('');
 }
 
 function waitingText(waiting: readonly Waiting[]): string {

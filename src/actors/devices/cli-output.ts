@@ -3,7 +3,7 @@
  * response.
  */
 import type { Api } from '#cli/api/api.js';
-import { fetchItems, moreText } from '#cli/api/pages.js';
+import { fetchItems, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import {
@@ -27,7 +27,7 @@ const COLUMNS: ReadonlyArray<Column<Device>> = [
   { heading: 'NAME', value: (device) => device.name },
   minor({ heading: 'PLATFORM', value: (device) => device.platform }),
   minor(timeColumn('ENROLLED', (device) => device.enrolledAt)),
-  minor(timeColumn('LAST SEEN', (device) => device.lastSeenAt)),
+  below(timeColumn('LAST SEEN', (device) => device.lastSeenAt)),
   { heading: 'STATE', value: stateOf },
 ];
 
@@ -42,9 +42,10 @@ export async function listDevices(
   query: { readonly limit: number; readonly user?: string },
 ): Promise<CommandOutput> {
   const found = await fetchItems(api, '/api/v1/devices', deviceSchema, query, PAGE_LIMIT_MAX);
-  const devices = found.items;
-  const text = devices.length === 0 ? 'No devices.\n' : tableText(COLUMNS, devices);
-  return { value: found, text: text + moreText(found.more, query.limit) };
+  const text = listingText(found, query.limit, (rows) =>
+    rows.length === 0 ? 'No devices.\n' : tableText(COLUMNS, rows),
+  );
+  return { value: found, text };
 }
 
 export async function showDevice(api: Api, id: string): Promise<CommandOutput> {

@@ -1,4 +1,4 @@
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { parseChoice } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
@@ -27,9 +27,13 @@ const LIST: CommandSpec = {
   prepare: ({ given }) => {
     const query = { user: given.text('user'), limit: limitOf(given) };
     return async (api) => {
-      const { items, more } = await fetchItems(api, PATH, finding, query, PAGE_MAX);
-      const text = items.map(findingText).join('\n') || 'No open findings.\n';
-      return { value: { items, more }, text: text + moreText(more, query.limit) };
+      const value = await fetchItems(api, PATH, finding, query, PAGE_MAX);
+      const text = listingText(
+        value,
+        query.limit,
+        (items) => items.map(findingText).join('\n') || 'No open findings.\n',
+      );
+      return { value, text };
     };
   },
 };

@@ -1,6 +1,6 @@
 import type { Api } from '#cli/api/api.js';
 import { forDevice } from '#cli/api/device-name.js';
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import { parseChoice } from '#cli/options/option-values.js';
@@ -40,7 +40,7 @@ const LIST: CommandSpec = {
     };
     return forKnownUser(query.user, async (api) => {
       const value = await fetchItems(api, `${PATH}/devices`, fleetDevice, query, PAGE_LIMIT_MAX);
-      return { value, text: devicesText(value.items) + moreText(value.more, query.limit) };
+      return { value, text: listingText(value, query.limit, devicesText) };
     });
   },
 };

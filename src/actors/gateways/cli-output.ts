@@ -1,4 +1,4 @@
-import type { Api } from '#cli/api/api.js';
+import { type Api, ApiError } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
@@ -19,6 +19,7 @@ interface GatewayList {
 }
 
 const PATH = '/api/v1/gateways';
+const GATEWAY_ID = /^gw_[\da-f-]{36}$/;
 /** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 
@@ -62,6 +63,17 @@ export async function allGateways(api: Api, behind: boolean): Promise<GatewayLis
     cursor = page.next;
     if (cursor === undefined) return { items, epoch: page.epoch, version: page.version };
   }
+}
+
+/** The ID of the gateway that `text` names, or else `text` itself. Rejects an ambiguous name. */
+export async function resolveGateway(api: Api, text: string): Promise<string> {
+  if (GATEWAY_ID.test(text)) return text;
+  const { items } = await allGateways(api, false);
+  const ids = items.filter(({ name }) => name === text).map(({ id }) => id);
+  if (ids.length <= 1) return ids[0] ?? text;
+  throw new ApiError(
+    `${ids.length} gateways are named ${text}; nothing was changed: specify ${ids.join(' or ')}`,
+  );
 }
 
 export async function createGateway(api: Api, name: string): Promise<CommandOutput> {

@@ -2,7 +2,13 @@ import { parseDurationMs } from '#cli/options/option-values.js';
 import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { DAY_MS } from '#runtime/time/units.js';
-import { createGateway, listGateways, removeGateway, rotateGateway } from './cli-output.js';
+import {
+  createGateway,
+  listGateways,
+  removeGateway,
+  resolveGateway,
+  rotateGateway,
+} from './cli-output.js';
 import { forgetProcess, listProcesses } from './processes/cli-output.js';
 
 /** Up to a day. To watch for longer, omit `--for`. */
@@ -30,21 +36,21 @@ const CREATE: CommandSpec = {
 
 const ROTATE: CommandSpec = {
   usage: 'rotate <id>',
-  description: 'Rotate a gateway’s token and print the new one',
+  description: 'Rotate the token of a gateway, given its ID or name',
   options: [OVERLAP],
   prepare: ({ words: [id = ''], given }) => {
     const overlap = overlapSeconds(given);
-    return (api) => rotateGateway(api, id, overlap);
+    return async (api) => rotateGateway(api, await resolveGateway(api, id), overlap);
   },
 };
 
 const REMOVE: CommandSpec = {
   usage: 'remove <id>',
-  description: 'Permanently remove a gateway on every replica',
+  description: 'Permanently remove a gateway, given its ID or name',
   prepare:
     ({ words: [id = ''] }) =>
-    (api) =>
-      removeGateway(api, id),
+    async (api) =>
+      removeGateway(api, await resolveGateway(api, id)),
 };
 
 const PROCESSES: CommandSpec = {

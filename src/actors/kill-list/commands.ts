@@ -166,14 +166,15 @@ type Entry = Received<typeof killEntry> & { readonly unmatched: string | undefin
 const COLUMNS: readonly Column<Entry>[] = [
   { heading: 'KIND', value: ({ kind }) => kind },
   { heading: 'ID', value: ({ id }) => id },
-  timeColumn('KILLED', ({ at }) => at),
-  timeColumn('EXPIRES', ({ expiresAt }) => expiresAt),
-  { heading: 'BY', value: ({ by }) => by },
+  below(timeColumn('KILLED', ({ at }) => at)),
+  below(timeColumn('EXPIRES', ({ expiresAt }) => expiresAt)),
+  below({ heading: 'BY', value: ({ by }) => by }),
   below({ heading: 'REASON', value: ({ reason }) => reason }),
 ];
 
 const MARK: Column<Entry> = {
   heading: 'NOTE',
+  isBelow: true,
   value: ({ unmatched }) => (unmatched === undefined ? '' : `matches nothing. ${unmatched}`),
 };
 
@@ -186,12 +187,13 @@ async function listKills(api: Api, output: Output): Promise<CommandOutput> {
   const isMarked = entries.some(({ unmatched }) => unmatched !== undefined);
   const text = tableText(isMarked ? [...COLUMNS, MARK] : COLUMNS, entries);
   const count = entries.length === 1 ? '1 kill is' : `${entries.length} kills are`;
-  const lead = terminalWidth() === undefined ? '' : `${count} active.\n\n`;
-  return { value: { ...list, entries }, text: lead + text };
+  const verdict = terminalWidth() === undefined ? '' : `\n${count} active.\n`;
+  return { value: { ...list, entries }, text: text + verdict };
 }
 
 const LIFT: CommandSpec = {
   usage: 'lift <kind> <id>',
+  alias: 'unkill',
   firstWords: KILL_KINDS,
   description: 'Lift a kill; does nothing if the target is not killed',
   prepare: ({ words }) => {

@@ -1,7 +1,7 @@
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { formatDuration } from '#cli/options/option-values.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { below, type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
 import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { accessRequest } from './schemas.js';
@@ -9,14 +9,14 @@ import { accessRequest } from './schemas.js';
 type Request = Received<typeof accessRequest>;
 
 const COLUMNS: ReadonlyArray<Column<Request>> = [
-  { heading: 'ID', value: ({ id }) => id },
+  below({ heading: 'ID', value: ({ id }) => id }),
   { heading: 'STATUS', value: statusOf },
   { heading: 'USER', value: ({ user }) => user },
-  { heading: 'WHAT', value: whatOf },
+  below({ heading: 'WHAT', value: whatOf }),
   { heading: 'FOR', value: timeOf },
   timeColumn('CREATED', ({ askedAt }) => askedAt),
   timeColumn('UNTIL', untilOf),
-  { heading: 'REASON', value: ({ reason }) => reason },
+  below({ heading: 'REASON', value: ({ reason }) => reason }),
 ];
 
 /** `value` is the `--json` output. */
@@ -30,7 +30,7 @@ const EXCEPTION_COLUMNS: ReadonlyArray<Column<Request>> = [
   { heading: 'USER', value: ({ user }) => user },
   timeColumn('UNTIL', untilOf),
   { heading: 'GRANTED BY', value: ({ decision }) => decision?.by ?? '' },
-  { heading: 'REASON', value: ({ reason }) => reason },
+  below({ heading: 'REASON', value: ({ reason }) => reason }),
 ];
 
 export function exceptionsText(all: readonly Request[]): string {

@@ -1,5 +1,5 @@
 import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
@@ -50,8 +50,8 @@ const LIST: CommandSpec = {
     const query = { limit, status, user: given.text('user') };
     return forKnownUser(query.user, async (api) => {
       const found = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
-      const { value, text } = requestListOutput(found, found.items);
-      return { value, text: text + moreText(found.more, limit) };
+      const text = listingText(found, limit, (items) => requestListOutput(found, items).text);
+      return { value: found, text };
     });
   },
 };
@@ -132,7 +132,7 @@ const LIST_EXCEPTIONS: CommandSpec = {
     const query = { ...ACTIVE_EXCEPTIONS, limit: limitOf(given) };
     return async (api) => {
       const value = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
-      return { value, text: exceptionsText(value.items) + moreText(value.more, query.limit) };
+      return { value, text: listingText(value, query.limit, exceptionsText) };
     };
   },
 };

@@ -1,6 +1,6 @@
 /** `halo session`: lists and ends sessions, and extends the time until users must sign in again. */
 import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, type ListQuery, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, type ListQuery, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
@@ -81,9 +81,10 @@ export const SESSION_COMMANDS: CommandGroup = {
 
 async function listSessions(api: Api, query: ListQuery): Promise<CommandOutput> {
   const found = await fetchItems(api, '/api/v1/sessions', session, query, PAGE_LIMIT_MAX);
-  const sessions = found.items;
-  const text = sessions.length === 0 ? 'No active sessions.\n' : tableText(COLUMNS, sessions);
-  return { value: found, text: text + moreText(found.more, query.limit) };
+  const text = listingText(found, query.limit, (rows) =>
+    rows.length === 0 ? 'No active sessions.\n' : tableText(COLUMNS, rows),
+  );
+  return { value: found, text };
 }
 
 function revoked(value: unknown): CommandOutput {

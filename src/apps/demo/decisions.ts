@@ -2,8 +2,9 @@
 import type { Demo, Sample } from './demo.js';
 import { AGENTS, RUNAWAY_AGENT } from './spending.js';
 
-const SCHEMA = `entity User;
-entity Agent in [User];
+const SCHEMA = `entity Team;
+entity User in [Team];
+entity Agent in [User, Team];
 entity Tool { environment?: String };
 action "tool:call" appliesTo {
   principal: [Agent],

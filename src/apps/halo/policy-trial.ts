@@ -2,7 +2,7 @@
 import { policyTrial } from '#apps/server/policy/schemas.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandSpec } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
+import { hangingLines, printable } from '#cli/program/console.js';
 import { issueLine } from './policy-issues.js';
 
 type Trial = Received<typeof policyTrial>;
@@ -17,6 +17,7 @@ export const TRIAL: CommandSpec = {
       const value = await api.get(`/api/v1/policy/trial${query}`);
       const trial = readAs(policyTrial, value);
       const text = linesOf(trial, rule)
+        .flatMap(hangingLines)
         .map((line) => `${printable(line)}\n`)
         .join('');
       return { value, text, hasFailed: !trial.valid };

@@ -32,6 +32,7 @@ import {
   exitCodeOf,
   UsageError,
 } from '#cli/program/exit-codes.js';
+import { setListingHeight } from '#cli/program/terminal-width.js';
 import { packageVersion } from '#cli/program/version.js';
 import { ignoredProxyNote } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
@@ -156,6 +157,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
     .command(spec.usage, { isDefault: spec.isDefault ?? false })
     .description(spec.description)
     .copyInheritedSettings(parent);
+  if (spec.alias !== undefined) command.alias(spec.alias);
   specs.set(command, spec);
   declareOptions(command, spec.options ?? []);
   declareOptions(command, globalOptionsFor(spec));
@@ -166,6 +168,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
     rejectEmptyArguments(command);
     const common = gatherOptions(command, COMMON_OPTIONS, console.environment);
     const given = gatherOptions(command, spec.options ?? [], {});
+    setListingHeight(given.text('limit') === undefined ? console.rows : undefined);
     const isJson = common.on('json');
     const output = outputTo(console, isJson);
     const work = spec.prepare({ words: command.args, given });

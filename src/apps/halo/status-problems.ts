@@ -3,7 +3,7 @@ import { type Api, ApiError } from '#cli/api/api.js';
 import { LINE_WIDTH, paragraphText, wrappedLines } from '#cli/program/console.js';
 import { isRecord } from '#runtime/json.js';
 
-type Problem = Readonly<Record<string, unknown>>;
+export type Problem = Readonly<Record<string, unknown>>;
 
 const INDENT = '  ';
 

@@ -8,10 +8,16 @@ import {
   wrappedFactsText,
   wrappedLines,
 } from '#cli/program/console.js';
+import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type DeliveryStatus, deliveriesOf } from '#delivery/outbox/status.js';
 import { isRecord } from '#runtime/json.js';
 import { hookModeText } from './hook-mode-text.js';
 import { fetchOverview, problemsText } from './status-problems.js';
+import { summaryText } from './status-summary.js';
+
+/** The fields that a terminal shows. A pipe gets all of them. */
+const SUMMARY_FIELDS = new Set(['replica', 'version', 'backend', 'leader', 'audit log']);
+const UP_TO_DATE = 'up to date';
 
 /**
  * Also prints the fields that only a newer server returns. Fails unless the replica is ready and
@@ -43,20 +49,49 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   const isBroken =
     isReported || (isRecord(auditVerification) && isRecord(auditVerification['failure']));
   const isHealthy = isReady && !isBroken;
+  const result = { value: { ...value, problems }, hasFailed: !isHealthy };
+  const exports = [...deliveries, ...rows.flatMap(sinkFacts)];
+  const notes = [isReported ? '' : adviceText(auditVerification), hookModeText(overview)];
+  if (terminalWidth() !== undefined) {
+    const text = summaryText({
+      facts: [
+        ...facts.filter(([name]) => SUMMARY_FIELDS.has(name)),
+        ...exports.filter(([, state]) => state !== UP_TO_DATE),
+        ...actorSummary(rows),
+      ],
+      notes,
+      problems,
+      whyNotReady: isReady ? undefined : oneLine(isRecord(readiness) ? readiness['reasons'] : null),
+      isAuditBroken: isBroken,
+    });
+    return { ...result, text };
+  }
   const sections = [
-    factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]),
+    factsText([...facts, ...exports]),
     policyText(rest['policy']),
     actorsText(rows),
     wrappedFactsText(rows.map(actorFacts)),
-    isReported ? '' : adviceText(auditVerification),
-    hookModeText(overview),
+    ...notes,
     problemsText(problems) || (isHealthy ? 'Nothing needs attention.\n' : ''),
   ];
-  return {
-    value: { ...value, problems },
-    hasFailed: !isHealthy,
-    text: sections.filter((section) => section !== '').join('\n'),
-  };
+  return { ...result, text: sections.filter((section) => section !== '').join('\n') };
+}
+
+/** Counts the running actors, and names those that are down, have restarted or report issues. */
+function actorSummary(rows: readonly Row[]): (readonly [string, string])[] {
+  const running = rows.filter(({ state }) => state === 'running').length;
+  const notable = rows.flatMap(({ name, state, restarts, stopped, issues }) => {
+    const findings = [
+      state !== 'running' && oneLine(state),
+      Number(restarts) > 0 && `restarts ${restarts}`,
+      Boolean(stopped) && `stopped: ${oneLine(stopped)}`,
+      Array.isArray(issues) &&
+        issues.length > 0 &&
+        `issues ${issues.length}; see halo policy check`,
+    ].filter(Boolean);
+    return findings.length === 0 ? [] : [[oneLine(name), findings.join(', ')] as const];
+  });
+  return [['actors', `${running} of ${rows.length} running`], ...notable];
 }
 
 /** Its own section, because a digest fills a line. Names only the threads that use another. */
@@ -87,13 +122,13 @@ function adviceText(verification: unknown): string {
 function sinkFacts({ sinks }: Row): (readonly [string, string])[] {
   return (Array.isArray(sinks) ? sinks.filter(isRecord) : []).map(({ name, lagRecords }) => [
     `audit sink ${String(name)}`,
-    lagRecords === 0 ? 'up to date' : `${String(lagRecords)} waiting; see halo audit sinks`,
+    lagRecords === 0 ? UP_TO_DATE : `${String(lagRecords)} waiting; see halo audit sinks`,
   ]);
 }
 
 function deliveryFact(status: DeliveryStatus): readonly [string, string] {
   const { destination, backlog, oldestSeconds, lastError } = status;
-  if (backlog === 0) return [destination, 'up to date'];
+  if (backlog === 0) return [destination, UP_TO_DATE];
   const waiting = `${backlog} waiting, the oldest for ${formatDuration(oldestSeconds * 1_000)}`;
   return [destination, lastError === undefined ? waiting : `${waiting}; failing: ${lastError}`];
 }

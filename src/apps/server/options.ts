@@ -203,7 +203,7 @@ export const SERVE_OPTIONS = [
     name: 'log-level',
     value: 'LEVEL',
     group: RUNNING,
-    help: `${LOG_LEVELS.join(', ')} (default info)`,
+    help: `${LOG_LEVELS.join(', ')} (default info; warn with --dev on a terminal)`,
   },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 

@@ -1,6 +1,7 @@
 import { isRecord } from '#runtime/json.js';
 import type { GivenOptions, OptionSpec } from '../options/option-table.js';
 import { parseWholeNumber } from '../options/option-values.js';
+import { screenful } from '../program/screenful.js';
 import { type Api, textOf } from './api.js';
 import { type Received, type ResponseSchema, readAs, unexpectedResponse } from './read-response.js';
 
@@ -10,8 +11,9 @@ const LIMIT_DEFAULT = '100';
 
 export const LIMIT: OptionSpec<'limit'> = {
   name: 'limit',
+  letter: 'n',
   value: 'N',
-  help: `Maximum number of results (default ${LIMIT_DEFAULT})`,
+  help: `Maximum number of results (default ${LIMIT_DEFAULT}, or a screenful on a terminal)`,
 };
 
 export function limitOf(given: GivenOptions<string>): number {
@@ -55,4 +57,20 @@ export async function fetchItems<Schema extends ResponseSchema>(
 
 export function moreText(more: boolean, limit: number): string {
   return more ? `More results are available: use --limit ${limit * 10}\n` : '';
+}
+
+/** A listing, and how to get more of it. Without `--limit`, a terminal gets one screenful. */
+export function listingText<Item>(
+  { items, more }: { readonly items: readonly Item[]; readonly more: boolean },
+  limit: number,
+  render: (items: readonly Item[]) => string,
+  footer = '',
+): string {
+  return screenful(items.length, (shown) => {
+    const rest =
+      shown === items.length
+        ? moreText(more, limit)
+        : `Showing ${shown} of ${items.length}${more ? '+' : ''}. For more, use --limit ${limit}.\n`;
+    return render(items.slice(0, shown)) + rest + footer;
+  });
 }

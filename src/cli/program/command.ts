@@ -34,6 +34,8 @@ export interface Output {
 
 export interface CommandSpec {
   readonly usage: string;
+  /** Another name that users are likely to try. */
+  readonly alias?: string;
   readonly description: string;
   readonly options?: ReadonlyArray<OptionSpec<string>>;
   readonly isDefault?: boolean;

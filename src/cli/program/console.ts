@@ -16,6 +16,8 @@ export interface Console {
   readonly isTerminal?: boolean;
   /** The width of `out`. Present only if that is a terminal. */
   readonly columns?: number;
+  /** The height of `out`. Present only if that is a terminal. */
+  readonly rows?: number;
   /** Prompts the user. Present only at a terminal. */
   readonly confirm?: (question: string) => Promise<boolean>;
   /** Resolves when `out` has drained, or with false if its reader has gone. */
@@ -27,6 +29,8 @@ export interface Column<Row> {
   readonly value: (row: Row) => string;
   /** A narrow terminal omits it, if each row then fits on one line. */
   readonly isMinor?: boolean;
+  /** For a minor column that is omitted: the rows below which its value is still shown. */
+  readonly isNeededFor?: (row: Row) => boolean;
   /** A narrow terminal shows it on a line below its row. For wide values in long lists. */
   readonly isBelow?: boolean;
 }
@@ -59,6 +63,7 @@ export function processConsole(): Console {
     isTerminal: process.stderr.isTTY === true,
     // A terminal without a size reports 0.
     ...(process.stdout.isTTY ? { columns: process.stdout.columns || LINE_WIDTH } : {}),
+    ...(process.stdout.rows ? { rows: process.stdout.rows } : {}),
     drained: () => drained,
     ...(isatty(0) && isatty(2) ? { confirm } : {}),
   };
@@ -116,7 +121,8 @@ export function minor<Row>(column: Column<Row>): Column<Row> {
 
 /**
  * On a terminal that is too narrow, omits empty columns and then minor ones, from the right. If
- * that is not enough, each row becomes a block with all of its values. No value is ever cut.
+ * that is not enough, the `below` columns move under their row, widest first. As a last resort,
+ * each row becomes a block with all of its values. No value is ever cut.
  */
 export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
   const most = terminalWidth();
@@ -124,22 +130,52 @@ export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readon
     return gridText(columns, rows);
   }
   const filled = columns.filter(({ value }) => rows.some((row) => value(row) !== ''));
-  const shown = filled.filter(({ isBelow }) => !isBelow);
-  const moved = filled.filter(({ isBelow }) => isBelow);
-  const omitted: string[] = [];
-  while (tableWidth(shown, rows) > most) {
-    const last = shown.findLastIndex(({ isMinor }) => isMinor);
-    if (last === -1) return rows.map((row) => blockText(factsOfRow(filled, row))).join('\n');
-    omitted.unshift(...shown.splice(last, 1).map(({ heading }) => heading));
+  const movable = filled
+    .filter(({ isBelow }) => isBelow)
+    .sort((one, other) => columnWidth(other, rows) - columnWidth(one, rows));
+  for (let count = 0; count <= movable.length; count += 1) {
+    const moved = movable.slice(0, count);
+    const shown = filled.filter((column) => !moved.includes(column));
+    while (tableWidth(shown, rows) > most && shown.some(({ isMinor }) => isMinor)) {
+      shown.splice(
+        shown.findLastIndex(({ isMinor }) => isMinor),
+        1,
+      );
+    }
+    if (tableWidth(shown, rows) <= most) return narrowText({ filled, shown, moved }, rows, most);
   }
-  const note = `A wider terminal or a pipe also shows ${omitted.join(', ')}.`;
+  return rows.map((row) => blockText(factsOfRow(filled, row))).join('\n');
+}
+
+type Layout<Row> = Readonly<Record<'filled' | 'shown' | 'moved', ReadonlyArray<Column<Row>>>>;
+
+function narrowText<Row>(
+  { filled, shown, moved }: Layout<Row>,
+  rows: readonly Row[],
+  most: number,
+): string {
+  const others = filled.filter((column) => !shown.includes(column));
   const [headings, ...lines] = gridText(shown, rows).split('\n');
   const body = rows.map((row, at) => {
-    const facts = factsOfRow(moved, row).filter(([, value]) => value !== '');
-    return `${lines[at]}\n${blockText(facts.map(([name, value]) => [GAP + name, value]))}`;
+    const needed = others.filter((one) => moved.includes(one) || one.isNeededFor?.(row));
+    return `${lines[at]}\n${packedText(factsOfRow(needed, row), most)}`;
   });
-  const footer = omitted.length === 0 ? '' : `\n${paragraphText(note)}`;
-  return `${headings}\n${body.join('')}${footer}`;
+  const omitted = others.filter((one) => !moved.includes(one)).map(({ heading }) => heading);
+  const note = `A wider terminal or a pipe also shows ${omitted.join(', ')}.`;
+  return `${headings}\n${body.join('')}${omitted.length === 0 ? '' : `\n${paragraphText(note)}`}`;
+}
+
+/** Indented facts, with as many on each line as fit. */
+function packedText(facts: Facts, most: number): string {
+  const lines: string[] = [];
+  for (const [name, value] of facts) {
+    if (value === '') continue;
+    const fact = printable(`${GAP}${name}: ${value}`);
+    if (lines.length > 0 && width(lines.at(-1)) + width(fact) <= most) {
+      lines[lines.length - 1] += fact;
+    } else lines.push(...hangingLines(fact));
+  }
+  return lines.map((line) => `${line}\n`).join('');
 }
 
 /** Includes the gap that follows the column. */

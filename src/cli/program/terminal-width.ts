@@ -9,3 +9,15 @@ export function terminalWidth(): number | undefined {
 export function setTerminalWidth(columns: number | undefined): void {
   current = columns;
 }
+
+let height: number | undefined;
+
+/** The lines that a listing may fill. Undefined in a pipe, and if the user chose the length. */
+export function listingHeight(): number | undefined {
+  return height;
+}
+
+/** Leaves a line each for the command and for the next prompt. */
+export function setListingHeight(rows: number | undefined): void {
+  height = rows === undefined ? undefined : rows - 2;
+}

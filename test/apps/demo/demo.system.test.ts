@@ -32,6 +32,7 @@ const LISTINGS = [
   'kill list',
   'leader',
   'mandate list',
+  'policy trial',
   'profile status',
   'request list',
   'session list',
@@ -48,6 +49,8 @@ async function testListings(t: Test, url: string, tokenFile: string): Promise<vo
       [...listing.split(' '), '--url', url, '--token-file', tokenFile],
     );
     t.strictSame([exitCode, out.match(/.{81,}/g)], [0, null], `halo ${listing} fits a terminal`);
+    if (listing === 'status') t.notMatch(out, /halo policy check/, 'the policy has no warning');
+    if (listing === 'devices list') t.match(out, /last seen/i);
     if (listing === 'approvals') t.match(out, /amountUsd: 8400/);
     if (listing === 'devices list') t.match(out, /dev_[\w-]{36}/);
   }

@@ -3,11 +3,11 @@
  * gateway left open, and purge the counters of users or other subjects that are long idle.
  */
 import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { type Column, factsText, tableText } from '#cli/program/console.js';
+import { below, type Column, factsText, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
 import { amountText, budgetPath, resolveSubject } from './cli-output.js';
@@ -30,10 +30,13 @@ const ITEM_COLUMNS: readonly Column<Item>[] = [
   { heading: 'AMOUNT', value: ({ amount, unit }) => amountText(amount, unit) },
 ];
 const HOLD_COLUMNS: readonly Column<Hold & Item>[] = [
-  { heading: 'GATEWAY', value: ({ gateway }) => gateway },
-  { heading: 'HOLD', value: ({ id }) => id },
+  below({ heading: 'GATEWAY', value: ({ gateway }) => gateway }),
+  below({ heading: 'HOLD', value: ({ id }) => id }),
   ...ITEM_COLUMNS,
-  { heading: 'EXPIRES', value: (hold) => hold.expiresAt + (hold.isExpired ? ' (expired)' : '') },
+  below({
+    heading: 'EXPIRES',
+    value: (hold) => hold.expiresAt + (hold.isExpired ? ' (expired)' : ''),
+  }),
 ];
 
 const HOLDS: CommandSpec = {
@@ -52,9 +55,11 @@ const HOLDS: CommandSpec = {
       const id = budget && subject && (await resolveSubject(api, budget, subject, output));
       const resolved = { ...query, subject: id || subject };
       const value = await fetchItems(api, PATH, openHold, resolved, PAGE_MAX);
-      const rows = value.items.flatMap((hold) => hold.items.map((item) => ({ ...hold, ...item })));
-      const text = rows.length === 0 ? 'No open holds.\n' : tableText(HOLD_COLUMNS, rows);
-      return { value, text: text + moreText(value.more, limit) };
+      const text = listingText(value, limit, (holds) => {
+        const rows = holds.flatMap((hold) => hold.items.map((item) => ({ ...hold, ...item })));
+        return rows.length === 0 ? 'No open holds.\n' : tableText(HOLD_COLUMNS, rows);
+      });
+      return { value, text };
     };
   },
 };

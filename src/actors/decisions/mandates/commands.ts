@@ -1,5 +1,5 @@
 import type { Party } from '#audit/format/event.js';
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { keygenCommand } from '#cli/files/signing-key.js';
 import { ONE_SHOT_OPTIONS, oneShotLocation } from '#cli/options/data-location.js';
@@ -7,7 +7,7 @@ import { parsePath } from '#cli/options/option-values.js';
 import { REASON_OPTION, reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup } from '#cli/program/command.js';
 import { type CommandOutput, type CommandSpec, Offline } from '#cli/program/command.js';
-import { type Column, factsText, tableText } from '#cli/program/console.js';
+import { below, type Column, factsText, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { bodyOf } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -26,19 +26,19 @@ const entityText = ({ type, id }: Party): string => `${type}::${id}`;
 const COLUMNS: ReadonlyArray<Column<Listed>> = [
   { heading: 'ID', value: ({ id }) => id },
   { heading: 'STATUS', value: ({ status }) => status },
-  {
+  below({
     heading: 'AGENT',
     value: ({ agent, user }) => entityText(agent) + (user ? ` for ${user}` : ''),
-  },
-  { heading: 'ACTIONS', value: ({ actions }) => actions.join(', ') },
-  { heading: 'RESOURCES', value: ({ resources }) => resources.map(entityText).join(', ') },
+  }),
+  below({ heading: 'ACTIONS', value: ({ actions }) => actions.join(', ') }),
+  below({ heading: 'RESOURCES', value: ({ resources }) => resources.map(entityText).join(', ') }),
   { heading: 'USES LEFT', value: ({ remainingUses, uses }) => `${remainingUses} of ${uses}` },
-  {
+  below({
     heading: 'BUDGET LEFT',
     value: ({ budget }) => (budget ? `${budget.remaining} of ${budget.limit} ${budget.field}` : ''),
-  },
-  { heading: 'SIGNER', value: ({ signer }) => signer },
-  { heading: 'UNTIL', value: ({ expiresAt }) => expiresAt },
+  }),
+  below({ heading: 'SIGNER', value: ({ signer }) => signer }),
+  below({ heading: 'UNTIL', value: ({ expiresAt }) => expiresAt }),
 ];
 
 const KEYGEN = keygenCommand('mandates.yaml: signers: [{user: NAME, key: KEY}]');
@@ -158,8 +158,10 @@ function shownList(
   value: { items: readonly Listed[]; more: boolean },
   limit: number,
 ): CommandOutput {
-  const text = value.items.length === 0 ? 'No mandates.\n' : tableText(COLUMNS, value.items);
-  return { value, text: text + moreText(value.more, limit) };
+  const text = listingText(value, limit, (rows) =>
+    rows.length === 0 ? 'No mandates.\n' : tableText(COLUMNS, rows),
+  );
+  return { value, text };
 }
 
 function shownMandate(value: unknown): CommandOutput {

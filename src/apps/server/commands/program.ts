@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { declareDemo } from '#apps/demo/command.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import { declareOptions, type GivenOptions, gatherOptions } from '#cli/options/option-table.js';
 import { parseWholeNumber } from '#cli/options/option-values.js';
 import { applyConsole, type Console } from '#cli/program/console.js';
 import { runProgram } from '#cli/program/run-program.js';
@@ -56,7 +56,7 @@ function buildProgram(
     .copyInheritedSettings(program);
   declareOptions(serve, SERVE_OPTIONS);
   serve.action(async () => {
-    const options = readServeOptions(gatherOptions(serve, SERVE_OPTIONS, console.environment));
+    const options = readServeOptions(serveOptionsOf(serve, console));
     checkHeaderBytes(console.environment[HEADER_BYTES]);
     // Loaded lazily, so that help and migrations do not need the native HTTP library.
     const { runServe } = await import('../serve.js');
@@ -78,4 +78,14 @@ function buildProgram(
   declareDemo(program, console, setExitCode);
   declareImport(program, true, console, setExitCode);
   return program;
+}
+
+/** On a terminal, the log lines of a development server's start would bury its banner. */
+export function serveOptionsOf(
+  serve: Command,
+  { environment, columns }: Pick<Console, 'environment' | 'columns'>,
+): GivenOptions<string> {
+  const given = gatherOptions(serve, SERVE_OPTIONS, environment);
+  if (columns === undefined || !given.on('dev') || given.text('log-level')) return given;
+  return gatherOptions(serve, SERVE_OPTIONS, { ...environment, HALO_LOG_LEVEL: 'warn' });
 }

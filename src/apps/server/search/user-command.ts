@@ -1,4 +1,4 @@
-import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import type { Received } from '#cli/api/read-response.js';
 import type { CommandSpec } from '#cli/program/command.js';
 import { type Column, tableText } from '#cli/program/console.js';
@@ -24,8 +24,10 @@ export const LIST_USERS_COMMAND: CommandSpec = {
     const query = { limit: limitOf(given), q: given.text('search') };
     return async (api) => {
       const value = await fetchItems(api, '/api/v1/users', listedUser, query, PAGE_MAX);
-      const text = value.items.length === 0 ? 'No users.\n' : tableText(COLUMNS, value.items);
-      return { value, text: text + moreText(value.more, query.limit) };
+      const text = listingText(value, query.limit, (rows) =>
+        rows.length === 0 ? 'No users.\n' : tableText(COLUMNS, rows),
+      );
+      return { value, text };
     };
   },
 };

@@ -1,0 +1,15 @@
+import { listingHeight } from './terminal-width.js';
+
+/**
+ * The text of as many of `count` items as fit the terminal, and of at least one. `textOf` renders
+ * the first `shown` items, with a note if that leaves some out. A pipe gets all items.
+ */
+export function screenful(count: number, textOf: (shown: number) => string): string {
+  const height = listingHeight();
+  const whole = textOf(count);
+  const fits = (text: string): boolean => text.split('\n').length - 1 <= (height ?? Infinity);
+  if (height === undefined || count <= 1 || fits(whole)) return whole;
+  let shown = Math.max(1, Math.min(count - 1, height));
+  while (shown > 1 && !fits(textOf(shown))) shown -= 1;
+  return textOf(shown);
+}

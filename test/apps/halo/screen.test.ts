@@ -1,0 +1,119 @@
+/** What `halo` shows on a terminal of 80 by 24 cells, against a mock server. */
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import t from 'tap';
+import { runHalo } from '#apps/halo/program.js';
+import { serveOptionsOf } from '#apps/server/commands/program.js';
+import { setListingHeight, setTerminalWidth } from '#cli/program/terminal-width.js';
+import { matches } from '../../fixtures/match.js';
+import { runInProcess } from '../../fixtures/programs/run-in-process.js';
+
+const TERMINAL = { columns: 80, rows: 24 };
+const AT = '2026-01-02T03:04:05.000Z';
+const CALLS = Array.from({ length: 100 }, (_, at) => ({
+  requestId: `req_${String(at).padStart(24, '0')}`,
+  at: AT,
+  kind: 'model',
+  user: 'ann@example.com',
+  model: 'claude-haiku',
+  outcome: at === 1 ? 'policy_denied' : 'ok',
+}));
+const gateway = (id: string, name: string) => ({
+  id,
+  name,
+  createdAt: AT,
+  createdBy: 'ann',
+  connections: 0,
+});
+const RESPONSES: Record<string, unknown> = {
+  '/api/v1/calls': { items: CALLS },
+  '/api/v1/calls/reach': {},
+  '/v1/status': {
+    readiness: { ready: false, reasons: ['storage'] },
+    replica: 'r1',
+    actors: [
+      { name: 'devices', state: 'running' },
+      { name: 'budgets', state: 'stopped' },
+    ],
+  },
+  '/api/v1/overview': {
+    problems: Array.from({ length: 30 }, (_, at) => ({
+      severity: at === 0 ? 'critical' : 'warning',
+      title: 'It broke',
+      detail: 'Badly.',
+      nextStep: 'Repair it.',
+    })),
+  },
+  '/api/v1/gateways': {
+    items: [gateway('gw_1', 'edge'), gateway('gw_2', 'twin'), gateway('gw_3', 'twin')],
+    epoch: 'e',
+    version: 1,
+  },
+  '/api/v1/gateways/gw_1': { id: 'gw_1', removedAt: AT },
+};
+
+const server = createServer(({ url = '' }, response) => {
+  const body = RESPONSES[url.split('?')[0] ?? ''];
+  response.writeHead(body === undefined ? 404 : 200).end(JSON.stringify(body ?? { status: 404 }));
+});
+await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+t.teardown(() => {
+  server.close();
+  server.closeAllConnections();
+  setTerminalWidth(undefined);
+  setListingHeight(undefined);
+});
+const tokenFile = join(t.testdir(), 'token');
+writeFileSync(tokenFile, 'x'.repeat(40), { mode: 0o600 });
+
+function halo(line: string, terminal: object = TERMINAL) {
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return runInProcess(
+    (args, console) => runHalo(args, { ...console, ...terminal }),
+    [...line.split(' '), '--url', url, '--token-file', tokenFile],
+  );
+}
+
+const linesOf = (text: string): string[] => text.trimEnd().split('\n');
+
+t.test('a listing fills one screen, with a line per row and the way to more', async (t) => {
+  const { out } = await halo('calls');
+  t.equal(linesOf(out).length, 22);
+  t.match(out, /\nShowing 17 of 100\. For more, use --limit 100\.\n$/);
+  t.strictSame(out.match(/req_\d+/g), [CALLS[1]?.requestId], 'a denied call keeps its ID');
+});
+
+t.test('a limit, a pipe and JSON get every row', async (t) => {
+  t.equal((await halo('calls -n 100')).out.match(/claude-haiku/g)?.length, 100);
+  t.equal(linesOf((await halo('calls', {})).out).length, 101);
+  t.equal(JSON.parse((await halo('calls --json')).out).items.length, 100);
+});
+
+t.test('the status fits the screen, and ends with its verdict', async (t) => {
+  const { exitCode, out } = await halo('status');
+  t.equal(exitCode, 1);
+  t.ok(linesOf(out).length <= 22);
+  t.match(out, /1 of 2 running\nbudgets +stopped\n\ncritical: /);
+  t.equal(linesOf(out).at(-1), 'NOT READY: storage. 30 problems need attention (1 critical).');
+});
+
+t.test('a gateway is removed by its name, unless several have that name', async (t) => {
+  matches(t, await halo('gateway remove edge'), { exitCode: 0, out: /gw_1/ });
+  matches(t, await halo('gateway remove twin'), { exitCode: 1, err: /specify gw_2 or gw_3/ });
+});
+
+t.test('unkill is another name for lift', async (t) => {
+  t.match((await halo('unkill --help')).out, /^Usage: halo lift/);
+});
+
+t.test('a development server on a terminal logs only warnings by default', async (t) => {
+  const levelOf = (environment: Record<string, string>, terminal: object = TERMINAL) =>
+    serveOptionsOf(new Command(), { environment, ...terminal }).text('log-level');
+  t.equal(levelOf({ HALO_DEV: 'true' }), 'warn');
+  t.equal(levelOf({ HALO_DEV: 'true', HALO_LOG_LEVEL: 'debug' }), 'debug');
+  t.equal(levelOf({ HALO_DEV: 'true' }, {}), undefined);
+  t.equal(levelOf({}), undefined);
+});
