@@ -25,6 +25,15 @@ export async function register(name: string): Promise<Registration> {
   return { url, token: readFileSync(tokenFile, 'utf8'), folder };
 }
 
+/** Ends the example, which would otherwise retry a token that can never work again. */
+export function exitWithRejectedToken(folder: string): never {
+  console.error(
+    `The server rejected the token in ${folder}, probably because the gateway was removed. ` +
+      'Delete that folder, and start this example again.',
+  );
+  process.exit(1);
+}
+
 async function createGateway(url: string, name: string): Promise<string> {
   const adminToken = /halo_admin_\S+/.exec(readFileSync('.halos/admin-token', 'utf8'))?.[0];
   const response = await fetch(`${url}/api/v1/gateways`, {

@@ -2,9 +2,11 @@
  * Follows the kill list without the SDK, as a model for other languages, and prints each version.
  * With `npm start` running: `node dist/examples/follower.js`.
  */
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WebSocket } from 'ws';
-import { register } from './dev-server.js';
+import { exitWithRejectedToken, register } from './dev-server.js';
 
 type Target = { kind: string; id: string };
 type Entry = Target & { reason: string; expiresAt?: string };
@@ -23,8 +25,21 @@ const SILENCE_MAX_MS = 15_000;
 const FRAME_BYTES_MAX = 32 * 1024 * 1024;
 const PAUSE_MIN_MS = 250;
 const PAUSE_MAX_MS = 15_000;
+const REPORT_MS = 2_000;
 
-const { url, token } = await register('example-follower');
+const { url, token, folder } = await register('example-follower');
+const processId = randomUUID();
+const headers = {
+  authorization: `Bearer ${token}`,
+  // With an identity, `halo kill --wait` awaits this process even while it is disconnected.
+  // A gateway declares how long it admits calls without a server, and its longest call.
+  'halo-process': new URLSearchParams({
+    id: processId,
+    host: hostname(),
+    outageSeconds: '0',
+    callSeconds: '60',
+  }).toString(),
+};
 /** It outlives connections, so that kills stay enforced while Halos is unreachable. */
 let list: { epoch: string; version: number; entries: Map<string, Entry> } | undefined;
 
@@ -89,7 +104,7 @@ function enforce(version: number, entries: readonly Entry[]): void {
 function follow(): Promise<number> {
   const since = list === undefined ? '' : `?since=${list.epoch}.${list.version}`;
   const socket = new WebSocket(`${url}/api/v1/kill-list/stream${since}`, 'halo.kill-list.v1', {
-    headers: { authorization: `Bearer ${token}` },
+    headers,
     maxPayload: FRAME_BYTES_MAX,
   });
   const silence = setTimeout(() => socket.terminate(), SILENCE_MAX_MS);
@@ -109,6 +124,11 @@ function follow(): Promise<number> {
     acknowledged = position;
     socket.send(JSON.stringify({ type: 'ack', version: list?.version }));
   });
+  socket.on('unexpected-response', (_request, { statusCode }) => {
+    if (statusCode === 401 && list === undefined) exitWithRejectedToken(folder);
+    console.error(`The server responded with status ${statusCode}.`);
+    socket.terminate();
+  });
   socket.on('error', ({ message }) => console.error(message));
   return new Promise((resolve) => {
     socket.on('close', (code, reason) => {
@@ -119,6 +139,26 @@ function follow(): Promise<number> {
   });
 }
 
+/** Registers this process, and names the processes that later kills need not await. */
+async function reportProcess(ended: readonly string[]): Promise<void> {
+  await fetch(`${url}/api/v1/process-reports`, {
+    method: 'POST',
+    headers: { ...headers, 'content-type': 'application/json' },
+    body: JSON.stringify({ ended }),
+    signal: AbortSignal.timeout(REPORT_MS),
+  }).then(
+    ({ ok, status }) => ok || console.error(`The process report got status ${status}.`),
+    ({ message }: Error) => console.error(`The process report failed: ${message}`),
+  );
+}
+
+async function leave(): Promise<void> {
+  await reportProcess([processId]);
+  process.exit(0);
+}
+
+process.once('SIGINT', leave).once('SIGTERM', leave);
+void reportProcess([]);
 for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
   const startMs = performance.now();
   const requestedMs = await follow();

@@ -6,8 +6,15 @@ import { randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
-import { type Admitted, followKillList, type KillTarget, openAdmissions } from 'halos/gateway';
-import { register } from './dev-server.js';
+import {
+  type Admitted,
+  followKillList,
+  type KillListEvent,
+  type KillTarget,
+  openAdmissions,
+  openProcess,
+} from 'halos/gateway';
+import { exitWithRejectedToken, register } from './dev-server.js';
 
 const MODEL = 'counter';
 /** A hold protects a budget only if no call can use more than was held. */
@@ -25,8 +32,24 @@ const admissions = openAdmissions({
   folder: `${folder}/usage`,
   onEvent: console.error,
 });
-// The SDK acknowledges a kill when `onEvent` returns, so the calls must have ended by then.
-const killList = followKillList({ url, token, onEvent: endKilledCalls });
+// With an identity, `halo kill --wait` awaits this process even while it is disconnected.
+const identity = openProcess({
+  url,
+  token,
+  folder: `${folder}/usage`,
+  limits: { outageMs: 0, callMs: TOKENS_MAX * TOKEN_INTERVAL_MS },
+});
+const killList = followKillList({ url, token, process: identity, onEvent: onKillListEvent });
+
+function onKillListEvent(event: KillListEvent): void {
+  // The SDK acknowledges a kill when this function returns, so the calls must have ended by then.
+  endKilledCalls();
+  if (event.type === 'disconnected') console.error(`Disconnected: ${event.code} ${event.reason}`);
+  if (event.type !== 'refused') return;
+  if (killList.version < 0) exitWithRejectedToken(folder);
+  // A gateway that is already serving keeps enforcing the kills that it has.
+  console.error('The server rejected the gateway token.');
+}
 
 function isKilled(watch: readonly KillTarget[]): boolean {
   return watch.some(({ kind, id }) => killList.find(kind, id));
@@ -110,4 +133,5 @@ await new Promise((resolve) => server.close(resolve));
 // A call whose client has left may not be recorded yet.
 await Promise.all(pending);
 await admissions.close();
+await identity.leave();
 killList.close();

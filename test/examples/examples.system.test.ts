@@ -130,6 +130,26 @@ t.test('the follower acknowledges kills, also after the server restarts', async 
   t.match(await sh('halo gateway list'), /example-follower .* current/);
 });
 
+for (const name of ['gateway', 'follower']) {
+  t.test(`the ${name} has an identity, and fails loudly once it is removed`, async (t) => {
+    const { cwd, sh } = await devSite(t);
+    const example = startExample(t, name, cwd);
+    const processes = async () => JSON.parse(await sh('halo gateway processes --json')).items;
+    await example.printed(name === 'gateway' ? 'Listening on ' : '"killed":[]');
+    await eventually(async () => (await processes()).length === 1, READY_WITHIN_MS, 'a process');
+    t.strictSame(await example.stop('SIGINT'), [0, null]);
+    t.strictSame(await processes(), []);
+    await sh(`halo gateway remove example-${name}`);
+    const program = join(ROOT, `dist/examples/${name}.js`);
+    const options = { cwd, env: { PORT: '0' }, timeout: READY_WITHIN_MS };
+    const failure = await promisify(execFile)(process.execPath, [program], options).catch(
+      (error) => error,
+    );
+    t.equal(failure.code, 1);
+    t.match(failure.stderr, /rejected the token in \.halos\/example-/);
+  });
+}
+
 for (const { name, frames, reconnects, since, killed } of [...VECTORS.streams, LARGEST_DELTA]) {
   t.test(`the follower passes the vector: ${name}`, async (t) => {
     const server = await startScripted();
