@@ -1,6 +1,6 @@
 import { type Api, ApiError } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput } from '#cli/program/command.js';
+import type { CommandOutput, ServerCommand } from '#cli/program/command.js';
 import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
 import {
   createdGateway,
@@ -19,7 +19,6 @@ interface GatewayList {
 }
 
 const PATH = '/api/v1/gateways';
-const GATEWAY_ID = /^gw_[\da-f-]{36}$/;
 /** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 
@@ -65,15 +64,25 @@ export async function allGateways(api: Api, behind: boolean): Promise<GatewayLis
   }
 }
 
-/** The ID of the gateway that `text` names, or else `text` itself. Rejects an ambiguous name. */
-export async function resolveGateway(api: Api, text: string): Promise<string> {
-  if (GATEWAY_ID.test(text)) return text;
-  const { items } = await allGateways(api, false);
-  const ids = items.filter(({ name }) => name === text).map(({ id }) => id);
-  if (ids.length <= 1) return ids[0] ?? text;
-  throw new ApiError(
-    `${ids.length} gateways are named ${text}; nothing was changed: specify ${ids.join(' or ')}`,
-  );
+/** Runs `work` with `text` as the ID, and if no gateway has it, with the gateway of that name. */
+export function forGateway(
+  text: string,
+  work: (api: Api, id: string) => Promise<CommandOutput>,
+): ServerCommand {
+  return async (api) => {
+    try {
+      return await work(api, text);
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.problem.code !== 'gateway_not_found') throw error;
+      const { items } = await allGateways(api, false);
+      const ids = items.filter(({ name }) => name === text).map(({ id }) => id);
+      if (ids[0] === undefined) throw error;
+      if (ids.length === 1) return work(api, ids[0]);
+      throw new ApiError(
+        `${ids.length} gateways are named ${text}; nothing was changed: specify ${ids.join(' or ')}`,
+      );
+    }
+  };
 }
 
 export async function createGateway(api: Api, name: string): Promise<CommandOutput> {

@@ -4,9 +4,9 @@ import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {
   createGateway,
+  forGateway,
   listGateways,
   removeGateway,
-  resolveGateway,
   rotateGateway,
 } from './cli-output.js';
 import { forgetProcess, listProcesses } from './processes/cli-output.js';
@@ -40,17 +40,14 @@ const ROTATE: CommandSpec = {
   options: [OVERLAP],
   prepare: ({ words: [id = ''], given }) => {
     const overlap = overlapSeconds(given);
-    return async (api) => rotateGateway(api, await resolveGateway(api, id), overlap);
+    return forGateway(id, (api, found) => rotateGateway(api, found, overlap));
   },
 };
 
 const REMOVE: CommandSpec = {
   usage: 'remove <id>',
   description: 'Permanently remove a gateway, given its ID or name',
-  prepare:
-    ({ words: [id = ''] }) =>
-    async (api) =>
-      removeGateway(api, await resolveGateway(api, id)),
+  prepare: ({ words: [id = ''] }) => forGateway(id, removeGateway),
 };
 
 const PROCESSES: CommandSpec = {

@@ -28,6 +28,7 @@ const gateway = (id: string, name: string) => ({
   createdBy: 'ann',
   connections: 0,
 });
+const NOT_FOUND = { status: 404, code: 'gateway_not_found', title: 'Gateway not found' };
 const RESPONSES: Record<string, unknown> = {
   '/api/v1/calls': { items: CALLS },
   '/api/v1/calls/reach': {},
@@ -57,7 +58,7 @@ const RESPONSES: Record<string, unknown> = {
 
 const server = createServer(({ url = '' }, response) => {
   const body = RESPONSES[url.split('?')[0] ?? ''];
-  response.writeHead(body === undefined ? 404 : 200).end(JSON.stringify(body ?? { status: 404 }));
+  response.writeHead(body === undefined ? 404 : 200).end(JSON.stringify(body ?? NOT_FOUND));
 });
 await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
 t.teardown(() => {
