@@ -79,7 +79,7 @@ export function forGateway(
       if (ids[0] === undefined) throw error;
       if (ids.length === 1) return work(api, ids[0]);
       throw new ApiError(
-        `${ids.length} gateways are named ${text}; nothing was changed: specify ${ids.join(' or ')}`,
+        `${ids.length} gateways are named ${text}; nothing was changed: use ${ids.join(' or ')}`,
       );
     }
   };

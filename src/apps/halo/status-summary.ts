@@ -1,4 +1,4 @@
-/** `halo status` on a terminal: what an operator looks for, on one screen, with the verdict last. */
+/** `halo status` on a terminal: the essentials on one screen, with the verdict last. */
 import { blockText, paragraphText } from '#cli/program/console.js';
 import { screenful } from '#cli/program/screenful.js';
 import { type Problem, problemsText } from './status-problems.js';

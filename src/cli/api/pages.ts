@@ -66,11 +66,12 @@ export function listingText<Item>(
   render: (items: readonly Item[]) => string,
   footer = '',
 ): string {
+  const total = `${items.length}${more ? '+' : ''}`;
   return screenful(items.length, (shown) => {
     const rest =
       shown === items.length
         ? moreText(more, limit)
-        : `Showing ${shown} of ${items.length}${more ? '+' : ''}. For more, use --limit ${limit}.\n`;
+        : `Showing ${shown} of ${total}. For more, use --limit ${limit}.\n`;
     return render(items.slice(0, shown)) + rest + footer;
   });
 }

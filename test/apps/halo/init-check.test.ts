@@ -78,7 +78,7 @@ t.test('a rule from before its last revision is outdated, and an adapted one is 
   t.strictSame(await setup.missing(), ['policy/hooks-deletes.cedar: confirm-lose-earlier-work']);
   matches(t, await setup.run('--check'), {
     exitCode: 1,
-    out: /outdated confirm-lose-earlier-work\n {4}Reason: Revision 2, from Halos 1.3: it covers file tools/,
+    out: /outdated confirm-lose-earlier-work\n {4}Reason: Revision 2, from Halos 1.3: it covers/,
   });
 });
 

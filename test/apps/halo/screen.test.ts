@@ -103,7 +103,7 @@ t.test('the status fits the screen, and ends with its verdict', async (t) => {
 
 t.test('a gateway is removed by its name, unless several have that name', async (t) => {
   matches(t, await halo('gateway remove edge'), { exitCode: 0, out: /gw_1/ });
-  matches(t, await halo('gateway remove twin'), { exitCode: 1, err: /specify gw_2 or gw_3/ });
+  matches(t, await halo('gateway remove twin'), { exitCode: 1, err: /use gw_2 or gw_3/ });
 });
 
 t.test('unkill is another name for lift', async (t) => {
