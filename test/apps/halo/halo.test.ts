@@ -367,6 +367,8 @@ t.test('an actionable error suggests the fix', async (t) => {
     [401, problem('Unknown token', 'token_unknown')],
     [404, problem('Device not found', 'device_not_found')],
     [404, problem('Gateway not found', 'gateway_not_found')],
+    // The command then looks for a gateway of that name.
+    [200, { items: [], epoch: 'e', version: 0 }],
     [403, problem('Device revoked', 'device_revoked')],
   ]);
   t.equal(
