@@ -1,7 +1,8 @@
 import { array } from 'superstruct';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandSpec } from '#cli/program/command.js';
-import { type Column, tableText } from '#cli/program/console.js';
+import { type Column } from '#cli/program/console.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import { fields } from '#http/schema/schema.js';
 import { teamSummary } from './schemas.js';
 
@@ -34,7 +35,7 @@ export const TEAMS_COMMAND: CommandSpec = {
       const { items } = readAs(fields({ items: array(teamSummary) }), value);
       const none = user === undefined ? 'No teams.\n' : 'That user is in no team.\n';
       const columns = items.some(({ models }) => models) ? [...COLUMNS, MODELS] : COLUMNS;
-      return { value, text: items.length === 0 ? none : tableText(columns, items) };
+      return { value, text: items.length === 0 ? none : screenfulTable(columns, items) };
     };
   },
 };

@@ -1,9 +1,10 @@
 import type { Api } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { type Column, printable, tableText } from '#cli/program/console.js';
+import { type Column, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { numberText } from '#cli/program/progress-line.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import { type archive, archiveList, movedArchives } from './schemas.js';
 
 type Row = Received<typeof archive>;
@@ -52,7 +53,8 @@ async function showArchives(api: Api): Promise<CommandOutput> {
     items.push(...page.items);
   }
   const { obstacle } = page;
-  const table = items.length === 0 ? 'No audit records are archived.\n' : tableText(COLUMNS, items);
+  const table =
+    items.length === 0 ? 'No audit records are archived.\n' : screenfulTable(COLUMNS, items);
   const heldUp =
     obstacle && printable(`Retention is held up. ${obstacle.detail} ${obstacle.nextStep}`);
   const text = heldUp === undefined ? table : `${table}${heldUp}\n`;

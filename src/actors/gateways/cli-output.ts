@@ -1,7 +1,8 @@
 import { type Api, ApiError } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, ServerCommand } from '#cli/program/command.js';
-import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
+import { type Column, factsText, minor, timeColumn } from '#cli/program/console.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import {
   createdGateway,
   type gateway,
@@ -44,7 +45,7 @@ export async function listGateways(api: Api, behind: boolean): Promise<CommandOu
   const value = await allGateways(api, behind);
   const { items, version } = value;
   const none = behind ? `No gateway is behind version ${version}.\n` : 'No gateways.\n';
-  return { value, text: items.length === 0 ? none : tableText(columns(version), items) };
+  return { value, text: items.length === 0 ? none : screenfulTable(columns(version), items) };
 }
 
 /** Fetches every page. The returned version is that of the last page. */

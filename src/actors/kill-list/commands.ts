@@ -2,6 +2,7 @@
  * `halo kill`, `halo kill list` and `halo lift`. With `--wait`, a kill also waits until the
  * gateways have acknowledged it.
  */
+
 import type { Api } from '#cli/api/api.js';
 import { resolveDevice } from '#cli/api/device-name.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -16,10 +17,10 @@ import {
   factsText,
   paragraphText,
   printable,
-  tableText,
   timeColumn,
 } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
@@ -185,10 +186,10 @@ async function listKills(api: Api, output: Output): Promise<CommandOutput> {
   warnOfGap(marks, output);
   const entries = list.entries.map((entry) => ({ ...entry, unmatched: marks.of(entry) }));
   const isMarked = entries.some(({ unmatched }) => unmatched !== undefined);
-  const text = tableText(isMarked ? [...COLUMNS, MARK] : COLUMNS, entries);
   const count = entries.length === 1 ? '1 kill is' : `${entries.length} kills are`;
   const verdict = terminalWidth() === undefined ? '' : `\n${count} active.\n`;
-  return { value: { ...list, entries }, text: text + verdict };
+  const text = screenfulTable(isMarked ? [...COLUMNS, MARK] : COLUMNS, entries, verdict);
+  return { value: { ...list, entries }, text };
 }
 
 const LIFT: CommandSpec = {

@@ -1,5 +1,6 @@
 import type { Received } from '#cli/api/read-response.js';
 import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
 import type { trial, trialDetails } from './schemas.js';
 
@@ -42,7 +43,7 @@ const HISTORY: readonly Column<Details['history'][number]>[] = [
 ];
 
 export function listText(items: readonly Summary[]): string {
-  return items.length === 0 ? 'No experiments or rollouts.\n' : tableText(TRIALS, items);
+  return items.length === 0 ? 'No experiments or rollouts.\n' : screenfulTable(TRIALS, items);
 }
 
 export function analysisText(one: Omit<Details, 'history'>): string {

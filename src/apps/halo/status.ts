@@ -16,7 +16,7 @@ import { fetchOverview, problemsText } from './status-problems.js';
 import { summaryText } from './status-summary.js';
 
 /** The fields that a terminal shows. A pipe gets all of them. */
-const SUMMARY_FIELDS = new Set(['replica', 'version', 'backend', 'leader', 'audit log']);
+const SUMMARY_FIELDS = new Set(['ready', 'replica', 'version', 'backend', 'leader', 'audit log']);
 const UP_TO_DATE = 'up to date';
 
 /**

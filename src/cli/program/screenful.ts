@@ -1,3 +1,4 @@
+import { type Column, tableText } from './console.js';
 import { listingHeight } from './terminal-width.js';
 
 /**
@@ -12,4 +13,16 @@ export function screenful(count: number, textOf: (shown: number) => string): str
   let shown = Math.max(1, Math.min(count - 1, height));
   while (shown > 1 && !fits(textOf(shown))) shown -= 1;
   return textOf(shown);
+}
+
+/** A table of a listing that has no `--limit`. A terminal gets one screenful, and then `footer`. */
+export function screenfulTable<Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  footer = '',
+): string {
+  return screenful(rows.length, (shown) => {
+    const note = `Showing ${shown} of ${rows.length}. For all, add \`| less\` to the command.\n`;
+    return tableText(columns, rows.slice(0, shown)) + (shown < rows.length ? note : '') + footer;
+  });
 }

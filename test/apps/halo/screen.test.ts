@@ -49,7 +49,7 @@ const RESPONSES: Record<string, unknown> = {
     })),
   },
   '/api/v1/gateways': {
-    items: [gateway('gw_1', 'edge'), gateway('gw_2', 'twin'), gateway('gw_3', 'twin')],
+    items: [gateway('gw_1', 'edge'), ...CALLS.map((_, at) => gateway(`gw_${at + 2}`, 'twin'))],
     epoch: 'e',
     version: 1,
   },
@@ -117,4 +117,11 @@ t.test('a development server on a terminal logs only warnings by default', async
   t.equal(levelOf({ HALO_DEV: 'true', HALO_LOG_LEVEL: 'debug' }), 'debug');
   t.equal(levelOf({ HALO_DEV: 'true' }, {}), undefined);
   t.equal(levelOf({}), undefined);
+});
+
+t.test('a listing without --limit fits too, and a pipe gets all of it', async (t) => {
+  const { out } = await halo('gateway list');
+  t.ok(out.split('\n').length <= TERMINAL.rows);
+  matches(t, out, /Showing \d+ of 101\. For all/);
+  matches(t, (await halo('gateway list', {})).out, /gw_101/);
 });

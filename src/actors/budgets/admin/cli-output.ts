@@ -6,6 +6,7 @@ import { fetchItems } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
 import { type Column, factsText, minor, tableText } from '#cli/program/console.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import { dollarsText } from '#runtime/text/dollars.js';
 import { amountText as limitInWords } from '../limit-text.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
@@ -98,8 +99,8 @@ export async function listSubjects(api: Api, budget: string): Promise<CommandOut
   const more = value.more ? `More than ${SUBJECTS_MAX} subjects. Specify one to explain.\n` : '';
   const columns = subjectColumns(await unitOf(api, budget));
   if (rows.some(({ label }) => label !== undefined)) columns.push(cell('API KEY', 'label'));
-  const text = rows.length === 0 ? 'No usage yet.\n' : tableText(columns, rows);
-  return { value, text: text + more };
+  const text = rows.length === 0 ? 'No usage yet.\n' : screenfulTable(columns, rows, more);
+  return { value, text };
 }
 
 export async function explainBudget(

@@ -1,13 +1,7 @@
 import { type Api, ApiError } from '#cli/api/api.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import {
-  below,
-  type Column,
-  factsText,
-  minor,
-  printable,
-  tableText,
-} from '#cli/program/console.js';
+import { below, type Column, factsText, minor, printable } from '#cli/program/console.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import { shortId } from '../../kill-list/ack-status.js';
 import { allGateways } from '../cli-output.js';
 
@@ -40,7 +34,7 @@ export async function listProcesses(api: Api): Promise<CommandOutput> {
     },
   ];
   const none = 'No gateway process has identified itself.\n';
-  return { value, text: items.length === 0 ? none : tableText(columns, items) };
+  return { value, text: items.length === 0 ? none : screenfulTable(columns, items) };
 }
 
 /** `wanted` is a process ID, or the short form that lists show. */
