@@ -22,6 +22,8 @@ export const WITHIN_MS_MAX = HOUR_MS;
 const SESSION_KEPT_MS = 2 * WITHIN_MS_MAX;
 /** Expires the flag of a device that is no longer used. */
 const MISSING_KEPT_MS = 7 * DAY_MS;
+/** Other runs do not clear a workload's flag, so it must expire soon after a repair. */
+const MISSING_IN_JOB_KEPT_MS = DAY_MS;
 const MISSING_LISTED_MAX = 100;
 
 interface SessionState {
@@ -58,7 +60,11 @@ export function noteHook(unit: OpenUnitOfWork, of: HookSession): true {
   if (unit.nowMs - state.hookAtMs >= NOTED_EVERY_MS) {
     put(unit, sessionKey(of), { ...state, hookAtMs: unit.nowMs });
   }
-  if (unit.document(missingKey(of)) !== undefined) unit.deleteDocument(missingKey(of));
+  const flag = unit.document(missingKey(of));
+  if (flag === undefined) return true;
+  // A workload has many runs, and one with a hook says nothing about the others.
+  const isOtherRun = 'workload' in of && (fromJson(flag) as MissingHook).session !== of.session;
+  if (!isOtherRun) unit.deleteDocument(missingKey(of));
   return true;
 }
 
@@ -85,7 +91,8 @@ export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: Tool
   }
   put(unit, sessionKey(of), { ...state, wasFlagged: true });
   unit.putDocument(flaggedKey(of), '{}', nowMs + SESSION_KEPT_MS);
-  unit.putDocument(missingKey(of), JSON.stringify({ ...of, atMs: nowMs }), nowMs + MISSING_KEPT_MS);
+  const keptMs = 'workload' in of ? MISSING_IN_JOB_KEPT_MS : MISSING_KEPT_MS;
+  unit.putDocument(missingKey(of), JSON.stringify({ ...of, atMs: nowMs }), nowMs + keptMs);
   return true;
 }
 

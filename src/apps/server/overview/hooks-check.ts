@@ -40,7 +40,9 @@ function jobProblem({ workload, agent, session }: JobSession): Problem {
     ...SHARED,
     title: `The workload ${workload} runs ${agent} without the Halos hook`,
     detail: `Policies did not apply to its commands and file access in session ${session}.`,
-    nextStep: 'Add `--with-hook` to the job’s `halod setup`. The next hook call clears this.',
+    nextStep: 
+      'Check that the job runs `halod setup` with `--with-hook`, and does not turn hooks off. ' +
+      'This clears a day after the last run without the hook.',
     subject: { kind: 'workload', id: workload },
   };
 }

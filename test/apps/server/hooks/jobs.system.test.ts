@@ -1,4 +1,5 @@
 /** The hook's routes with a workload's token. No command is ever run. */
+import { setTimeout as wait } from 'node:timers/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { slackMessage } from '#actors/audit-export/slack.js';
@@ -195,7 +196,7 @@ t.test('a kill stops the next command, and voids an earlier approval', async (t)
   t.equal((await send(token, 'ls')).code, 'agent_token_revoked');
 });
 
-t.test('a workload that opted in is flagged until its next hook call', async (t) => {
+t.test('a workload that opted in is flagged, and another run does not clear that', async (t) => {
   const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
   const isMissing = async (agent: string, session: string) => {
     const body = { workload: `${agent}-pod`, agent, session, withinMs: 60_000 };
@@ -212,5 +213,8 @@ t.test('a workload that opted in is flagged until its next hook call', async (t)
   await send(await tokenOfRun('7'), 'ls', { session: 'hooked' });
   t.equal(await isMissing('builder', 'hooked'), false);
   // The server shares one overview among the requests of a second.
+  await wait(1_100);
+  t.equal((await flagged()).length, 1);
+  await send(await tokenOfRun('8'), 'ls', { session: 'bare' });
   await eventually(async () => (await flagged()).length === 0, 10_000, 'the end of the flag');
 });
