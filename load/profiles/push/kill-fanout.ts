@@ -43,17 +43,24 @@ export async function runKillFanout(
   context.progress(`${KILLS} kills`);
   const took: Took[] = [];
   for (let round = 0; round < KILLS; round += 1) took.push(await timeKill(fanout, `load-${round}`));
+  const ofBare = baselinePercentiles(took, bare);
   const facts = {
     ...percentiles(took),
-    ...baselinePercentiles(took, bare),
+    ...ofBare,
     serverCpuMsPerKill: mean(took.map(({ serverCpuMs }) => serverCpuMs)),
     clientCpuMsPerKill: mean(took.map(({ clientCpuMs }) => clientCpuMs)),
     rssWithoutStreamsMb: emptyBytes / 1e6,
     rssWithStreamsMb: near.usage().rssBytes / 1e6,
   };
+  const { bareP99Ms } = ofBare;
   const verdicts = [
     verdict('last frame, same replica, p99', facts.nearP99Ms, ['below', 250, ' ms']),
     verdict('last frame, other replica, p99', facts.farP99Ms, ['below', 500, ' ms']),
+    ...(bareP99Ms === undefined
+      ? []
+      : [
+          verdict('p99 / a bare broadcast’s', facts.nearP99Ms / bareP99Ms, ['at most', 1.15, ' ×']),
+        ]),
   ];
   return reportOf(options, context, databases, {
     facts,

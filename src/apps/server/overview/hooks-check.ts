@@ -40,7 +40,7 @@ function jobProblem({ workload, agent, session }: JobSession): Problem {
     ...SHARED,
     title: `The workload ${workload} runs ${agent} without the Halos hook`,
     detail: `Policies did not apply to its commands and file access in session ${session}.`,
-    nextStep: 
+    nextStep:
       'Check that the job runs `halod setup` with `--with-hook`, and does not turn hooks off. ' +
       'This clears a day after the last run without the hook.',
     subject: { kind: 'workload', id: workload },

@@ -1,6 +1,7 @@
 /** The hook's routes with a workload's token. No command is ever run. */
-import { setTimeout as wait } from 'node:timers/promises';
+
 import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
 import t from 'tap';
 import { slackMessage } from '#actors/audit-export/slack.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
