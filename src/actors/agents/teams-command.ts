@@ -1,7 +1,7 @@
 import { array } from 'superstruct';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandSpec } from '#cli/program/command.js';
-import { type Column } from '#cli/program/console.js';
+import type { Column } from '#cli/program/console.js';
 import { screenfulTable } from '#cli/program/screenful.js';
 import { fields } from '#http/schema/schema.js';
 import { teamSummary } from './schemas.js';

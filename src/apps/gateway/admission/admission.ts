@@ -21,7 +21,7 @@ import {
 } from '#client/gateway.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
-import { type Clock } from '#runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import type { Limits } from '../limits.js';
