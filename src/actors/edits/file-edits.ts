@@ -2,7 +2,7 @@
  * Turns a change from the console, such as adding a member to a team, into an edit of its YAML file
  * that keeps the file's comments and layout.
  */
-import { hash } from 'node:crypto';
+
 import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
 import { editYaml } from '#delivery/pull-requests/yaml-edit.js';
 import { HALOS_FILE } from '#policy/files/halos-file.js';
@@ -21,15 +21,12 @@ import type {
   RoleChange,
   TeamChange,
 } from './contract.js';
+import { textDigest } from './text-digest.js';
 
 const VERBS = { create: 'Create', update: 'Change', remove: 'Remove' };
 
 export interface DescribedEdit extends FileEdit {
   readonly summary: string;
-}
-
-export function textDigest(text: string): string {
-  return hash('sha256', text);
 }
 
 /** Names the kind of change. A title cannot be escaped, so it has no text from users. */

@@ -8,7 +8,7 @@ import type { TailAudit } from '#actors/audit-chain/contract.js';
 import type { ChangeRequest } from '#actors/audit-chain/http/routes.js';
 import { type LogContext, tailWithArchives } from '#actors/audit-chain/reading/whole-log.js';
 import { decisions } from '#actors/decisions/contract.js';
-import { textDigest } from '#actors/edits/file-edits.js';
+import { textDigest } from '#actors/edits/text-digest.js';
 import { fileOf } from '#policy/changes/difference.js';
 import { CONFIG_CHANGED, changesOf, namesIn } from '#policy/changes/setting-changes.js';
 import { canonicalUser } from '#policy/request/user-name.js';

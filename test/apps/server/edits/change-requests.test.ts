@@ -2,7 +2,7 @@
 import t from 'tap';
 import { partyMatcher } from '#actors/audit-chain/reading/party-filter.js';
 import { buildIndex, mayMatch } from '#actors/audit-retention/reading/archive-index.js';
-import { textDigest } from '#actors/edits/file-edits.js';
+import { textDigest } from '#actors/edits/text-digest.js';
 import { changeRequests } from '#apps/server/edits/change-requests.js';
 import { changeLines, originLines } from '#policy/changes/setting-changes.js';
 
