@@ -243,6 +243,24 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.strictSame(await layoutFindings(), []);
   });
 
+  t.test('a picked family of models allows no model of another family', async (t) => {
+    const models = ['gpt-4', 'gpt-4-turbo', 'gpt-4o', 'o3-mini', 'my.model'].map((name) => ({
+      name,
+      provider: 'openai',
+      dialect: 'openai',
+      maxInputTokens: 8_000,
+      providerTools: [],
+    }));
+    const body = { url: 'https://gateway.example', revision: '1', models, mcp: [] };
+    await server.call('PUT', '/api/v1/catalog', { token: gateway, body });
+    await tab.load('/teams');
+    await tab.press('Create a team');
+    for (const name of [/^gpt-4 /, /^o3/, /^my\.model/])
+      await tab.dialog.getByRole('checkbox', { name }).check();
+    const chosen = await tab.dialog.getByRole('textbox', { name: /^Models/ }).inputValue();
+    t.equal(chosen, 'gpt-4, gpt-4-*, o3*, my.model');
+  });
+
   t.test('without teams, the screen shows how to create them', async (t) => {
     rmSync(join(site.policyDir, 'budgets.yaml'));
     rmSync(join(site.policyDir, 'teams.yaml'));
