@@ -21,7 +21,7 @@
 import { type ForgetCredentials, isCacheable, type StillAllowed } from '#identity/auth-cache.js';
 import type { ResponseSink } from '#runtime/actors/ask.js';
 import { isFailure } from '#runtime/failure.js';
-import { isStale } from '#runtime/streams/freshness.js';
+import { isStale, READ_LEASE_MS } from '#runtime/streams/freshness.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { SharedRevision } from '#storage/store.js';
 
@@ -55,6 +55,13 @@ export interface PendingAuthentication extends ResponseSink {
   isCached: boolean;
 }
 
+/** A renewal of the read lease that is under way. */
+interface Renewal {
+  /** The renewed lease ends no earlier than this, so only earlier requests can wait for it. */
+  readonly coversUntilMs: number;
+  readonly waiting: PendingAuthentication[];
+}
+
 /** The cache of one kind of credential. `Answer` is the prebuilt response for a credential. */
 export class CredentialCache<Answer> {
   private incarnation = '';
@@ -62,8 +69,7 @@ export class CredentialCache<Answer> {
   /** When the read lease is due for renewal, and when it ends, on the monotonic clock. */
   private renewFromMs = 0;
   private leasedUntilMs = 0;
-  /** Set during a renewal: the requests that have arrived since the lease ran out. */
-  private renewing: PendingAuthentication[] | undefined;
+  private renewal: Renewal | undefined;
   /** How long before its end the read lease is renewed, but not before half of it has passed. */
   private renewalLeadMs = Number.POSITIVE_INFINITY;
   private young = new Map<string, Answer>();
@@ -92,28 +98,28 @@ export class CredentialCache<Answer> {
     if (this.leasedUntilMs === 0) return false;
     const nowMs = this.clock.monotonicMs();
     if (nowMs >= this.leasedUntilMs) return false;
-    if (nowMs >= this.renewFromMs && this.renewing === undefined) this.renew(nowMs);
+    if (nowMs >= this.renewFromMs && this.renewal === undefined) this.renew(nowMs);
     return true;
   }
 
   /** Renews the read lease before it expires, so that no request waits for it. */
   private renew(startMs: number): void {
-    const waiting: PendingAuthentication[] = [];
-    this.renewing = waiting;
+    const renewal: Renewal = { coversUntilMs: startMs + READ_LEASE_MS, waiting: [] };
+    this.renewal = renewal;
     this.actor.stillAllowed(undefined, {
       answered: (answer, freshSinceMs) => {
-        this.renewing = undefined;
+        this.renewal = undefined;
         // Each renewal is a query, so a quick database is asked later, and thus less often.
         this.renewalLeadMs = this.clock.monotonicMs() - startMs + RENEWAL_MARGIN_MS;
         const isValid = !isFailure(answer) && this.confirm(answer as StillAllowed, freshSinceMs);
-        // The new lease covers these requests as it does those that arrive from now on. Without
-        // it, they need a catch-up read that begins after they did.
+        // These requests began within the new lease, so before any revocation that the renewal has
+        // missed was acknowledged. Without such a lease, they need a catch-up read of their own.
+        const isCovered = isValid && renewal.coversUntilMs <= this.leasedUntilMs;
         const nowMs = this.clock.monotonicMs();
-        const isLeased = isValid && nowMs < this.leasedUntilMs;
-        for (const pending of waiting) {
+        for (const pending of renewal.waiting) {
           // After a failed renewal, a request that has waited only briefly tries again.
           const isTooLateToRetry = isFailure(answer) && isStale(pending.startedMs, nowMs);
-          if (isLeased || isTooLateToRetry) pending.answered(answer, freshSinceMs);
+          if (isCovered || isTooLateToRetry) pending.answered(answer, freshSinceMs);
           else this.ask(pending);
         }
       },
@@ -122,8 +128,10 @@ export class CredentialCache<Answer> {
 
   /** Calls the actor with `pending` as the sink. Pass a successful result to `allowedBy`. */
   ask(pending: PendingAuthentication): void {
+    const { renewal } = this;
     if (!pending.isCached) this.actor.authenticate(pending.digest, pending);
-    else if (this.renewing !== undefined) this.renewing.push(pending);
+    else if (renewal !== undefined && this.clock.monotonicMs() < renewal.coversUntilMs)
+      renewal.waiting.push(pending);
     else this.actor.stillAllowed(undefined, pending);
   }
 

@@ -209,8 +209,8 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
   t.end();
 });
 
-t.test('requests that outlast the lease share its renewal, if that still covers them', (t) => {
-  const renewedAfter = (tookMs: number) => {
+t.test('a request shares a renewal only if the new lease covers its arrival', (t) => {
+  const arrivingAfter = (arrivalMs: number, leaseMs = 20) => {
     const sinks: ResponseSink[] = [];
     let nowMs = 5_000;
     const clock = { ...systemClock, monotonicMs: () => nowMs };
@@ -226,14 +226,20 @@ t.test('requests that outlast the lease share its renewal, if that still covers 
     nowMs += 15;
     const sinceMs = nowMs;
     cache.now('d');
-    nowMs += 6;
+    nowMs += arrivalMs;
     cache.ask(pending);
-    nowMs = sinceMs + tookMs;
-    sinks[0]?.answered(confirmation, sinceMs);
-    return { answers, calls: sinks.length };
+    const callsAtArrival = sinks.length;
+    nowMs += 100;
+    sinks[0]?.answered({ ...confirmation, leaseMs }, sinceMs);
+    return { answers, callsAtArrival, calls: sinks.length };
   };
-  t.strictSame(renewedAfter(19), { answers: 1, calls: 1 });
-  t.strictSame(renewedAfter(20), { answers: 0, calls: 2 }, 'the new lease has already ended');
+  t.strictSame(arrivingAfter(19), { answers: 1, callsAtArrival: 1, calls: 1 });
+  t.strictSame(
+    arrivingAfter(20),
+    { answers: 0, callsAtArrival: 2, calls: 2 },
+    'a later request asks at once, so a stalled renewal does not delay its deadline',
+  );
+  t.strictSame(arrivingAfter(19, 0), { answers: 0, callsAtArrival: 1, calls: 2 }, 'no new lease');
   t.end();
 });
 
