@@ -100,7 +100,7 @@ export const decisionAuditEvents = {
     restore: { harmless: 'The next check flags the device again.' },
   },
   'job-hook.missing': {
-    when: 'A workload that opted in ran tools without its hook. Not repeated while it is flagged.',
+    when: 'A workload that opted in ran tools without its hook. Recorded once per session.',
     by: ['server'],
     data: { workload: 'workload name', agent: 'its agent', session: 'the client’s session ID' },
     sentence: '{agent} ran tools without its hook in the workload {workload}',

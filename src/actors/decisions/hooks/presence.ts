@@ -22,7 +22,7 @@ export const WITHIN_MS_MAX = HOUR_MS;
 const SESSION_KEPT_MS = 2 * WITHIN_MS_MAX;
 /** Expires the flag of a device that is no longer used. */
 const MISSING_KEPT_MS = 7 * DAY_MS;
-/** Other runs do not clear a workload's flag, so it must expire soon after a repair. */
+/** No hook call clears a workload's flag, so it must expire soon after a repair. */
 const MISSING_IN_JOB_KEPT_MS = DAY_MS;
 const MISSING_LISTED_MAX = 100;
 
@@ -60,11 +60,9 @@ export function noteHook(unit: OpenUnitOfWork, of: HookSession): true {
   if (unit.nowMs - state.hookAtMs >= NOTED_EVERY_MS) {
     put(unit, sessionKey(of), { ...state, hookAtMs: unit.nowMs });
   }
-  const flag = unit.document(missingKey(of));
-  if (flag === undefined) return true;
   // A workload has many runs, and one with a hook says nothing about the others.
-  const isOtherRun = 'workload' in of && (fromJson(flag) as MissingHook).session !== of.session;
-  if (!isOtherRun) unit.deleteDocument(missingKey(of));
+  const isCleared = !('workload' in of) && unit.document(missingKey(of)) !== undefined;
+  if (isCleared) unit.deleteDocument(missingKey(of));
   return true;
 }
 
@@ -85,9 +83,11 @@ export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: Tool
   const state = stateOf(body);
   // Audit once per session: another session's hook may clear the flag between reports.
   const wasFlagged = state.wasFlagged || unit.document(flaggedKey(of)) !== undefined;
-  if (unit.document(missingKey(of)) === undefined && !wasFlagged) {
+  if (!wasFlagged) {
+    // Each run is recorded, because one misconfigured job can keep its workload flagged for weeks.
     if ('workload' in of) unit.evidence.record({ kind: 'job-hook.missing', by: SERVER, data: of });
-    else unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
+    else if (unit.document(missingKey(of)) === undefined)
+      unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
   }
   put(unit, sessionKey(of), { ...state, wasFlagged: true });
   unit.putDocument(flaggedKey(of), '{}', nowMs + SESSION_KEPT_MS);

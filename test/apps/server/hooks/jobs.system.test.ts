@@ -197,25 +197,34 @@ t.test('a kill stops the next command, and voids an earlier approval', async (t)
   t.equal((await send(token, 'ls')).code, 'agent_token_revoked');
 });
 
-t.test('a workload that opted in is flagged, and another run does not clear that', async (t) => {
-  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
-  const isMissing = async (agent: string, session: string) => {
-    const body = { workload: `${agent}-pod`, agent, session, withinMs: 60_000 };
-    return (await server.call('POST', '/api/v1/hooks/checks', { token, body })).json.missing;
-  };
-  const flagged = async () =>
-    (await server.admin('GET', '/api/v1/overview')).json.problems
-      .filter(({ code }: any) => code === 'hook_missing')
-      .map(({ subject }: any) => subject);
-  t.equal(await isMissing('planner', 'bare'), false);
-  t.equal(await isMissing('builder', 'bare'), true);
-  t.strictSame(await flagged(), [{ kind: 'workload', id: 'builder-pod' }]);
-  matches(t, await firstOf('/audit?kind=job-hook.missing'), { data: { session: 'bare' } });
-  await send(await tokenOfRun('7'), 'ls', { session: 'hooked' });
-  t.equal(await isMissing('builder', 'hooked'), false);
-  // The server shares one overview among the requests of a second.
-  await wait(1_100);
-  t.equal((await flagged()).length, 1);
-  await send(await tokenOfRun('8'), 'ls', { session: 'bare' });
-  await eventually(async () => (await flagged()).length === 0, 10_000, 'the end of the flag');
-});
+t.test(
+  'a workload that opted in is flagged, and each run without the hook is recorded',
+  async (t) => {
+    const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json;
+    const isMissing = async (agent: string, session: string) => {
+      const body = { workload: `${agent}-pod`, agent, session, withinMs: 60_000 };
+      return (await server.call('POST', '/api/v1/hooks/checks', { token, body })).json.missing;
+    };
+    const flagged = async () =>
+      (await server.admin('GET', '/api/v1/overview')).json.problems
+        .filter(({ code }: any) => code === 'hook_missing')
+        .map(({ subject }: any) => subject);
+    t.equal(await isMissing('planner', 'bare'), false);
+    t.equal(await isMissing('builder', 'bare'), true);
+    t.strictSame(await flagged(), [{ kind: 'workload', id: 'builder-pod' }]);
+    matches(t, await firstOf('/audit?kind=job-hook.missing'), { data: { session: 'bare' } });
+    await send(await tokenOfRun('7'), 'ls', { session: 'hooked' });
+    t.equal(await isMissing('builder', 'hooked'), false);
+    for (const session of ['bare', 'later']) t.equal(await isMissing('builder', session), true);
+    await send(await tokenOfRun('8'), 'ls', { session: 'later' });
+    // The server shares one overview among the requests of a second.
+    await wait(1_100);
+    t.equal((await flagged()).length, 1, 'no hook call clears the flag');
+    const recorded = async () =>
+      (await server.admin('GET', '/api/v1/audit?kind=job-hook.missing')).json.items
+        .map(({ data }: any) => data.session)
+        .sort();
+    await eventually(async () => (await recorded()).includes('later'), 10_000, 'the second record');
+    t.strictSame(await recorded(), ['bare', 'later']);
+  },
+);
