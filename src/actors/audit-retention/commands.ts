@@ -4,7 +4,7 @@ import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
 import { type Column, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { numberText } from '#cli/program/progress-line.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import { newestOnTop, screenfulTable } from '#cli/program/screenful.js';
 import { type archive, archiveList, movedArchives } from './schemas.js';
 
 type Row = Received<typeof archive>;
@@ -53,10 +53,12 @@ async function showArchives(api: Api): Promise<CommandOutput> {
     items.push(...page.items);
   }
   const { obstacle } = page;
-  const table =
-    items.length === 0 ? 'No audit records are archived.\n' : screenfulTable(COLUMNS, items);
-  const heldUp =
-    obstacle && printable(`Retention is held up. ${obstacle.detail} ${obstacle.nextStep}`);
-  const text = heldUp === undefined ? table : `${table}${heldUp}\n`;
+  const heldUp = obstacle
+    ? `${printable(`Retention is held up. ${obstacle.detail} ${obstacle.nextStep}`)}\n`
+    : '';
+  const text =
+    items.length === 0
+      ? `No audit records are archived.\n${heldUp}`
+      : screenfulTable(COLUMNS, newestOnTop(items), heldUp);
   return { value: { items, obstacle }, text, hasFailed: obstacle !== undefined };
 }

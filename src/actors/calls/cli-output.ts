@@ -11,6 +11,7 @@ import {
   tableText,
 } from '#cli/program/console.js';
 import { numberText } from '#cli/program/progress-line.js';
+import { cutNote } from '#cli/program/screenful.js';
 import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
@@ -116,7 +117,22 @@ function keyText({ key = '', keyName, keyOwner }: Item): string | undefined {
   return keyName && `${keyName}${owner} (…${key.slice(-KEY_END_LENGTH)})`;
 }
 
-export function spendText({ from, to, zone, items, total }: Report, by: readonly string[]): string {
+/** Up to `shown` rows of a report, in its order: the costliest ones of the latest days. */
+export function reportTable<Row extends { readonly day?: string | undefined }>(
+  groups: readonly Column<Row>[],
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  shown: number,
+): string {
+  if (rows.length <= shown) return fittedTableText(groups, columns, rows);
+  const latestFirst = rows.toSorted((one, other) => (other.day ?? '').localeCompare(one.day ?? ''));
+  const kept = new Set(latestFirst.slice(0, shown));
+  const shownRows = rows.filter((row) => kept.has(row));
+  return fittedTableText(groups, columns, shownRows) + cutNote(shown, rows.length);
+}
+
+export function spendText(report: Report, by: readonly string[], shown: number): string {
+  const { from, to, zone, items, total } = report;
   const period = `from ${from} to ${to} (${printable(zone)})`;
   if (items.length === 0) return `No spend ${period}.\n`;
   const columns: Column<Item>[] = [
@@ -136,7 +152,7 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
   ];
   const notes = lines.filter(Boolean);
   const separator = notes.join(' ').length > LINE_WIDTH ? '\n' : ' ';
-  return `${fittedTableText(by.map(groupColumn), columns, items)}${notes.join(separator)}\n`;
+  return `${reportTable(by.map(groupColumn), columns, items, shown)}${notes.join(separator)}\n`;
 }
 
 const timeText = (at: string): string => at.slice(0, 19).replace('T', ' ');

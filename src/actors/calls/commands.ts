@@ -6,6 +6,7 @@ import { parseDurationMs, parseMomentMs } from '#cli/options/option-values.js';
 import type { CommandSpec, Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { screenful } from '#cli/program/screenful.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -103,13 +104,19 @@ const SPEND: CommandSpec = {
       if (given.on('seats')) {
         const value = readAs(seatReport, await api.get(seatsPath));
         warnOfDeletedDays(value.keptSince, output);
-        return { value, text: (isCsv ? seatsCsv : seatsText)(value, by) };
+        if (isCsv) return { value, text: seatsCsv(value, by) };
+        return {
+          value,
+          text: screenful(value.items.length, (shown) => seatsText(value, by, shown)),
+        };
       }
       const value = readAs(spendReport, await api.get(`/api/v1/spend?${parameters.toString()}`));
       warnOfDeletedDays(value.keptSince, output);
       if (isCsv) return { value, text: spendCsv(value, by) };
-      const seats = fitsSeats && !output.isJson ? await fetchSeats(api, seatsPath, by) : '';
-      return { value, text: spendText(value, by) + seats };
+      const seats = fitsSeats && !output.isJson ? await fetchSeats(api, seatsPath, by) : NO_SEATS;
+      const rows = Math.max(value.items.length, seats.rows);
+      const text = screenful(rows, (shown) => spendText(value, by, shown) + seats.textOf(shown));
+      return { value, text };
     };
   },
 };
@@ -119,15 +126,25 @@ function warnOfDeletedDays(keptSince: string | undefined, output: Output): void 
   output.err(`halo: days before ${printable(keptSince)} are no longer kept, and are not counted\n`);
 }
 
-/** The section below the spend. Empty without usage, and for a server that does not report it. */
-async function fetchSeats(api: Api, path: string, by: readonly string[]): Promise<string> {
+/** The section below the spend. */
+interface SeatsSection {
+  readonly rows: number;
+  textOf(shown: number): string;
+}
+
+const NO_SEATS: SeatsSection = { rows: 0, textOf: () => '' };
+
+/** Empty without usage, and for a server that does not report it. */
+async function fetchSeats(api: Api, path: string, by: readonly string[]): Promise<SeatsSection> {
   try {
     const report = readAs(seatReport, await api.get(`${path}&top=${TOP_MAX}`));
-    return report.items.length === 0 ? '' : `\n${seatsText(report, by)}`;
+    if (report.items.length === 0) return NO_SEATS;
+    return { rows: report.items.length, textOf: (shown) => `\n${seatsText(report, by, shown)}` };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.problem.status === 404) return '';
-    return `\nSeat usage is unavailable: ${printable(error.message)}\n`;
+    if (error.problem.status === 404) return NO_SEATS;
+    const text = `\nSeat usage is unavailable: ${printable(error.message)}\n`;
+    return { rows: 0, textOf: () => text };
   }
 }
 

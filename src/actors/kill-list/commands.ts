@@ -20,7 +20,7 @@ import {
   timeColumn,
 } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import { newestOnTop, screenfulTable } from '#cli/program/screenful.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
@@ -188,7 +188,8 @@ async function listKills(api: Api, output: Output): Promise<CommandOutput> {
   const isMarked = entries.some(({ unmatched }) => unmatched !== undefined);
   const count = entries.length === 1 ? '1 kill is' : `${entries.length} kills are`;
   const verdict = terminalWidth() === undefined ? '' : `\n${count} active.\n`;
-  const text = screenfulTable(isMarked ? [...COLUMNS, MARK] : COLUMNS, entries, verdict);
+  const columns = isMarked ? [...COLUMNS, MARK] : COLUMNS;
+  const text = screenfulTable(columns, newestOnTop(entries), verdict);
   return { value: { ...list, entries }, text };
 }
 

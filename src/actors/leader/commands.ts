@@ -1,7 +1,8 @@
 import type { Api } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandGroup, CommandOutput } from '#cli/program/command.js';
-import { type Column, tableText } from '#cli/program/console.js';
+import type { Column } from '#cli/program/console.js';
+import { screenfulTable } from '#cli/program/screenful.js';
 import {
   type begunTerm,
   endingTerm,
@@ -70,7 +71,7 @@ function listed<Row>(
   none: string,
 ): CommandOutput {
   const rows = value.items;
-  return { value, text: rows.length === 0 ? none : tableText(columns, rows) };
+  return { value, text: rows.length === 0 ? none : screenfulTable(columns, rows) };
 }
 
 async function askToStepDown(api: Api, lease: string): Promise<CommandOutput> {

@@ -20,8 +20,8 @@ const SUMMARY_FIELDS = new Set(['ready', 'replica', 'version', 'backend', 'leade
 const UP_TO_DATE = 'up to date';
 
 /**
- * Also prints the fields that only a newer server returns. Fails unless the replica is ready and
- * its audit log is intact. Other problems are printed, but a health check must survive them.
+ * A pipe also gets the fields that only a newer server returns. Fails unless the replica is ready
+ * and its audit log is intact. Other problems are printed, but a health check must survive them.
  */
 export async function showStatus(api: Api): Promise<CommandOutput> {
   const value = await api.get('/v1/status');

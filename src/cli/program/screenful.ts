@@ -15,6 +15,11 @@ export function screenful(count: number, textOf: (shown: number) => string): str
   return textOf(shown);
 }
 
+/** Reverses rows that end with the newest, if the terminal may show only the first ones. */
+export function newestOnTop<Row>(rows: readonly Row[]): readonly Row[] {
+  return listingHeight() === undefined ? rows : rows.toReversed();
+}
+
 /** A table of a listing that has no `--limit`. A terminal gets one screenful, and then `footer`. */
 export function screenfulTable<Row>(
   columns: readonly Column<Row>[],
@@ -22,7 +27,11 @@ export function screenfulTable<Row>(
   footer = '',
 ): string {
   return screenful(rows.length, (shown) => {
-    const note = `Showing ${shown} of ${rows.length}. For all, add \`| less\` to the command.\n`;
-    return tableText(columns, rows.slice(0, shown)) + (shown < rows.length ? note : '') + footer;
+    const note = shown < rows.length ? cutNote(shown, rows.length) : '';
+    return tableText(columns, rows.slice(0, shown)) + note + footer;
   });
+}
+
+export function cutNote(shown: number, count: number): string {
+  return `Showing ${shown} of ${count}. For all, add \`| less\` to the command.\n`;
 }

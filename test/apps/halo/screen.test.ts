@@ -1,10 +1,12 @@
 /** What `halo` shows on a terminal of 80 by 24 cells, against a mock server. */
+
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import t from 'tap';
+import { MEASURES } from '#actors/calls/records/call-store.js';
 import { runHalo } from '#apps/halo/program.js';
 import { serveOptionsOf } from '#apps/server/commands/program.js';
 import { setListingHeight, setTerminalWidth } from '#cli/program/terminal-width.js';
@@ -21,6 +23,7 @@ const CALLS = Array.from({ length: 100 }, (_, at) => ({
   model: 'claude-haiku',
   outcome: at === 1 ? 'policy_denied' : 'ok',
 }));
+const NO_SPEND = Object.fromEntries(MEASURES.map((name) => [name, 0]));
 const gateway = (id: string, name: string) => ({
   id,
   name,
@@ -28,10 +31,32 @@ const gateway = (id: string, name: string) => ({
   createdBy: 'ann',
   connections: 0,
 });
+const SPEND = ['2026-01-01', '2026-01-02'].flatMap((day) =>
+  CALLS.map((_, at) => ({ ...NO_SPEND, day, user: `user-${at}`, microusd: (100 - at) * 1e6 })),
+);
 const NOT_FOUND = { status: 404, code: 'gateway_not_found', title: 'Gateway not found' };
 const RESPONSES: Record<string, unknown> = {
   '/api/v1/calls': { items: CALLS },
   '/api/v1/calls/reach': {},
+  '/api/v1/spend': {
+    from: '2026-01-01',
+    to: '2026-01-02',
+    zone: 'UTC',
+    items: SPEND,
+    total: NO_SPEND,
+  },
+  '/api/v1/kill-list': {
+    epoch: 'e',
+    version: 100,
+    asOf: AT,
+    entries: CALLS.map((_, at) => ({
+      kind: 'agent',
+      id: `bot-${at}`,
+      reason: 'r',
+      by: 'ann',
+      at: AT,
+    })),
+  },
   '/v1/status': {
     readiness: { ready: false, reasons: ['storage'] },
     replica: 'r1',
@@ -124,4 +149,17 @@ t.test('a listing without --limit fits too, and a pipe gets all of it', async (t
   t.ok(out.split('\n').length <= TERMINAL.rows);
   matches(t, out, /Showing \d+ of 101\. For all/);
   matches(t, (await halo('gateway list', {})).out, /gw_101/);
+});
+
+t.test('a terminal keeps the newest kills, and the costliest rows of the last day', async (t) => {
+  const kills = (await halo('kill list')).out;
+  t.ok(linesOf(kills).length <= 22);
+  matches(t, linesOf(kills)[1], /bot-99 /);
+  matches(t, linesOf((await halo('kill list', {})).out)[1], /bot-0 /);
+
+  const { out } = await halo('spend --by day,user');
+  t.ok(linesOf(out).length <= 22);
+  matches(t, linesOf(out)[1], /^2026-01-02 +user-0 /);
+  matches(t, out, /Showing \d+ of 200\. For all.*\nTotal: .*\n$/);
+  matches(t, (await halo('spend --by day,user', {})).out, /2026-01-01 +user-99 /);
 });

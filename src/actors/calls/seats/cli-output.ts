@@ -1,14 +1,14 @@
 /** Seat usage in `halo spend`. Its headings differ from those of billed money. */
 import type { Received } from '#cli/api/read-response.js';
-import { type Column, fittedTableText, printable } from '#cli/program/console.js';
+import { type Column, printable } from '#cli/program/console.js';
 import { csvLine } from '#runtime/text/csv.js';
-import { cost, csvRow, DOLLAR, fieldOf, USAGE_COLUMNS } from '../cli-output.js';
+import { cost, csvRow, DOLLAR, fieldOf, reportTable, USAGE_COLUMNS } from '../cli-output.js';
 import { SEAT_MEASURES, type seatReport } from './schemas.js';
 
 type Report = Received<typeof seatReport>;
 type Item = Report['items'][number];
 
-export function seatsText(report: Report, by: readonly string[]): string {
+export function seatsText(report: Report, by: readonly string[], shown: number): string {
   const { from, to, zone, enabled, items, more, total } = report;
   const period = `from ${from} to ${to} (${printable(zone)})`;
   if (items.length === 0) {
@@ -25,7 +25,7 @@ export function seatsText(report: Report, by: readonly string[]): string {
   ];
   return [
     'Subscription seats (self-reported usage at list price, not billed spend)\n',
-    fittedTableText(groups, columns, items),
+    reportTable(groups, columns, items, shown),
     `At list price: ${cost(total.listMicrousd)} ${period}.\n`,
     more ? 'For all rows, add --seats.\n' : '',
   ].join('');
