@@ -10,6 +10,7 @@ import { CATALOG_PROVIDERS } from './catalog-providers.js';
 import type { PriceEntry } from './price-file.js';
 import type { PriceCatalog } from './published-prices.js';
 
+/** Bounds the saved file, at about 20 KB. The oldest digests are dropped first. */
 const REPLACED_MAX = 1_000;
 
 export class LastDownload {
@@ -26,7 +27,7 @@ export class LastDownload {
     private readonly accepted: CatalogData,
     addedBefore: readonly string[] | undefined,
     private readonly replacedBefore: readonly string[],
-    source: unknown,
+    private readonly source: unknown,
     private readonly now: Date,
   ) {
     this.added = addedModels(installed, source);
@@ -86,7 +87,12 @@ export class LastDownload {
     const digestsOf = (data: CatalogData): string[] =>
       data.flatMap(({ id, models }) => models.map((model) => pricesDigest(id, model)));
     const current = new Set(digestsOf(next));
-    const all = new Set([...this.replacedBefore, ...digestsOf(this.accepted)]);
+    // A model that a new source lacks is dropped, but its price was not replaced.
+    const stillListed = this.accepted.map((listing) => {
+      const listed = new Set(listedIds(this.source, listing.id));
+      return { ...listing, models: listing.models.filter(({ id }) => listed.has(id)) };
+    });
+    const all = new Set([...this.replacedBefore, ...digestsOf(stillListed)]);
     return [...all].filter((digest) => !current.has(digest)).slice(-REPLACED_MAX);
   }
 
@@ -110,14 +116,17 @@ function pricesDigest(provider: string, { id, prices }: ModelInfo): string {
 
 /** Includes invalid and doubtful entries, which would otherwise look new in every download. */
 function addedModels(installed: PriceCatalog, data: unknown): string[] {
-  const providers = recordsIn(data);
   const names = CATALOG_PROVIDERS.flatMap((provider) => {
     const known = new Set(installed.ids(provider));
-    const models = recordsIn(providers.find(({ id }) => id === provider)?.['models']);
-    const ids = models.map(({ id }) => String(id)).filter((id) => !known.has(id));
+    const ids = listedIds(data, provider).filter((id) => !known.has(id));
     return ids.map((id) => `${provider}/${id}`);
   });
   return [...new Set(names)];
+}
+
+function listedIds(data: unknown, provider: string): string[] {
+  const listing = recordsIn(data).find(({ id }) => id === provider);
+  return recordsIn(listing?.['models']).map(({ id }) => String(id));
 }
 
 function recordsIn(list: unknown): Readonly<Record<string, unknown>>[] {

@@ -122,6 +122,7 @@ t.test('a model that newer data withdraws does not block later downloads', async
   t.throws(() => next(priceData()), /older than the last download/);
   const newer = priceData(listedModel('claude-haiku-9', 1));
   t.equal(inputOf(next(newer, true).providers, NEW), undefined, 'a new source drops it');
+  t.strictSame(next(newer, true).replaced, [], 'the source may list it later, at the same price');
   last = next(newer);
   t.strictSame(next(newer), last);
 });

@@ -32,7 +32,8 @@ export async function ignorePlaceholders(
   const { state } = surroundings;
   const before = readSaved<Saved>(state, SAVED_NAME)?.file;
   if (placeholders.length === 0 && before === undefined) return;
-  const file = placeholders.length === 0 ? undefined : await ignoreFileOf(surroundings, before);
+  const { file, failure: noFile }: Saved =
+    placeholders.length === 0 ? {} : await ignoreFileOf(surroundings, before);
   if (before !== undefined && before !== file) {
     const failure = await replaceSection(before, '', surroundings);
     // The file stays recorded, so that the next delivery tries again.
@@ -41,7 +42,6 @@ export async function ignorePlaceholders(
       return;
     }
   }
-  const noFile = placeholders.length === 0 ? undefined : 'Git does not name an absolute path';
   const failure = file ? await replaceSection(file, sectionOf(placeholders), surroundings) : noFile;
   save(state, SAVED_NAME, { file, failure });
 }
@@ -63,16 +63,18 @@ function sectionOf(placeholders: readonly string[]): string {
   return [BEGIN, ...patterns, END, ''].join('\n');
 }
 
-/** Returns `before` if Git cannot be asked. */
+/** Keeps `before` if Git cannot be asked. A machine without Git needs no patterns. */
 async function ignoreFileOf(
   { environment, host }: Surroundings,
   before: string | undefined,
-): Promise<string | undefined> {
+): Promise<Saved> {
   const directory = environment['XDG_CONFIG_HOME'] || join(homeOf(environment), '.config');
   const usual = `--default=${join(directory, 'git', 'ignore')}`;
   const command = ['git', 'config', '--includes', '--path', usual, '--get', 'core.excludesFile'];
-  const { out, failure } = await new Programs(environment, host).run(command, undefined);
-  return failure === undefined && isAbsolute(out.trim()) ? out.trim() : before;
+  const { out, failure, isMissing } = await new Programs(environment, host).run(command, undefined);
+  if (failure === undefined && isAbsolute(out.trim())) return { file: out.trim() };
+  if (before !== undefined) return { file: before };
+  return isMissing ? {} : { failure: failure ?? 'Git does not name an absolute path' };
 }
 
 /** Returns why it failed. */

@@ -33,14 +33,17 @@ async function buildDigest(): Promise<string> {
 export class SavedPolicy {
   /** The digest of the policy that the file is known to hold. */
   private saved: string | undefined;
-  private runningBuild: Promise<string> | undefined;
+  /** Read at once, because the installed files may be replaced later. Undefined if unreadable. */
+  private readonly runningBuild: Promise<string | undefined>;
 
   constructor(
     private readonly file: string,
     private readonly keys: Pick<EvidenceRecorder, 'hmac' | 'isHmac'>,
     private readonly random: Random,
     private readonly build: () => Promise<string> = buildDigest,
-  ) {}
+  ) {
+    this.runningBuild = build().catch(() => undefined);
+  }
 
   /** The saved result, if it is that of the directory as it is now. Never rejects. */
   async load({ path, stamp }: CheckDirectory): Promise<CheckedPolicy | undefined> {
@@ -80,10 +83,8 @@ export class SavedPolicy {
 
   /** Throws after an upgrade in place, because the old validator may still be running. */
   private async unchangedBuild(): Promise<string> {
-    const build = this.build();
-    this.runningBuild ??= build;
-    const [running, installed] = await Promise.all([this.runningBuild, build]);
+    const [running, installed] = await Promise.all([this.runningBuild, this.build()]);
     if (running !== installed) throw new Error('the installed program has changed');
-    return running;
+    return installed;
   }
 }

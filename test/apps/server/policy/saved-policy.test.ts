@@ -1,6 +1,6 @@
 /** A start uses the saved validation only if nothing that it depends on has changed. */
 import { createHmac } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { checkDirectory } from '#apps/server/policy/policy-tasks.js';
@@ -83,4 +83,18 @@ t.test('another build, key or policy file, or a damaged result, is validated', a
   t.equal(await isValidated(), true);
   write('Roles.YML', 'admin: {users: [bob]}\n');
   t.strictSame(await start(), { isValidated: true, active: undefined }, 'a misnamed file');
+});
+
+t.test('nothing is saved after an upgrade in place', async (t) => {
+  const { file, start } = setUp(t);
+  const { active } = await start();
+  rmSync(file);
+  let installed = 'old';
+  const saved = new SavedPolicy(file, keysOf('a'), systemRandom, async () => installed);
+  installed = 'new';
+  await saved.save(active as any);
+  t.equal(existsSync(file), false);
+  installed = 'old';
+  await saved.save(active as any);
+  t.equal(existsSync(file), true);
 });

@@ -15,7 +15,7 @@ const FAMILY = /^[a-z]+-[a-z]+(?=-|$)|^[a-z]+-?\d+o?(?=-|$)/;
 
 interface Family {
   readonly name: string;
-  /** These also cover the family's future versions, but no other family. */
+  /** These also cover the family's future versions, but no other family that is served. */
   readonly patterns: readonly string[];
   readonly models: readonly string[];
 }
