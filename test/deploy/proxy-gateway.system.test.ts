@@ -1,4 +1,7 @@
 /** Other clients' paths and headers, and missing routes, through the proxies for the gateway. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { AzureOpenAI } from 'openai';
 import t, { type Test } from 'tap';
 import { Agent, fetch as fetchWith } from 'undici';
@@ -35,13 +38,13 @@ interface Proxy {
   readonly fetch: typeof fetch;
 }
 
-async function caddy(t: Test): Promise<Proxy> {
+async function caddy(t: Test, server = new URL(setup.ready.url).host): Promise<Proxy> {
   const port = await freePort();
   const site = setup
     .read('halos/Caddyfile')
     .replace(`\n${DOMAIN} {`, `\nhttp://127.0.0.1:${port} {\n\tbind 127.0.0.1`)
     .replace(/\S+:8100/, gateway.host)
-    .replace(/\S+:8080/, new URL(setup.ready.url).host);
+    .replace(/\S+:8080/, server);
   const { url, stop } = await runCaddy(site, port);
   t.teardown(stop);
   return { url, fetch };
@@ -123,6 +126,17 @@ for (const [name, isInstalled, start] of [
     },
   );
 }
+
+t.test('a client cannot hide its address from the server behind Caddy', async (t) => {
+  if (!requireInstalled(t, 'caddy', hasCaddy())) return;
+  const echo = createServer(({ headers }, response) => response.end(JSON.stringify(headers)));
+  await once(echo.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => void echo.close());
+  const { url } = await caddy(t, `127.0.0.1:${(echo.address() as AddressInfo).port}`);
+  const headers = { forwarded: 'for=192.0.2.1', 'x-forwarded-for': '192.0.2.2' };
+  const received: any = await (await fetch(`${url}/api/v1/me`, { headers })).json();
+  t.strictSame([received.forwarded, received['x-forwarded-for']], [undefined, '127.0.0.1']);
+});
 
 t.test('`halo init --check` reports a Caddyfile without these paths', async (t) => {
   const check = () => setup.run('halo', 'init', 'halos', '--check');

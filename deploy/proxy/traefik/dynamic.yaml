@@ -42,10 +42,10 @@ http:
           {{- end }}{{ end }}
           {{- range $start, $letters := $next }}|{{ $start }}(?:[^{{ $letters }}]|$){{ end }}
           {{- range $keep }}|{{ . }}.{{ end }})
-    # Forward the body complete and with a Content-Length. A hook's call can have 2 MiB.
+    # Forward the body complete and with a Content-Length. A usage export can have 4 MiB.
     enrollment-body:
       buffering:
-        maxRequestBodyBytes: 2097152
+        maxRequestBodyBytes: 4194304
   routers:
     agents:
       # A proxy deletes the headers that Connection lists, which could include the identity. Traefik

@@ -233,6 +233,9 @@ function pathLines(paths: readonly string[], perLine: number): string {
 function caddyfile(domain: string): string {
   return `# TLS for \`halo up\`. Point ${domain} at this machine, then run: caddy run
 ${domain} {
+	# Caddy sets X-Forwarded-For. With both headers, Halos would not know the client's address.
+	request_header -Forwarded
+
 	@gateway {
 ${pathLines(SERVED_PATHS, 1)}
 		# Vercel's AI SDK calls Anthropic's API without /v1.
