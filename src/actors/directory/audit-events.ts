@@ -98,7 +98,7 @@ export const directoryAuditEvents = {
     restore: { harmless: 'The next sign-in links the name again.' },
   },
   'user.relinked': {
-    when: 'A user name was released from its identity, and its sessions and devices were ended.',
+    when: 'A user name was released from its identity, and its credentials were ended.',
     by: ['admin', 'user'],
     data: {
       user: 'the name',

@@ -16,7 +16,7 @@ const REASON = {
 
 const RELINK: CommandSpec = {
   usage: 'relink [user]',
-  description: 'Release a user name for another identity; ends the user’s sessions and devices',
+  description: 'Release a user name for another identity; ends all the user’s credentials',
   options: [
     REASON,
     { name: 'all', help: 'Relink every user, after a change of identity provider' },

@@ -78,7 +78,7 @@ export interface UserIdentity {
   readonly binding: Binding | undefined;
 }
 
-/** Releases a name from its identity and ends its sessions and devices. */
+/** Releases a name from its identity and ends its credentials. */
 export interface Relink extends ByAdmin {
   readonly user: string;
   readonly reason: string;

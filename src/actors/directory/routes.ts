@@ -71,7 +71,7 @@ function relinkUser(sources: UserSources): Route {
   return defineRoute({
     ...USER_ROUTE,
     operationId: 'relinkUser',
-    summary: 'Release a user name from its identity, and end the user’s sessions and devices',
+    summary: 'Release a user name from its identity, and end all the user’s credentials',
     method: 'POST',
     path: '/api/v1/users/{user}/relink',
     callers: ['admin'],
