@@ -146,6 +146,8 @@ t.test('`halo init --check` reports a Caddyfile without these paths', async (t) 
   );
   const ended = await check();
   matches(t, ended, { code: 1, out: containing('Caddyfile: missing path /messages*') });
+  matches(t, ended.out, containing('Add to the block that starts with: @gateway {'));
+  matches(t, ended.out, containing('Replace the line that starts with @anthropic.'));
   matches(
     t,
     ended.out,

@@ -1,4 +1,5 @@
 /** Warnings about rules that cannot do what they appear to. */
+import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { policyFiles } from '#apps/halo/init/policy-files.js';
 import { SETTINGS_FILES } from '#apps/server/modules.js';
@@ -39,6 +40,14 @@ t.test('a new setup has no warning, and allows no exception to its safeguards', 
     SETUP['requests.yaml'],
     /item: \S*(protect|secret|credential|environment|unknown-commands)/,
   );
+});
+
+t.test('the manual’s rules for a deployment from CI cause no warning', async (t) => {
+  const page = readFileSync('docs/integrations/ci-jobs.md', 'utf8');
+  const [, rules = ''] = /```cedar\n(@id\("deploy-staging[^`]+)/.exec(page) ?? [];
+  t.strictSame(issuesOf({ ...SETUP, 'own.cedar': rules }), []);
+  const withoutUnless = rules.replace(/\nunless .*;/, ';');
+  matches(t, issuesOf({ ...SETUP, 'own.cedar': withoutUnless }), [/^permit_overrides_nothing /]);
 });
 
 t.test('a permit overrides nothing', async (t) => {

@@ -32,6 +32,7 @@ export const apiKeyProblems = problems({
   api_key_not_found: {
     status: 404,
     title: 'API key not found',
+    detail: 'No API key that you may use has this ID. `halo key list` shows the IDs.',
     meaning: 'No key that the caller may change has this ID.',
     usualCause: 'It is revoked, or its name was given. `halo key list` shows the IDs.',
   },

@@ -81,7 +81,7 @@ tests:
   - {shell: "GH_TOKEN=$(gh auth token) npm run release", expect: allow}
   - {shell: "echo ghcr.io | docker-credential-desktop get", expect: confirm}
   - {shell: "claude mcp list", expect: confirm} # It shows tokens in the servers' arguments
-  - {shell: "KEY=$(grep API_KEY .env | cut -d= -f2) ./deploy", expect: confirm}
+  - {shell: "KEY=$(grep API_KEY .env | cut -d= -f2) ./call-api", expect: confirm}
   - {shell: "grep -q API_KEY .env", expect: allow}
   # gateway.cedar, for a caller whose models no team limits
   - {action: "model:call", resource: "Model::claude-opus-4-1", teams: [], expect: allow}

@@ -61,6 +61,7 @@ export class Overrides {
     const isBlanket = action.op === 'All' && [...entitiesIn(principal)].length > 0;
     if (permits.includes(undefined) && !isBlanket) return undefined;
     const redundant = rule.actions.filter((_, at) => permits[at] !== undefined);
+    if (this.restrictions.some((other) => exempts(other, rule))) return undefined;
     const meant = this.likeliestRestriction(rule, redundant);
     return (
       meant && `this permit cannot override a stricter rule, such as ${nameOf(meant)}: ${ADVICE}`
@@ -114,6 +115,15 @@ function comparedRule(source: SourcePolicy, schema: RuleActions): ComparedRule {
   const marks = [...exact, ...conditions].filter((mark) => mark !== undefined);
   const scope = [...scopeOf(json), ...marks.map((mark) => [mark])];
   return { source, strictness: strictnessOf(json), scope, actions: schema.of(json), exact };
+}
+
+/** Whether the restriction has an `unless` that repeats the permit's conditions, as advised. */
+function exempts({ source }: ComparedRule, permit: ComparedRule): boolean {
+  const marks = permit.scope.flat();
+  const isRepeated = (one: object): boolean => marks.includes(`when ${JSON.stringify(one)}`);
+  return source.json.conditions.some(
+    ({ kind, body }) => kind === 'unless' && conjunctsOf(body).every(isRepeated),
+  );
 }
 
 function conjunctsOf(expression: object): object[] {

@@ -19,6 +19,7 @@ import { BACKUP_UNITS } from './services.js';
 import {
   type MissingPart,
   missingAssignments,
+  missingCaddyLines,
   missingDeclarations,
   missingKeys,
   missingLines,
@@ -147,6 +148,7 @@ function missingParts(
   if (file.endsWith('.yaml')) return missingKeys(template, setup.yaml(file));
   if (file.endsWith('.cedarschema')) return missingDeclarations(template, own);
   if (file.startsWith('systemd/')) return missingAssignments(template, own);
+  if (file === 'Caddyfile') return missingCaddyLines(template, own);
   if (file !== ENVIRONMENT_FILE) return missingLines(template, own);
   const parts = missingAssignments(template, own);
   return parts.filter(({ key }) => !setup.usesDatabase() || !FILE_BACKEND_VARIABLES.has(key));

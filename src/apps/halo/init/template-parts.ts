@@ -131,6 +131,24 @@ export function missingLines(template: string, own: string): MissingPart[] {
   });
 }
 
+/** Says where each line goes, because Caddy rejects a matcher that is defined twice. */
+export function missingCaddyLines(template: string, own: string): MissingPart[] {
+  const lines = template.split('\n');
+  const depthOf = (line: string): number => line.search(/\S/);
+  return missingLines(template, own).map((part) => {
+    const at = lines.findIndex((line) => line.trim() === part.key);
+    const depth = depthOf(lines[at] ?? '');
+    const block = lines.slice(0, at).findLast((line) => line !== '' && depthOf(line) < depth);
+    const [matcher = ''] = /^@\w+ /.exec(part.key) ?? [];
+    const isDefined =
+      matcher !== '' && own.split('\n').some((one) => one.trim().startsWith(matcher));
+    const place = isDefined
+      ? `Replace the line that starts with ${matcher.trim()}.`
+      : block && `Add to the block that starts with: ${block.trim()}`;
+    return place ? { ...part, reason: `${part.reason}\n${place}` } : part;
+  });
+}
+
 /** For a schema, in which a field of one action does not count for another. */
 export function missingDeclarations(template: string, own: string): MissingPart[] {
   const ofActions = [...template.matchAll(ACTION)].flatMap(([declaration, head = '']) => {

@@ -32,7 +32,7 @@ t.test('an empty database is planned, rejected, migrated and then accepted', asy
   const serving = urlFileOf(database.url);
   matches(t, await run('--database-url-file', serving), {
     exitCode: 1,
-    err: /42501: permission denied .* migrations require the owner’s URL\. \(store_unavailable\)\n/,
+    err: /42501: permission denied .* a migration lacks the owner’s URL\. \(store_unavailable\)\n/,
   });
   const elsewhere = urlFileOf(database.url.replace(/[^/]+$/, 'no_such_database'));
   matches(t, await run('--database-url-file', elsewhere), {
