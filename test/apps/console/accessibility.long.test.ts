@@ -28,7 +28,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       if (!OTHER_SCREENS.includes(path)) await tab.sees('‹U+202E›');
       t.strictSame(await tab.accessibilityFindings(), [], `${path} is accessible`);
       await page.setViewportSize({ width: 320, height: 640 });
-      await page.waitForFunction('document.documentElement.scrollWidth <= 320');
+      await tab.fitsWidth(320);
     }
     for (const button of ['Kill…', 'Menu', 'Search']) {
       await tab.press(button);

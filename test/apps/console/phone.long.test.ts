@@ -22,7 +22,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     const lines = `{
       const range = new Range();
       range.selectNodeContents(document.querySelector('.facts dd'));
-      range.getClientRects().length;
+      new Set([...range.getClientRects()].map(({ top }) => top)).size;
     }`;
     t.equal(await tab.page.evaluate(lines), 1);
     const label = `getComputedStyle(

@@ -78,7 +78,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
   const layoutFindings = async (): Promise<string[]> => {
     const findings = await tab.accessibilityFindings();
     await page.setViewportSize({ width: 320, height: 640 });
-    await page.waitForFunction('document.documentElement.scrollWidth <= 320');
+    await tab.fitsWidth(320);
     await page.setViewportSize({ width: 1280, height: 800 });
     return findings;
   };

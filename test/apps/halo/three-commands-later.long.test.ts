@@ -103,7 +103,7 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
   await tab.sees(`ANTHROPIC_BASE_URL='${setup.ready.gatewayUrl}'`);
   t.strictSame(await tab.accessibilityFindings(), []);
   await tab.page.setViewportSize({ width: 320, height: 640 });
-  await tab.page.waitForFunction('document.documentElement.scrollWidth <= 320');
+  await tab.fitsWidth(320);
   t.strictSame(tab.faults, []);
 });
 

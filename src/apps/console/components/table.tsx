@@ -58,6 +58,15 @@ export function usePage<Row, Rest = unknown>(
 
 /** A plain table of rows that are already loaded. */
 export function Rows<Row>(props: RowsProps<Row> & { readonly rows: readonly Row[] }): VNode {
+  return (
+    <div class="rows">
+      <TableElement {...props} />
+    </div>
+  );
+}
+
+/** It fits a narrow screen only inside an element of the class `rows`. */
+function TableElement<Row>(props: RowsProps<Row> & { readonly rows: readonly Row[] }): VNode {
   const { label, columns, keyOf, rows, sorting } = props;
   return (
     <table aria-label={label}>
@@ -108,7 +117,7 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
   return (
     <div class="rows" ref={box} onPointerLeave={render}>
       {props.sorting && rows.length > 1 && <SortMenu sorting={props.sorting} />}
-      {shown.current.length === 0 ? empty : <Rows {...props} rows={shown.current} />}
+      {shown.current.length === 0 ? empty : <TableElement {...props} rows={shown.current} />}
       {isHeld && (
         <button type="button" class="held" onClick={showAll}>
           Show updates

@@ -126,7 +126,7 @@ function Result({
       onClick={closeDialog}
     >
       <Icon name={option.icon} />
-      {option.name}
+      <span>{option.name}</span>
       <span class="muted small">{option.note}</span>
     </a>
   );

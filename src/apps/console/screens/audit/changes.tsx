@@ -80,14 +80,12 @@ export function Changes({ record }: { readonly record: AuditRecord }): VNode | n
       title="What changed"
       note={`“…” stands for unchanged items. Secrets and the paths of URLs are hidden.${more}`}
     >
-      <div class="rows">
-        <Rows
-          label="Changes"
-          columns={COLUMNS}
-          rows={changes}
-          keyOf={(change) => JSON.stringify(change)}
-        />
-      </div>
+      <Rows
+        label="Changes"
+        columns={COLUMNS}
+        rows={changes}
+        keyOf={(change) => JSON.stringify(change)}
+      />
     </Card>
   );
 }

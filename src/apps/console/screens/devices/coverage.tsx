@@ -86,14 +86,12 @@ export function CoverageTotals(): VNode | null {
   const rest = unreported === 0 ? '' : ` No agent is reported by ${counted(unreported, 'device')}.`;
   return (
     <Card title="Coding agents" note={meaning + rest}>
-      <div class="rows">
-        <Rows
-          label="Coding agents"
-          columns={TOTAL_COLUMNS}
-          rows={agents}
-          keyOf={({ agent }) => agent}
-        />
-      </div>
+      <Rows
+        label="Coding agents"
+        columns={TOTAL_COLUMNS}
+        rows={agents}
+        keyOf={({ agent }) => agent}
+      />
     </Card>
   );
 }

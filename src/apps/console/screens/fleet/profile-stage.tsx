@@ -37,9 +37,7 @@ export function ProfileStage({ of }: { readonly of: Stage }): VNode {
       note="Cost per prompt differs between users, so it never causes a rollback."
       actions={of.kind === 'rollout' && <a href={hrefOf(of.kind, of.release)}>{of.release}</a>}
     >
-      <div class="rows">
-        <Rows label="Profile stage" columns={COLUMNS} keyOf={({ role }) => role} rows={rows} />
-      </div>
+      <Rows label="Profile stage" columns={COLUMNS} keyOf={({ role }) => role} rows={rows} />
     </Card>
   );
 }

@@ -76,9 +76,7 @@ export function Profiles(): VNode | null {
         {items.length === 0 ? (
           <Empty icon="ok" title="Every device has its profile" />
         ) : (
-          <div class="rows">
-            <Rows label="Devices behind" columns={COLUMNS} keyOf={({ id }) => id} rows={items} />
-          </div>
+          <Rows label="Devices behind" columns={COLUMNS} keyOf={({ id }) => id} rows={items} />
         )}
       </Card>
     </>

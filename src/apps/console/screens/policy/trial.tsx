@@ -88,19 +88,17 @@ export function Trial(): VNode | null {
           }}
         />
       </div>
-      <div class="rows">
-        {rules.length > 0 && (
-          <Rows label="Rules on trial" columns={columns} rows={rules} keyOf={({ id }) => id} />
-        )}
-        {examples.length > 0 && (
-          <Rows
-            label="Calls whose result would change"
-            columns={EXAMPLE_COLUMNS}
-            rows={examples}
-            keyOf={({ rule, ref }) => rule + ref}
-          />
-        )}
-      </div>
+      {rules.length > 0 && (
+        <Rows label="Rules on trial" columns={columns} rows={rules} keyOf={({ id }) => id} />
+      )}
+      {examples.length > 0 && (
+        <Rows
+          label="Calls whose result would change"
+          columns={EXAMPLE_COLUMNS}
+          rows={examples}
+          keyOf={({ rule, ref }) => rule + ref}
+        />
+      )}
     </Card>
   );
 }

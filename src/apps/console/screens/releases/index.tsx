@@ -222,14 +222,7 @@ function Metrics({ intervals }: { readonly intervals: readonly Interval[] }): VN
           Intervals need 20 or more sessions or devices in each arm.
         </Empty>
       ) : (
-        <div class="rows">
-          <Rows
-            label="Metrics"
-            columns={INTERVALS}
-            keyOf={({ metric }) => metric}
-            rows={intervals}
-          />
-        </div>
+        <Rows label="Metrics" columns={INTERVALS} keyOf={({ metric }) => metric} rows={intervals} />
       )}
     </Card>
   );
@@ -263,14 +256,12 @@ function Details({ trial }: { readonly trial: TrialDetails }): VNode {
       </Card>
       {stage ? <ProfileStage of={stage} /> : <Metrics intervals={intervals} />}
       <Card title="History">
-        <div class="rows">
-          <Rows
-            label="History"
-            columns={HISTORY}
-            keyOf={({ hash }) => hash}
-            rows={[...trial.history].reverse()}
-          />
-        </div>
+        <Rows
+          label="History"
+          columns={HISTORY}
+          keyOf={({ hash }) => hash}
+          rows={[...trial.history].reverse()}
+        />
       </Card>
     </>
   );
