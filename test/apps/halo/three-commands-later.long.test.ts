@@ -93,7 +93,9 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
     /halo_key_\w+/.exec(await tab.act('Create an API key', { Name: 'mine' })) ?? [];
   t.equal(await outcome(setup.ready.gatewayUrl, own), '200');
   t.strictSame(await tab.accessibilityFindings(), []);
-  await tab.act('Revoke', {}, tab.row('mine'));
+  await tab.page.getByRole('link', { name: 'mine', exact: true }).click();
+  await tab.page.getByRole('heading', { name: 'mine', level: 1 }).waitFor();
+  await tab.act('Revoke');
   t.equal(await outcome(setup.ready.gatewayUrl, own), '401 credential_invalid');
 
   await tab.load('');
