@@ -55,8 +55,12 @@ testWithRelease(
     matches(t, notes, containing('`HALO_EXPECT_BACKUPS=true`'));
     // The address is checked after the names in server.env, so neither run starts a server.
     const start = () => released('halo', 'up', '--listen', 'no address');
-    matches(t, await start(), { code: 2, err: containing('HALO_EXPECT_BACKUPS') });
-    setup.edit('halos/server.env', (text) => text.replace(/^HALO_EXPECT_BACKUPS=.*\n/m, ''));
+    const since14 = release === RELEASE_1_5 ? [] : ['HALO_POLICY_EDITS'];
+    for (const name of [...since14, 'HALO_EXPECT_BACKUPS']) {
+      matches(t, notes, containing(`Remove \`${name}\` from \`server.env\``));
+      matches(t, await start(), { code: 2, err: containing(name) });
+      setup.edit('halos/server.env', (text) => text.replace(new RegExp(`^${name}=.*\n`, 'm'), ''));
+    }
     matches(t, await start(), { code: 2, err: containing('listen') });
     if (release !== RELEASE_1_5) {
       for (const [file, key] of [

@@ -1,5 +1,5 @@
 /** Replicas of this build and the last release agree on which sessions run their hook. */
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { FrequentRequests, writeServerFiles } from '#load/data/frequent-requests.js';
@@ -24,6 +24,9 @@ testWithRelease(
     const options = writeServerFiles(directory);
     // Releases before 1.5 reject a new setup's `keepTargets`.
     rmSync(join(directory, 'policy/audit-log.yaml'));
+    // Release 1.3 also rejects its budget for API keys.
+    const budgets = join(directory, 'policy/budgets.yaml');
+    writeFileSync(budgets, readFileSync(budgets, 'utf8').replace(/^.*per: key.*\n/m, ''));
     const cluster = await startReplicas(2, options);
     t.teardown(() => cluster.stop());
     const [one, two] = cluster.servers as [HaloServer, HaloServer];
