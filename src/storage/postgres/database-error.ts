@@ -180,7 +180,8 @@ const SQLSTATE_MEANINGS: ReadonlyMap<string, string> = new Map([
   ['3D000', 'the database in the URL does not exist'],
   [
     INSUFFICIENT_PRIVILEGE,
-    'permission denied for the role in the URL: it lacks a grant, or a migration lacks the owner’s URL',
+    'permission denied for the role in the URL: it lacks a grant, ' +
+      'or a migration lacks the owner’s URL',
   ],
   ['25006', 'it is read-only'],
   ['53300', 'it has no free connections'],
