@@ -50,6 +50,14 @@ t.test('the manual’s rules for a deployment from CI cause no warning', async (
   matches(t, issuesOf({ ...SETUP, 'own.cedar': withoutUnless }), [/^permit_overrides_nothing /]);
 });
 
+t.test('the exemption in a rule about another program does not hide the warning', async (t) => {
+  const isBob = 'principal in User::"bob"';
+  const rules = `@id("prod") forbid (principal, ${KUBECTL}) when { ${PROD} };
+    @id("helm") forbid (principal, ${KUBECTL.replace('kubectl', 'helm')}) unless { ${isBob} };
+    permit (principal, ${KUBECTL}) when { ${isBob} };`;
+  matches(t, warningsOf(rules), [/^permit_overrides_nothing .* prod: /]);
+});
+
 t.test('a permit overrides nothing', async (t) => {
   const forBob = `permit (principal in User::"bob", ${KUBECTL})`;
   for (const effect of ['forbid', '@approval("required") permit', '@confirm permit']) {

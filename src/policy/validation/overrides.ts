@@ -61,7 +61,6 @@ export class Overrides {
     const isBlanket = action.op === 'All' && [...entitiesIn(principal)].length > 0;
     if (permits.includes(undefined) && !isBlanket) return undefined;
     const redundant = rule.actions.filter((_, at) => permits[at] !== undefined);
-    if (this.restrictions.some((other) => exempts(other, rule))) return undefined;
     const meant = this.likeliestRestriction(rule, redundant);
     return (
       meant && `this permit cannot override a stricter rule, such as ${nameOf(meant)}: ${ADVICE}`
@@ -83,7 +82,10 @@ export class Overrides {
       .filter((other) => other !== rule);
   }
 
-  /** Of those that can match the same requests, the one whose names and texts are most alike. */
+  /**
+   * Of the restrictions that can match the same requests, the one whose names and texts are most
+   * alike. Undefined if one of them already exempts the permit.
+   */
   private likeliestRestriction(
     rule: ComparedRule,
     actions: readonly RuleAction[],
@@ -93,6 +95,7 @@ export class Overrides {
         other.actions.some(({ uid }) => actions.some((action) => action.uid === uid)) &&
         other.exact.every((key, at) => key === undefined || key === (rule.exact[at] ?? key)),
     );
+    if (overlapping.some((other) => exempts(other, rule))) return undefined;
     const own = quotedIn(rule);
     const likeness = (other: ComparedRule): number => {
       const quoted = quotedIn(other);
