@@ -56,9 +56,10 @@ async function showArchives(api: Api): Promise<CommandOutput> {
   const heldUp = obstacle
     ? `${printable(`Retention is held up. ${obstacle.detail} ${obstacle.nextStep}`)}\n`
     : '';
+  const rows = newestOnTop(items, ({ lastAt }) => Date.parse(lastAt));
   const text =
     items.length === 0
       ? `No audit records are archived.\n${heldUp}`
-      : screenfulTable(COLUMNS, newestOnTop(items), heldUp);
+      : screenfulTable(COLUMNS, rows, heldUp);
   return { value: { items, obstacle }, text, hasFailed: obstacle !== undefined };
 }

@@ -189,7 +189,8 @@ async function listKills(api: Api, output: Output): Promise<CommandOutput> {
   const count = entries.length === 1 ? '1 kill is' : `${entries.length} kills are`;
   const verdict = terminalWidth() === undefined ? '' : `\n${count} active.\n`;
   const columns = isMarked ? [...COLUMNS, MARK] : COLUMNS;
-  const text = screenfulTable(columns, newestOnTop(entries), verdict);
+  const rows = newestOnTop(entries, ({ at }) => Date.parse(at));
+  const text = screenfulTable(columns, rows, verdict);
   return { value: { ...list, entries }, text };
 }
 

@@ -15,9 +15,13 @@ export function screenful(count: number, textOf: (shown: number) => string): str
   return textOf(shown);
 }
 
-/** Reverses rows that end with the newest, if the terminal may show only the first ones. */
-export function newestOnTop<Row>(rows: readonly Row[]): readonly Row[] {
-  return listingHeight() === undefined ? rows : rows.toReversed();
+/** Puts the newest rows first, if the terminal may show only the first ones. */
+export function newestOnTop<Row>(
+  rows: readonly Row[],
+  timeOf: (row: Row) => number,
+): readonly Row[] {
+  if (listingHeight() === undefined) return rows;
+  return rows.toSorted((one, other) => timeOf(one) - timeOf(other)).reverse();
 }
 
 /** A table of a listing that has no `--limit`. A terminal gets one screenful, and then `footer`. */

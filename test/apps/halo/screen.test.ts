@@ -54,7 +54,8 @@ const RESPONSES: Record<string, unknown> = {
       id: `bot-${at}`,
       reason: 'r',
       by: 'ann',
-      at: AT,
+      // A target that is killed again keeps its place in the list.
+      at: at === 3 ? '2099-01-01T00:00:00.000Z' : AT,
     })),
   },
   '/v1/status': {
@@ -154,7 +155,7 @@ t.test('a listing without --limit fits too, and a pipe gets all of it', async (t
 t.test('a terminal keeps the newest kills, and the costliest rows of the last day', async (t) => {
   const kills = (await halo('kill list')).out;
   t.ok(linesOf(kills).length <= 22);
-  matches(t, linesOf(kills)[1], /bot-99 /);
+  matches(t, linesOf(kills).slice(1, 3), [/bot-3 /, /bot-99 /]);
   matches(t, linesOf((await halo('kill list', {})).out)[1], /bot-0 /);
 
   const { out } = await halo('spend --by day,user');
