@@ -142,12 +142,16 @@ t.test('`halo init --check` reports a Caddyfile without these paths', async (t) 
   const check = () => setup.run('halo', 'init', 'halos', '--check');
   t.notMatch((await check()).out, 'Caddyfile');
   setup.edit('halos/Caddyfile', (text) =>
-    text.replace(/\t\t# Vercel[^}]*(?=\t\})/, '').replace(' /messages*', ''),
+    text
+      .replace(/\t\t# Vercel[^}]*(?=\t\})/, '')
+      .replace(' /messages*', '')
+      .replaceAll('{$HALOS_HOST:127.0.0.1}', '127.0.0.1'),
   );
   const ended = await check();
   matches(t, ended, { code: 1, out: containing('Caddyfile: missing path /messages*') });
   matches(t, ended.out, containing('Add to the block that starts with: @gateway {'));
   matches(t, ended.out, containing('Replace the line that starts with @anthropic.'));
+  matches(t, ended.out, containing('If the file has that block, replace its first line.'));
   matches(
     t,
     ended.out,

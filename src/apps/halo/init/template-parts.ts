@@ -131,7 +131,7 @@ export function missingLines(template: string, own: string): MissingPart[] {
   });
 }
 
-/** Says where each line goes, because Caddy rejects a matcher that is defined twice. */
+/** Specifies where each line goes, because Caddy rejects a matcher that is defined twice. */
 export function missingCaddyLines(template: string, own: string): MissingPart[] {
   const lines = template.split('\n');
   const depthOf = (line: string): number => line.search(/\S/);
@@ -142,10 +142,16 @@ export function missingCaddyLines(template: string, own: string): MissingPart[] 
     const [matcher = ''] = /^@\w+ /.exec(part.key) ?? [];
     const isDefined =
       matcher !== '' && own.split('\n').some((one) => one.trim().startsWith(matcher));
-    const place = isDefined
-      ? `Replace the line that starts with ${matcher.trim()}.`
-      : block && `Add to the block that starts with: ${block.trim()}`;
-    return place ? { ...part, reason: `${part.reason}\n${place}` } : part;
+    const withPlace = (place: string) => ({ ...part, reason: `${part.reason}\n${place}` });
+    if (isDefined) return withPlace(`Replace the line that starts with ${matcher.trim()}.`);
+    if (part.key.endsWith('{')) {
+      return withPlace(
+        'This line starts a block. If the file has that block, replace its first line.',
+      );
+    }
+    return block === undefined
+      ? part
+      : withPlace(`Add to the block that starts with: ${block.trim()}`);
   });
 }
 
