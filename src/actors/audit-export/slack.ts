@@ -81,14 +81,7 @@ const NOTICES = new Map<string, (data: Data, source: Source) => MaybeNotice>([
       detail: `${agent} of ${user}, on device ${device}`,
     }),
   ],
-  [
-    'job-hook.missing',
-    ({ workload, agent }) => ({
-      title: 'A coding agent runs without its hook',
-      path: '/agents',
-      detail: `${agent}, in the workload ${workload}`,
-    }),
-  ],
+  ['job-hook.missing', jobHookNotice],
 ]);
 
 /** The JSON body; undefined if none of the records needs human attention. */
@@ -122,6 +115,16 @@ export async function slackMessage(
   }
   // `text` is for push notifications, and for receivers that ignore blocks.
   return JSON.stringify({ text: lines.join('\n'), blocks, unfurl_links: false });
+}
+
+/** Announces only the run that flags a workload, because a job may run many times a day. */
+function jobHookNotice({ workload, agent, repeated }: Data): Notice | undefined {
+  if (repeated === true) return undefined;
+  return {
+    title: 'A coding agent runs without its hook',
+    path: '/agents',
+    detail: `${agent}, in the workload ${workload}`,
+  };
 }
 
 async function approvalNotice(data: Data, source: Source): Promise<Notice | undefined> {

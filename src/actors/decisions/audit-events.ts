@@ -102,7 +102,12 @@ export const decisionAuditEvents = {
   'job-hook.missing': {
     when: 'A workload that opted in ran tools without its hook. Recorded once per session.',
     by: ['server'],
-    data: { workload: 'workload name', agent: 'its agent', session: 'the client’s session ID' },
+    data: {
+      workload: 'workload name',
+      agent: 'its agent',
+      session: 'the client’s session ID',
+      repeated: 'whether the workload was already flagged',
+    },
     sentence: '{agent} ran tools without its hook in the workload {workload}',
     restore: { harmless: 'The next check flags the workload again.' },
   },

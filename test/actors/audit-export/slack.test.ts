@@ -115,6 +115,13 @@ t.test('routine, repeated, expired and old events cause no message', async (t) =
   t.equal(await message(events), null);
 });
 
+t.test('only the first run of a job without its hook causes a message', async (t) => {
+  const run = { workload: 'ci', agent: 'builder' };
+  const { blocks } = await message([['job-hook.missing', { ...run, repeated: false }]]);
+  t.equal(blocks[1].text.text, 'builder, in the workload ci');
+  t.equal(await message([['job-hook.missing', { ...run, repeated: true }]]), null);
+});
+
 t.test('an agent’s text can neither mention a channel nor forge a link', async (t) => {
   const text =
     '<!channel> @here <@U1> <https://evil.example|Approve> [a](b) www.evil.example\n\u202e';

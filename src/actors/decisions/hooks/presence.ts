@@ -84,10 +84,13 @@ export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: Tool
   // Audit once per session: another session's hook may clear the flag between reports.
   const wasFlagged = state.wasFlagged || unit.document(flaggedKey(of)) !== undefined;
   if (!wasFlagged) {
+    const repeated = unit.document(missingKey(of)) !== undefined;
     // Each run is recorded, because one misconfigured job can keep its workload flagged for weeks.
-    if ('workload' in of) unit.evidence.record({ kind: 'job-hook.missing', by: SERVER, data: of });
-    else if (unit.document(missingKey(of)) === undefined)
+    if ('workload' in of) {
+      unit.evidence.record({ kind: 'job-hook.missing', by: SERVER, data: { ...of, repeated } });
+    } else if (!repeated) {
       unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
+    }
   }
   put(unit, sessionKey(of), { ...state, wasFlagged: true });
   unit.putDocument(flaggedKey(of), '{}', nowMs + SESSION_KEPT_MS);

@@ -222,9 +222,9 @@ t.test(
     t.equal((await flagged()).length, 1, 'no hook call clears the flag');
     const recorded = async () =>
       (await server.admin('GET', '/api/v1/audit?kind=job-hook.missing')).json.items
-        .map(({ data }: any) => data.session)
+        .map(({ data }: any) => `${data.session} ${data.repeated}`)
         .sort();
-    await eventually(async () => (await recorded()).includes('later'), 10_000, 'the second record');
-    t.strictSame(await recorded(), ['bare', 'later']);
+    await eventually(async () => (await recorded()).length > 1, 10_000, 'the second record');
+    t.strictSame(await recorded(), ['bare false', 'later true']);
   },
 );
