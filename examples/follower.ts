@@ -32,8 +32,9 @@ const processId = randomUUID();
 const headers = {
   authorization: `Bearer ${token}`,
   // With an identity, `halo kill --wait` awaits this process even while it is disconnected.
-  // A gateway declares how long it admits calls without a server, and its longest call. 0 is true
-  // only if Halos admits every call. Otherwise, stop admitting after the time that you declare.
+  // A gateway declares how long it admits calls without a server, and its longest call.
+  // Declare `outageSeconds: 0` only if the gateway has Halos admit every call. Otherwise, stop
+  // admitting calls after the time that you declare.
   'halo-process': new URLSearchParams({
     id: processId,
     host: hostname(),

@@ -21,8 +21,8 @@ export const PROBLEM_CODES = {
   audit_verification_overdue: 'The audit log has not been verified for three days',
   backup_failed: 'The last daily backup failed',
   backup_missing:
-    '`HALO_EXPECT_BACKUPS` is set, and a service that is two days old has no [daily ' +
-    'backup](../operations/backup.md#daily-backups)',
+    '`HALO_EXPECT_BACKUPS` is `true`, and a `halo up` service with the file backend has no ' +
+    '[daily backup](../operations/backup.md#daily-backups) after two days',
   backup_overdue: 'The last complete daily backup is more than 29 hours old',
   budget_exhausted: 'A subject’s settled usage has reached its limit',
   budget_nearly_exhausted: 'A subject’s settled usage has reached the budget’s `alertAt`',

@@ -33,7 +33,7 @@ async function buildDigest(): Promise<string> {
 export class SavedPolicy {
   /** The digest of the policy that the file is known to hold. */
   private saved: string | undefined;
-  /** Read at once, because the installed files may be replaced later. Undefined if unreadable. */
+  /** Read at the start, because the installed files may be replaced. Undefined if unreadable. */
   private readonly runningBuild: Promise<string | undefined>;
 
   constructor(
