@@ -72,6 +72,14 @@ export class KillListDraft {
     this.free = new Slots(left.keys(), isFree, next);
   }
 
+  /**
+   * The time of a new kill, which is never before that of the kill that it replaces. Storage keeps
+   * only the last of them, and its time must void the same approvals after the clock was set back.
+   */
+  timeOfKill(target: KillTarget): number {
+    return Math.max(this.unit.nowMs, this.entries.get(targetKey(target))?.atMs ?? 0);
+  }
+
   kill(entry: KillEntry, knownMembers?: Members): void {
     const name = targetKey(entry);
     const slot = this.entries.get(name) === undefined ? this.free.take() : this.slots.get(name);
@@ -145,7 +153,7 @@ function followRenames(draft: KillListDraft): Lifted {
     unit.evidence.record(
       killedEvent(draft, { ...entry, by: SERVER }, entries.get(targetKey(entry))),
     );
-    draft.kill({ ...entry, atMs: unit.nowMs });
+    draft.kill({ ...entry, atMs: draft.timeOfKill(entry) });
   }
   return draft.at();
 }
@@ -222,7 +230,8 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
   evidence.record(killedEvent(draft, input, before));
   const reason = evidence.mask('reason', input.reason);
   const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
-  const entry: KillEntry = { kind, id, reason, by: by.id, atMs: nowMs, ...expiry };
+  const atMs = draft.timeOfKill(input);
+  const entry: KillEntry = { kind, id, reason, by: by.id, atMs, ...expiry };
   draft.kill(entry);
   return { ...draft.at(), entry };
 }

@@ -105,6 +105,15 @@ t.test('a change increments the version, and a repeated kill does not', async (t
   t.equal(await codeOf(a.kill(past)), 'kill_already_expired');
 });
 
+t.test('a kill is not dated before the kill that it replaces', async (t) => {
+  const { clock, a, b, close } = await open();
+  t.teardown(close);
+  const { entry } = await a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 3_600_000 });
+  clock.advance(-1_800_000);
+  matches(t, await b.kill(KILL), { version: 2, entry: { atMs: entry.atMs } });
+  matches(t, await b.kill({ ...KILL, id: 'dev_2' }), { entry: { atMs: clock.wallMs() } });
+});
+
 t.test('an expiry increments the version once, whichever replica notices it', async (t) => {
   const { clock, a, b, close } = await open();
   t.teardown(close);
