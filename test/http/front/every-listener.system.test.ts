@@ -97,6 +97,14 @@ async function neverReading({ port }: Listener, dripping: WireClient[]): Promise
   return client;
 }
 
+/** Node reports no error for a bad chunk in a request that offers an upgrade. */
+async function neverEnding({ port }: Listener, dripping: WireClient[]): Promise<WireClient> {
+  const client = await WireClient.connect(port);
+  const head = headOf('PUT /nowhere', ...H2C_OFFER, 'Transfer-Encoding: chunked');
+  dripping.push(client.write(`${head}~~\r\n`));
+  return client;
+}
+
 const listeners = await startListeners(t);
 
 for (const [version, expectation] of [
@@ -153,7 +161,8 @@ for (const seed of seedsOf(Number(process.env['ROUNDS'] ?? 1))) {
     for (const listener of listeners) {
       const conversations = await exercise(listener, seed, dripping);
       const unread = await neverReading(listener, dripping);
-      const clients = [unread, ...conversations.map(({ client }) => client)];
+      const unended = await neverEnding(listener, dripping);
+      const clients = [unread, unended, ...conversations.map(({ client }) => client)];
       const check = async (): Promise<void> => {
         const closed = await Promise.all(clients.map((one) => one.closes(listener.closesWithinMs)));
         const open = closed.flatMap((isClosed, at) => (isClosed ? [] : [at]));

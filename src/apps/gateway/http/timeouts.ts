@@ -6,7 +6,9 @@ export const KEEP_ALIVE_MS = 75_000;
 /** For the gateway's listeners. Node also allows a request at most five minutes to arrive. */
 export const CONNECTION_TIMEOUTS: ConnectionTimeouts = {
   receivingMs: KEEP_ALIVE_MS + 5_000,
-  bodyBytesMin: 1,
+  // Node reports no parse error in a request that offers an upgrade, so its body never ends. A few
+  // stray bytes must not keep that connection open, and any real upload is far faster than this.
+  bodyBytesMin: 1_024,
   sendingMs: 60_000,
   // A call has its own deadlines, and a user may suspend a client in the middle of a stream.
   streamingMs: Number.POSITIVE_INFINITY,
