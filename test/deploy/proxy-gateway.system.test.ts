@@ -145,6 +145,7 @@ t.test('`halo init --check` reports a Caddyfile without these paths', async (t) 
     text
       .replace(/\t\t# Vercel[^}]*(?=\t\})/, '')
       .replace(' /messages*', '')
+      .replaceAll(/\t+transport http \{[^}]*\}\n/g, '')
       .replaceAll('{$HALOS_HOST:127.0.0.1}', '127.0.0.1'),
   );
   const ended = await check();
@@ -152,6 +153,11 @@ t.test('`halo init --check` reports a Caddyfile without these paths', async (t) 
   matches(t, ended.out, containing('Add to the block that starts with: @gateway {'));
   matches(t, ended.out, containing('Replace the line that starts with @anthropic.'));
   matches(t, ended.out, containing('If the file has that block, replace its first line.'));
+  matches(
+    t,
+    ended.out,
+    containing('Otherwise, add it to the block that starts with: reverse_proxy'),
+  );
   matches(
     t,
     ended.out,

@@ -74,7 +74,8 @@ export class KillListDraft {
 
   /**
    * The time of a new kill, which is never before that of the kill that it replaces. Storage keeps
-   * only the last of them, and its time must void the same approvals after the clock was set back.
+   * only the last kill, which must void every approval that the replaced kill voided, even if the
+   * clock was set back.
    */
   timeOfKill(target: KillTarget): number {
     return Math.max(this.unit.nowMs, this.entries.get(targetKey(target))?.atMs ?? 0);

@@ -57,7 +57,7 @@ export interface PendingAuthentication extends ResponseSink {
 
 /** A renewal of the read lease that is under way. */
 interface Renewal {
-  /** Only earlier requests wait for the renewal, whose lease normally lasts at least this long. */
+  /** Only requests that begin before this time wait, as the new lease normally covers them. */
   readonly coversUntilMs: number;
   readonly waiting: PendingAuthentication[];
 }
@@ -112,8 +112,8 @@ export class CredentialCache<Answer> {
         // Each renewal is a query, so a quick database is asked later, and thus less often.
         this.renewalLeadMs = this.clock.monotonicMs() - startMs + RENEWAL_MARGIN_MS;
         const isValid = !isFailure(answer) && this.confirm(answer as StillAllowed, freshSinceMs);
-        // These requests began within the new lease. A revocation that the renewal missed is
-        // acknowledged only after that lease ends. Without it, they need their own catch-up read.
+        // If the new lease covers the start of the waiting requests, a revocation that the renewal
+        // missed is acknowledged after they began. Otherwise, they need their own catch-up read.
         const isCovered = isValid && renewal.coversUntilMs <= this.leasedUntilMs;
         const nowMs = this.clock.monotonicMs();
         for (const pending of renewal.waiting) {

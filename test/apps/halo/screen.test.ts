@@ -54,7 +54,7 @@ const RESPONSES: Record<string, unknown> = {
       id: `bot-${at}`,
       reason: 'r',
       by: 'ann',
-      // A target that is killed again keeps its place in the list.
+      // The API returns a repeated kill in its original position, with a newer time.
       at: at === 3 ? '2099-01-01T00:00:00.000Z' : AT,
     })),
   },

@@ -6,8 +6,8 @@ export const KEEP_ALIVE_MS = 75_000;
 /** For the gateway's listeners. Node also allows a request at most five minutes to arrive. */
 export const CONNECTION_TIMEOUTS: ConnectionTimeouts = {
   receivingMs: KEEP_ALIVE_MS + 5_000,
-  // Node reports no parse error in a request that offers an upgrade, so its body never ends. A few
-  // stray bytes must not keep that connection open, and any real upload is far faster than this.
+  // If a request offers an upgrade and its body is malformed, Node reports no error, and the body
+  // never ends. Stray bytes must not keep that connection open, and real uploads are far faster.
   bodyBytesMin: 1_024,
   sendingMs: 60_000,
   // A call has its own deadlines, and a user may suspend a client in the middle of a stream.

@@ -145,8 +145,12 @@ export function missingCaddyLines(template: string, own: string): MissingPart[] 
     const withPlace = (place: string) => ({ ...part, reason: `${part.reason}\n${place}` });
     if (isDefined) return withPlace(`Replace the line that starts with ${matcher.trim()}.`);
     if (part.key.endsWith('{')) {
+      const otherwise =
+        block === undefined
+          ? ''
+          : `\nOtherwise, add it to the block that starts with: ${block.trim()}`;
       return withPlace(
-        'This line starts a block. If the file has that block, replace its first line.',
+        `This line starts a block. If the file has that block, replace its first line.${otherwise}`,
       );
     }
     return block === undefined
