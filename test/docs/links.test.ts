@@ -1,4 +1,4 @@
-/** The files, pages and headings that the docs refer to exist. */
+/** The files, pages and headings that the docs refer to exist, and their tables are whole. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -60,6 +60,16 @@ t.test('bare file names in request-flow.md are in a folder that it named before'
         [...folders].some((folder) => existsSync(join(ROOT, folder, name))),
         name,
       );
+  }
+});
+
+t.test('no table is wrapped like a paragraph', async (t) => {
+  for (const page of PAGES) {
+    const prose = textOf(page).replaceAll(/^ *```[\s\S]*?^ *```/gm, '');
+    const lines = prose.split('\n').map((line) => line.trim());
+    const isBroken = (line: string): boolean =>
+      line.startsWith('|') !== line.endsWith('|') || /\w.*\|-{3}/.test(line);
+    t.strictSame(lines.filter(isBroken), [], page);
   }
 });
 
