@@ -11,7 +11,6 @@ import { NumberedIds } from '../../runtime/numbered-id.js';
 import type { Random } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
-import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { ReconnectPause } from '../kill-list/reconnect-pause.js';
 import {
   mayBlameToken,
@@ -33,6 +32,7 @@ import {
   type UsageSpool,
 } from './usage-batch.js';
 import type { UsageCounts, UsageEvent } from './usage-events.js';
+import { UsageFlushes } from './usage-flushes.js';
 import { isReceipt, recordErrorsIn, rejectAllRecords, serializeRecord } from './usage-messages.js';
 
 /** How long a batch stays open for more records. */
@@ -59,12 +59,6 @@ export interface UsageQueueOptions {
   readonly onCalls?: (batch: UsageBatch, isAdopted: boolean) => void;
 }
 
-interface Flush {
-  readonly left: Set<UsageBatch>;
-  readonly endsOnFailure: boolean;
-  done(): void;
-}
-
 export class UsageQueue {
   private readonly batches = new Set<UsageBatch>();
   private open: UsageBatch | undefined;
@@ -76,7 +70,7 @@ export class UsageQueue {
   private pausedUntilMs = 0;
   private timer: { readonly atMs: number; readonly timer: Timer } | undefined;
   private sending: AbortController | undefined;
-  private readonly flushes = new Set<Flush>();
+  private readonly flushes: UsageFlushes;
   private tokenPoll: Timer | undefined;
   private isClosed = false;
   private isInCall = false;
@@ -85,6 +79,7 @@ export class UsageQueue {
     this.pause = new ReconnectPause(options.random);
     this.ids = new NumberedIds(options.random);
     this.acknowledgments = new UsageAcknowledgments(options.calls);
+    this.flushes = new UsageFlushes(options.clock);
   }
 
   get counts(): UsageCounts {
@@ -176,19 +171,9 @@ export class UsageQueue {
     if (left.size === 0) return Promise.resolve();
     for (const batch of left) batch.dueAtMs = 0;
     this.pausedUntilMs = 0;
-    const allowExit = keepProcessAlive();
-    return new Promise((resolve) => {
-      const done = (): void => {
-        this.flushes.delete(flush);
-        timer.cancel();
-        allowExit();
-        resolve();
-      };
-      const flush = { left, endsOnFailure, done };
-      const timer = this.options.clock.schedule(done, withinMs);
-      this.flushes.add(flush);
-      void this.run();
-    });
+    const flushed = this.flushes.wait(left, withinMs, endsOnFailure);
+    void this.run();
+    return flushed;
   }
 
   /** Buffered records are lost unless they are on disk. Idempotent. */
@@ -207,7 +192,7 @@ export class UsageQueue {
       this.count.waiting -= unsaved.length;
     }
     this.batches.clear();
-    for (const flush of this.flushes) flush.done();
+    this.flushes.endAll();
     // Delivers pending events before the caller can exit the process.
     await new Promise<void>((resolve) => this.options.clock.afterTurn(resolve));
   }
@@ -314,7 +299,7 @@ export class UsageQueue {
     );
     this.pausedUntilMs = clock.monotonicMs() + retryInMs;
     if (mayBlameToken(status)) this.awaitNewToken();
-    for (const flush of this.flushes) if (flush.endsOnFailure) flush.done();
+    this.flushes.sendFailed();
     this.batches.delete(batch);
     this.batches.add(batch);
     const reason = outcome.isAway ? outcome.reason : String(outcome.body['code']);
@@ -381,10 +366,7 @@ export class UsageQueue {
     this.options.spool?.remove(batch);
     this.batches.delete(batch);
     this.grow(-batch.records.length, -batch.bytes);
-    for (const flush of this.flushes) {
-      flush.left.delete(batch);
-      if (flush.left.size === 0) flush.done();
-    }
+    this.flushes.batchRemoved(batch);
   }
 
   private lose(records: readonly string[], reason: 'full' | 'too old' | 'closed'): void {

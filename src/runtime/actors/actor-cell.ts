@@ -9,11 +9,10 @@
  */
 
 import { CodedError, describe, type Failure, failure, isFailure, toFailure } from '../failure.js';
-import { FaultSeries } from '../log/fault-series.js';
 import { RESTART_BOUNDS, RestartIntensity } from '../threads/restart-policy.js';
 import { backoffMs } from '../time/backoff.js';
 import type { Beat } from '../time/beat.js';
-import { delay, type Timer } from '../time/clock.js';
+import { delay } from '../time/clock.js';
 import { Waiters } from '../waiters.js';
 import {
   ACTOR_BOUNDS,
@@ -28,6 +27,7 @@ import {
   WRITE_DEADLINE_MS,
 } from './actor.js';
 import { ActorMetrics, type ActorSnapshot, type CellState } from './actor-metrics.js';
+import { BackgroundWork } from './background-work.js';
 import type { CellEnvironment } from './cell-environment.js';
 import { LANE_FULL, Lane, type Message } from './lane.js';
 import { splitStale } from './stale-reads.js';
@@ -50,8 +50,7 @@ export class ActorCell {
   /** The read batch that is running, if any. `writing` is the write batch. */
   private reading: readonly Message[] | undefined;
   private writing: readonly Message[] | undefined;
-  private backgroundTimer: Timer | undefined;
-  private readonly backgroundFaults: FaultSeries;
+  private readonly background: BackgroundWork;
   /** Calls whose handler returned a promise that is still pending. Batches do not wait for them. */
   private pendingPromises = 0;
   private readonly emptied = new Waiters();
@@ -62,8 +61,11 @@ export class ActorCell {
     private readonly environment: CellEnvironment,
   ) {
     this.bounds = { ...ACTOR_BOUNDS, ...definition.bounds };
-    const { log, clock } = environment;
-    this.backgroundFaults = new FaultSeries(log, clock, { actor: definition.name });
+    this.background = new BackgroundWork(definition.name, environment, {
+      isRunning: () => this.state === 'running',
+      handlers: () => this.handlers,
+      onFatal: (error) => this.batchFailed([], error),
+    });
     this.readLane = new Lane(this.bounds.readLane);
     this.writeLane = new Lane(this.bounds.writeLane);
     this.context = {
@@ -86,7 +88,7 @@ export class ActorCell {
   async open(beat: Beat): Promise<void> {
     await this.openUntilComplete();
     if (this.isStopped() || !this.handlers.background) return;
-    this.backgroundTimer = beat.repeat(this.bounds.backgroundPeriodMs, () => this.background());
+    this.background.start(beat, this.bounds.backgroundPeriodMs);
   }
 
   /** Fails queued calls that are past their deadline, such as those behind a slow commit. */
@@ -142,7 +144,7 @@ export class ActorCell {
   async close(): Promise<void> {
     if (this.state === 'stopped') return;
     this.rejectCalls('stopped', failure('actor_restarted', 'The server is shutting down.', 1));
-    this.backgroundTimer?.cancel();
+    this.background.stop();
     await this.settled();
     await this.handlers.close(false);
     this.emptied.release();
@@ -368,23 +370,6 @@ export class ActorCell {
 
   private async settled(): Promise<void> {
     if (this.reading || this.writing) await this.batchEnded.wait();
-  }
-
-  private async background(): Promise<void> {
-    if (this.state !== 'running') return;
-    const { handlers } = this;
-    try {
-      await handlers.background?.();
-      this.backgroundFaults.succeeded();
-    } catch (error) {
-      // A replay does not wait for background work, so this error can be about discarded state.
-      if (handlers !== this.handlers) return;
-      if (!(error instanceof CodedError)) this.batchFailed([], error);
-      // A storage outage is logged once for all actors, as a readiness change.
-      else if (error.code !== 'store_unavailable') {
-        this.backgroundFaults.failed({ error: describe(error) }, 'Background work failed.');
-      }
-    }
   }
 
   private toLoggedFailure(error: unknown): Failure {

@@ -25,6 +25,7 @@ import type { Log } from '../log/log.js';
 import { delay } from '../time/clock.js';
 import { FollowedStreams } from './followed-streams.js';
 import { COMMIT_WAIT_MS } from './freshness.js';
+import { ScheduledWrites } from './scheduled-writes.js';
 import { EMPTY_VIEWS } from './shared-view.js';
 import type { AllowsStale, Overlay, StreamBehavior } from './stream-behavior.js';
 import {
@@ -62,8 +63,7 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
   private replayedRecords = 0;
   /** The documents of the current read batch. Only one batch runs at a time. */
   private prefetched: T['documents'] | undefined;
-  /** The number of scheduled writes that are queued or running. */
-  private dueOffered = 0;
+  private readonly scheduled: ScheduledWrites;
   private placeholder: State | undefined;
   /** Settles when a multi-page catch-up read has been applied or has failed. */
   private paging: Promise<void> | undefined;
@@ -77,7 +77,9 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
     private readonly store: StreamStore<T>,
     private readonly log: Log,
     private readonly context: ActorContext,
-  ) {}
+  ) {
+    this.scheduled = new ScheduledWrites(name, context, log);
+  }
 
   async open(): Promise<void> {
     this.stateBeforeReplay();
@@ -199,26 +201,9 @@ export class StreamHandlers<State, T extends StoreTypes> implements ActorHandler
   async background(): Promise<void> {
     // An actor without streams must also detect a restore, or its next call would fail.
     await this.refresh();
-    this.offerDue();
+    this.scheduled.offer(() => this.behavior.due?.(this.state, this.storeTimeMs));
     await this.behavior.background?.(this.state);
     this.publishChanges(true);
-  }
-
-  /**
-   * Queues the scheduled writes that are due. They use the write queue, so a drain waits for them.
-   */
-  private offerDue(): void {
-    if (this.dueOffered > 0) return;
-    const due = this.behavior.due?.(this.state, this.storeTimeMs) ?? [];
-    this.dueOffered = due.length;
-    for (const call of due) {
-      this.context.offer(call, (answer) => {
-        this.dueOffered -= 1;
-        if (!isFailure(answer)) return;
-        const { kind } = call;
-        this.log.warn({ actor: this.name, kind, error: answer }, 'A scheduled write failed.');
-      });
-    }
   }
 
   async close(): Promise<void> {
