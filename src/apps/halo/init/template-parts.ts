@@ -144,18 +144,10 @@ export function missingCaddyLines(template: string, own: string): MissingPart[] 
       matcher !== '' && own.split('\n').some((one) => one.trim().startsWith(matcher));
     const withPlace = (place: string) => ({ ...part, reason: `${part.reason}\n${place}` });
     if (isDefined) return withPlace(`Replace the line that starts with ${matcher.trim()}.`);
-    if (part.key.endsWith('{')) {
-      const otherwise =
-        block === undefined
-          ? ''
-          : `\nOtherwise, add it to the block that starts with: ${block.trim()}`;
-      return withPlace(
-        `This line starts a block. If the file has that block, replace its first line.${otherwise}`,
-      );
-    }
-    return block === undefined
-      ? part
-      : withPlace(`Add to the block that starts with: ${block.trim()}`);
+    const parent = block && `the block that starts with: ${block.trim()}`;
+    if (!part.key.endsWith('{')) return parent ? withPlace(`Add to ${parent}`) : part;
+    const replace = 'This line starts a block. If the file has that block, replace its first line.';
+    return withPlace(parent ? `${replace}\nOtherwise, add it to ${parent}` : replace);
   });
 }
 
