@@ -105,6 +105,14 @@ t.test('flush waits for earlier usage, but not for usage reported meanwhile', as
   t.equal(await budgets.flush({ timeoutMs: 500 }), 1, 'returns the pending count on timeout');
 });
 
+t.test('flush ends when its usage is counted, without waiting for the timeout', async (t) => {
+  const { budgets, clock } = await open(t);
+  budgets.report([use(1)]);
+  const timeoutAtMs = clock.monotonicMs() + 600_000;
+  t.equal(await budgets.flush({ timeoutMs: 600_000 }), 0);
+  t.ok(clock.monotonicMs() < timeoutAtMs);
+});
+
 t.test('usage of a budget unknown to a replica is retried for 10 minutes', async (t) => {
   const { server, budgets, events, clock } = await open(t);
   budgets.report([use(1), use(2, 'ann', 'new'), use(4)]);

@@ -259,6 +259,18 @@ t.test('background work that fails after a replay does not cause another', async
   t.strictSame(toy.events, ['open', 'refresh', 'close', 'open']);
 });
 
+t.test('a bug in background work restarts the actor', async (t) => {
+  let polls = 0;
+  const background = async () => {
+    if (polls++ === 0) throw new Error('a bug');
+  };
+  const toy = await openToy({ background }, { backgroundPeriodMs: 5 });
+  t.teardown(() => toy.host.close());
+  await until(() => polls > 1);
+  t.strictSame(toy.events, ['open', 'close', 'open']);
+  t.equal(toy.host.snapshots()[0]!.restarts, 1);
+});
+
 t.test('a read that needs a write continues in the write queue', async (t) => {
   const toy = await openToy({ read: (_, payload) => new Escalate('write it', payload) });
   t.teardown(() => toy.host.close());
