@@ -2,10 +2,9 @@
 
 import { newCedar } from './engine/cedar.js';
 import { TRIAL_SUFFIX } from './files/file-names.js';
-import type { SettingsFile } from './files/settings-file.js';
 import type { RULE_CHANGES } from './rules.js';
 import { readPolicies } from './validation/cedar-source.js';
-import { type CheckedPolicy, checkPolicy, policyDigest } from './validation/check-policy.js';
+import { type CheckedPolicy, policyDigest } from './validation/check-policy.js';
 import type { PolicyFile, PolicyIssue } from './validation/issue.js';
 
 export interface RuleChange {
@@ -31,7 +30,7 @@ export interface CheckedTrial {
 export function checkTrial(
   active: readonly PolicyFile[],
   trials: readonly PolicyFile[],
-  settingsFiles: readonly SettingsFile<unknown>[],
+  check: (files: readonly PolicyFile[]) => CheckedPolicy,
 ): CheckedTrial {
   const files = trials.map(({ name }) => name).sort();
   const isOnTrial = (name: string): boolean => files.includes(name + TRIAL_SUFFIX);
@@ -40,7 +39,7 @@ export function checkTrial(
   const renamed = trials.map((file) =>
     file.fault ? file : { ...file, name: file.name.slice(0, -TRIAL_SUFFIX.length) },
   );
-  const checked = checkPolicy([...kept, ...renamed], settingsFiles);
+  const checked = check([...kept, ...renamed]);
   const located = checked.issues.map((issue) =>
     isOnTrial(issue.file) ? { ...issue, file: issue.file + TRIAL_SUFFIX } : issue,
   );

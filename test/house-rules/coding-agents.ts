@@ -35,7 +35,12 @@ const DEVICE_COMMANDS = ['setup', 'status', 'profile', 'coverage'].map(
 /** Who may import each registry, so that no program loads another's part. `product` is for all. */
 const PART_USERS: Readonly<Record<string, readonly string[]>> = {
   gateway: ['src/apps/gateway/'],
-  hook: ['src/apps/halod/hook/', 'src/apps/halod/prompt/', `${ROOT}hooks/tool-calls.ts`],
+  hook: [
+    'src/apps/halod/hook/',
+    'src/apps/halod/prompt/',
+    `${ROOT}hooks/built-in-tools.ts`,
+    `${ROOT}hooks/tool-calls.ts`,
+  ],
   setup: DEVICE_COMMANDS,
   diagnosis: DEVICE_COMMANDS,
   delivery: DEVICE_COMMANDS,

@@ -126,12 +126,20 @@ t.test('a spelling that no request has is a warning', async (t) => {
   matches(
     t,
     warning('resource == Host::"Example.com.:443")'),
-    containing('write "example.com:443"'),
+    containing('in Host::"example.com:443"'),
   );
-  matches(t, warning('resource in Host::"bücher.test")'), containing('write "xn--bcher-kva.test"'));
+  matches(
+    t,
+    warning('resource in Host::"bücher.test")'),
+    containing('in Host::"xn--bcher-kva.test"'),
+  );
   matches(t, warning('resource == Host::"example.com")'), containing('write `resource in'));
   matches(t, warning('resource in Host::"*example.com")'), containing('write HOST'));
-  matches(t, warning('resource in Host::"https://example.com")'), containing('write HOST'));
+  matches(
+    t,
+    warning('resource in Host::"https://example.com")'),
+    containing('in Host::"example.com"'),
+  );
   matches(t, warning('resource == Tool::"ops/*")'), containing('* is not a wildcard'));
   matches(
     t,

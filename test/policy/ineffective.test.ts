@@ -2,8 +2,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { policyFiles } from '#apps/halo/init/policy-files.js';
-import { SETTINGS_FILES } from '#apps/server/modules.js';
-import { checkPolicy } from '#policy/validation/check-policy.js';
+import { checkFiles } from '#apps/server/policy/check-files.js';
 import { matches } from '../fixtures/match.js';
 
 const SETUP = Object.fromEntries(
@@ -18,7 +17,7 @@ const PROD = 'context.command like "*prod*"';
 
 function issuesOf(texts: Readonly<Record<string, string>>): string[] {
   const files = Object.entries(texts).map(([name, text]) => ({ name, text }));
-  const { issues, ready } = checkPolicy(files, SETTINGS_FILES);
+  const { issues, ready } = checkFiles(files);
   if (ready === undefined) throw new Error(JSON.stringify(issues));
   return issues.map(({ code, message }) => `${code} ${message}`);
 }
@@ -97,8 +96,8 @@ t.test('a comparison is never true for the action', async (t) => {
     ['resource in Mcp_Server::"ops"', /never in Mcp_Server/],
     ['context has agent && context.agent.user == "bob"', /context has agent/],
     ['action == Action::"file:read"', /scope does not include/],
-    ['context.command like "AWS_PROFILE=dev *"', /starts with the program/],
-    ['resource == Program::"/bin/ls"', /without its directory/],
+    ['context.command like "AWS_PROFILE=dev *"', /context.variables/],
+    ['resource == Program::"/bin/ls"', /Program::"ls"/],
   ];
   for (const [condition, message] of cases)
     matches(t, warningsOf(unless(condition)), [message], condition);

@@ -1,10 +1,11 @@
 /** Validates a policy directory as the server does, and formats the result. */
 
-import { SETTINGS_FILES, SETTINGS_NAMES } from '#apps/server/modules.js';
+import { SETTINGS_NAMES } from '#apps/server/modules.js';
+import { checkFiles } from '#apps/server/policy/check-files.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import type { ObservedNames } from '#policy/names/name-check.js';
-import { acceptPolicy, type Policy } from '#policy/policy.js';
+import { openPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { CodedError } from '#runtime/failure.js';
 import { issueLine } from './policy-issues.js';
@@ -26,7 +27,7 @@ export async function checkPolicy(
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
     throw new CodedError('policy_unreadable', error.message);
   });
-  const { policy, digest, issues: found } = acceptPolicy(files, SETTINGS_FILES);
+  const { policy, digest, issues: found } = openPolicy(checkFiles(files));
   const observed = policy && (await observe());
   const issues = policy ? withNameIssues(found, policy.names, observed) : found;
   const accepted = policy !== undefined;

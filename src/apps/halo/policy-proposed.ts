@@ -1,6 +1,6 @@
 /** Extends `halo policy check` and `test` to the policy that a directory's trials propose. */
 import { existsSync } from 'node:fs';
-import { SETTINGS_FILES } from '#apps/server/modules.js';
+import { checkFiles } from '#apps/server/policy/check-files.js';
 import { readTrials } from '#apps/server/policy/policy-directory.js';
 import { testPolicy } from '#apps/server/policy/policy-tests.js';
 import type { CommandOutput } from '#cli/program/command.js';
@@ -22,7 +22,7 @@ export async function checkProposed(
   const trials = await readTrials(directory);
   if (active.policy === undefined || trials.length === 0) return undefined;
   const activeFiles = await unpackPolicy(active.policy.packed);
-  const { summary, proposed } = checkTrial(activeFiles, trials, SETTINGS_FILES);
+  const { summary, proposed } = checkTrial(activeFiles, trials, checkFiles);
   const { files, changes } = summary;
   const { policy, issues: found } = openPolicy(proposed);
   const { defined = [], references: named = [] } = policy?.names ?? {};

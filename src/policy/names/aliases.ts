@@ -95,6 +95,17 @@ export function toolKey(id: string): string {
   return serverKey(id.replace('/', '__'));
 }
 
+/** `ops/deploy` for a coding agent's `mcp__ops__deploy`. Undefined for any other name. */
+export function mcpToolId(name: string): string | undefined {
+  const [, server, tool] = /^mcp__(.+?)__(.+)$/s.exec(name) ?? [];
+  return server === undefined ? undefined : `${server}/${tool}`;
+}
+
+/** `ops` for `mcp__ops` or `mcp__ops__*`, by which a coding agent means all tools of a server. */
+export function mcpServerId(name: string): string | undefined {
+  return /^mcp__((?:(?!__).)+)(?:__\*?)?$/s.exec(name)?.[1];
+}
+
 export function isSameTool(one: string, other: string): boolean {
   return toolKey(one) === toolKey(other);
 }

@@ -40,3 +40,8 @@ export function canonicalHostPattern(text: string): string | undefined {
   const pattern = withPort ?? canonicalHost(text, 1)?.slice(0, -':1'.length);
   return pattern?.replace(/^\*(?=$|[.:])/, '').includes('*') ? undefined : pattern;
 }
+
+/** Like `canonicalHostPattern`, for a text that may be a URL. */
+export function hostPatternIn(text: string): string | undefined {
+  return canonicalHostPattern(text.replace(/^[a-z]+:\/\//i, '').replace(/\/.*/s, ''));
+}

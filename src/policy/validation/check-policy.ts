@@ -50,6 +50,7 @@ import {
 import { ineffectiveRules, unmatchedExceptions } from './ineffective.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './issue.js';
 import { escapedForbids, schemaIssues, teamEntities } from './memberships.js';
+import type { RequestSpelling } from './request-spelling.js';
 import { messageOf, needsApproval, needsConfirmation, securityIssues } from './security-checks.js';
 import { spellingIssues } from './spellings.js';
 import { vacuousIssues } from './vacuous.js';
@@ -109,12 +110,13 @@ export function policyDigest(files: readonly PolicyFile[]): string {
 export function checkPolicy(
   files: readonly PolicyFile[],
   settingsFiles: readonly SettingsFile<unknown>[] = [],
+  spelling?: RequestSpelling,
 ): CheckedPolicy {
   checking ??= newCedar();
   const issues: PolicyIssue[] = [];
   let ready: ReadyPolicy | undefined;
   try {
-    ready = readyPolicy(checking, files, settingsFiles, issues);
+    ready = readyPolicy(checking, files, settingsFiles, spelling, issues);
   } catch (error) {
     checking = undefined;
     if (!(error instanceof CedarCrash)) throw error;
@@ -136,6 +138,7 @@ function readyPolicy(
   cedar: Cedar,
   files: readonly PolicyFile[],
   settingsFiles: readonly SettingsFile<unknown>[],
+  spelling: RequestSpelling | undefined,
   issues: PolicyIssue[],
 ): ReadyPolicy | undefined {
   for (const { name, fault } of files) {
@@ -178,11 +181,10 @@ function readyPolicy(
     issues.push(...escapedForbids(parsed.json, policies, halos.actAsUser));
   const named = new Set([...entitiesIn(entities), ...teamEntities(actions, teams)].map(entityKey));
   issues.push(...vacuousIssues(parsed.json, policies, named));
-  issues.push(...spellingIssues(actions, policies, entities));
+  const ruleActions = new RuleActions(parsed.json, actions);
+  issues.push(...spellingIssues(ruleActions, policies, entities, spelling));
   if (issues.some(isError)) return undefined;
-  issues.push(
-    ...ineffectiveRules(policies, new RuleActions(parsed.json, actions), halos.actAsUser),
-  );
+  issues.push(...ineffectiveRules(policies, ruleActions, halos.actAsUser));
   issues.push(...unmatchedExceptions(policies, inSettings));
   const scoped = scopedPolicies(cedar, policies);
   const mentioned = [...entitiesIn(policies.map(({ json }) => json))];

@@ -3,7 +3,6 @@
  * it disables the whole rule, and so misses `unless { principal == User::"ann" }`.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
-import { observationsOf } from '../analysis/observations.js';
 import { PARTIES, type RuleAction, type RuleActions } from '../analysis/rule-actions.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import { isAgentType } from '../request/agent-context.js';
@@ -23,7 +22,6 @@ interface Operands {
 }
 
 const EQUALITIES = ['==', '!='];
-const ASSIGNMENT = /^[A-Za-z_]\w*=/;
 
 export class NeverTrue {
   private readonly actions: readonly RuleAction[];
@@ -39,8 +37,6 @@ export class NeverTrue {
   *messages(): Generator<string> {
     if (this.actions.length === 0) return;
     for (const { body } of this.rule.conditions) yield* this.inExpression(body);
-    const isOfHooks = this.actions.every(({ uid }) => /^(?:shell|file):/.test(uid.id));
-    if (isOfHooks) yield* this.ofHookValues();
   }
 
   /** Cedar's JSON form of an expression is `{ operator: operands }`. */
@@ -89,22 +85,6 @@ export class NeverTrue {
     const { contextNames } = this.schema.facts;
     if (this.actions.some(({ uid }) => contextNames.get(entityKey(uid))?.includes(field))) return;
     yield `\`context has ${field}\` is never true: the schema lacks it for ${this.actionNames}`;
-  }
-
-  /** Values that a hook reports in another form. */
-  private *ofHookValues(): Generator<string> {
-    for (const { path, literal, pattern } of observationsOf(this.rule)) {
-      const start = String(literal ?? pattern?.[0] ?? '');
-      if (path === '["context","path"]' && start.startsWith('~')) {
-        yield 'context.path is absolute, and never starts with ~: use context.homePath';
-      } else if (path === '["context","command"]' && ASSIGNMENT.test(start)) {
-        yield 'context.command starts with the program, not with variables: use context.variables';
-      }
-    }
-    for (const uid of entitiesIn(this.rule)) {
-      if (uid.type !== 'Program' || !uid.id.includes('/')) continue;
-      yield `${entityKey(uid)} matches no command: write the program’s name without its directory`;
-    }
   }
 
   private get actionNames(): string {

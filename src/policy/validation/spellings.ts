@@ -6,31 +6,43 @@ import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { fromJson } from '#runtime/json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { observationsOf } from '../analysis/observations.js';
+import type { RuleAction, RuleActions } from '../analysis/rule-actions.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import { type DeclaredEntity, HALOS_FILE } from '../files/halos-file.js';
 import { isHostType } from '../request/egress.js';
-import { canonicalHostPattern, serverTypeOf } from '../request/resource-groups.js';
+import { canonicalHostPattern, hostPatternIn, serverTypeOf } from '../request/resource-groups.js';
 import { canonicalUser } from '../request/user-name.js';
 import { issueAt, type SourcePolicy } from './cedar-source.js';
 import type { PolicyIssue } from './issue.js';
+import type { LiteralUse, RequestSpelling } from './request-spelling.js';
 
 const WARNINGS_MAX = 20;
 const POSTURES = ['compliant', 'noncompliant', 'unknown'];
 const CALLER_TYPES = ['gateway', 'device', 'admin', 'user'];
 
+interface CheckedRule extends Pick<LiteralUse, 'rule' | 'declares'> {
+  readonly actions: readonly RuleAction[];
+  readonly schema: ActionFacts;
+}
+
 export function spellingIssues(
-  actions: ActionFacts,
+  ruleActions: RuleActions,
   policies: readonly SourcePolicy[],
   entities: readonly DeclaredEntity[],
+  spelling: RequestSpelling | undefined,
 ): PolicyIssue[] {
   const issues: PolicyIssue[] = [];
+  const schema = ruleActions.facts;
+  const declares = (action: string): boolean => schema.types.has(action);
+  const declared = new Set(entities.map(({ uid }) => entityKey(uid)));
   for (const policy of policies) {
     if (issues.length >= WARNINGS_MAX) break;
-    const { json } = policy;
+    const rule = policy.json;
+    const checked = { rule, actions: ruleActions.of(rule), schema, declares };
     const messages = [
-      ...entityMistakes(actions, json),
-      ...valueMistakes(actions, json),
-      ...targetMistakes(json.conditions),
+      ...entityMistakes(checked, declared, spelling),
+      ...valueMistakes(schema, rule),
+      ...(spelling ? contextMistakes(checked, spelling) : []),
     ];
     for (const message of new Set(messages)) {
       issues.push(issueAt(policy, 'warning', 'never_matches', message));
@@ -50,11 +62,23 @@ export function spellingIssues(
   return issues.slice(0, WARNINGS_MAX);
 }
 
-function* entityMistakes(actions: ActionFacts, policy: PolicyJson): Generator<string> {
-  const groups = new Set([...groupsIn(policy)].map(entityKey));
-  for (const uid of entitiesIn(policy)) {
+/** By declaring an entity in `halos.yaml`, an operator vouches that some caller spells it so. */
+function* entityMistakes(
+  { rule, actions, schema, declares }: CheckedRule,
+  declared: ReadonlySet<string>,
+  spelling: RequestSpelling | undefined,
+): Generator<string> {
+  const groups = new Set([...groupsIn(rule)].map(entityKey));
+  for (const uid of entitiesIn(rule)) {
     const key = entityKey(uid);
-    if (isHostType(uid.type)) {
+    const withType = actions
+      .filter(({ resource }) => resource.some((type) => type === uid.type))
+      .map((action) => action.uid.id);
+    const warning = declared.has(key)
+      ? undefined
+      : spelling?.entityWarning(uid, groups.has(key), { rule, actions: withType, declares });
+    if (warning !== undefined) yield warning;
+    else if (isHostType(uid.type)) {
       const isGroup = uid.id.startsWith('*') || !/:\d+$/.test(uid.id);
       const mistake = hostMistake(uid);
       if (mistake !== undefined) yield mistake;
@@ -65,7 +89,7 @@ function* entityMistakes(actions: ActionFacts, policy: PolicyJson): Generator<st
       const advice = serverTypeOf(uid.type) ? '; use `resource in Mcp_Server::"NAME"`' : '';
       yield `* is not a wildcard in ${key}${advice}`;
     } else if (groups.has(key)) {
-      for (const [type, ancestors] of actions.ancestorTypes) {
+      for (const [type, ancestors] of schema.ancestorTypes) {
         if (serverTypeOf(type) !== uid.type || ancestors.has(uid.type)) continue;
         yield `${key} covers its tools only if the schema declares \`${type} in [${uid.type}]\``;
       }
@@ -76,7 +100,11 @@ function* entityMistakes(actions: ActionFacts, policy: PolicyJson): Generator<st
 function hostMistake(uid: EntityUid): string | undefined {
   const pattern = canonicalHostPattern(uid.id);
   if (pattern === uid.id) return undefined;
-  const advice = pattern === undefined ? 'HOST, HOST:PORT or *.DOMAIN' : JSON.stringify(pattern);
+  const meant = pattern ?? hostPatternIn(uid.id);
+  const advice =
+    meant === undefined
+      ? 'HOST, HOST:PORT or *.DOMAIN'
+      : `\`resource in ${entityKey({ type: uid.type, id: meant })}\``;
   return `${entityKey(uid)} matches no host that a gateway names: write ${advice}`;
 }
 
@@ -105,21 +133,22 @@ function* valueMistakes(actions: ActionFacts, policy: PolicyJson): Generator<str
   }
 }
 
-/** Names with capitals that a rule looks for in the hook's `targets` or `destinations`. */
-function* targetMistakes(part: unknown): Generator<string> {
-  if (typeof part !== 'object' || part === null) return;
-  const { left, right } = part as {
-    left?: { '.'?: { left: { Var?: string }; attr: string } };
-    right?: { Value?: unknown; Set?: { Value?: unknown }[] };
-  };
-  const { left: owner, attr } = left?.['.'] ?? {};
-  if (owner?.Var === 'context' && (attr === 'targets' || attr === 'destinations')) {
-    // `contains` has one literal on its right, and `containsAny` and `containsAll` have a set.
-    const literals = right?.Set?.map(({ Value }) => Value) ?? [right?.Value];
-    for (const name of literals) {
-      if (typeof name !== 'string' || name.includes('=') || name === name.toLowerCase()) continue;
-      yield `a hook’s context.${attr} never has ${JSON.stringify(name)}: write it in lower case`;
-    }
+/** Strings that are compared with a field of the context that the caller builds. */
+function* contextMistakes(
+  { rule, actions, schema, declares }: CheckedRule,
+  spelling: RequestSpelling,
+): Generator<string> {
+  for (const { path, literal, pattern } of observationsOf(rule)) {
+    const [root, field = '', ...members] = fromJson(path) as string[];
+    const parts = typeof literal === 'string' ? [literal] : pattern;
+    if (root !== 'context' || members.length > 0 || parts === undefined) continue;
+    const withField = actions
+      .filter(({ uid }) => schema.contextNames.get(entityKey(uid))?.includes(field))
+      .map(({ uid }) => uid.id);
+    const warning = spelling.contextWarning(
+      { field, parts, isPattern: pattern !== undefined },
+      { rule, actions: withField, declares },
+    );
+    if (warning !== undefined) yield warning;
   }
-  for (const member of Object.values(part)) yield* targetMistakes(member);
 }

@@ -6,7 +6,7 @@ import type { CountTrial } from '#actors/calls/rules/trial-counts.js';
 import type { Decided } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import { DecisionsState } from '#actors/decisions/state.js';
-import { SETTINGS_FILES } from '#apps/server/modules.js';
+import { checkFiles } from '#apps/server/policy/check-files.js';
 import { QUEUED_MAX, type Trial, TrialRunner } from '#apps/server/policy/trial-runner.js';
 import { RESULTS } from '#coding-agents/hooks/requests.js';
 import { openPolicy, type Policy } from '#policy/policy.js';
@@ -54,7 +54,7 @@ function randomLine(): string {
 
 function trialOf(files: Record<string, string>, text: string): Trial {
   const trials = filesOf({ 'own.cedar.trial': text });
-  const { summary, proposed } = checkTrial(filesOf(files), trials, SETTINGS_FILES);
+  const { summary, proposed } = checkTrial(filesOf(files), trials, checkFiles);
   return { summary, active: policyOf(files), proposed: openPolicy(proposed).policy };
 }
 

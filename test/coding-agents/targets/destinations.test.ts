@@ -6,7 +6,6 @@ import { shellCall } from '#coding-agents/shell/shell.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { filesOf } from '#test/actors/decisions/fixtures/hook-calls.js';
 import { STARTER } from '#test/fixtures/hooks/starter.js';
-import { matches } from '#test/fixtures/match.js';
 import { MAC } from '../shell/fixtures/decide.js';
 
 const guide = readFileSync(new URL('../../../../docs/guides/policies.md', import.meta.url), 'utf8');
@@ -125,15 +124,6 @@ t.test('of an inherited address, only the host and the database leave the device
 t.test('a destination beyond a limit is unknown', async (t) => {
   const hosts = Array.from({ length: 40 }, (_, at) => `web-${at}:a`);
   t.ok(isHeld(`scp ${hosts.join(' ')} prod:a`));
-});
-
-t.test('a name with capitals gets a warning', async (t) => {
-  const { issues } = accepted(RECIPE.replaceAll('"prd"', '"Live"'));
-  matches(
-    t,
-    issues.filter(({ code }) => code === 'never_matches'),
-    [{ message: /targets never has "Live"/ }, { message: /destinations never has "Live"/ }],
-  );
 });
 
 t.test('neither a part of a password nor an uploaded file becomes a host', async (t) => {

@@ -8,9 +8,10 @@ import { textDigest } from '#actors/edits/text-digest.js';
 import { editedBytes, ObsoleteChange } from '#delivery/file-edit.js';
 import { readSettings } from '#policy/files/settings-file.js';
 import { openPolicy } from '#policy/policy.js';
-import { type CheckedPolicy, checkPolicy, policyDigest } from '#policy/validation/check-policy.js';
+import { type CheckedPolicy, policyDigest } from '#policy/validation/check-policy.js';
 import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
 import { SETTINGS_FILES } from '../modules.js';
+import { checkFiles } from '../policy/check-files.js';
 import { failingTests } from '../policy/policy-tests.js';
 
 export interface PlanInput {
@@ -40,14 +41,11 @@ export async function planEdit({ path, files, change }: PlanInput): Promise<Edit
     throw error;
   }
   if (text === undefined) return `this would not change ${file}`;
-  const after = checkPolicy(
-    [...files.filter(({ name }) => name !== file), { name: file, text }],
-    SETTINGS_FILES,
-  );
+  const after = checkFiles([...files.filter(({ name }) => name !== file), { name: file, text }]);
   // Usually there is nothing to compare, which saves half of the time.
   let known: CheckedPolicy | undefined;
   const before = (): CheckedPolicy => {
-    known ??= checkPolicy(files, SETTINGS_FILES);
+    known ??= checkFiles(files);
     return known;
   };
   const found = [issuesOf(after, before), await testsOf(join(path, 'tests.yaml'), after, before)];

@@ -38,6 +38,7 @@ import type { Problem } from './problem-codes.js';
 import { provisionProblems } from './provisions-check.js';
 import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
+import { checkRules } from './rules-check.js';
 import type { overview } from './schemas.js';
 import { checkTeamless } from './teamless-check.js';
 import { checkTrial } from './trial-check.js';
@@ -313,6 +314,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'the database’s vacuum', role: 'viewer', run: checkVacuum },
   { name: 'the policy’s origin', role: 'viewer', run: checkPolicyOrigin },
   { name: 'the policy trial', role: 'viewer', run: checkTrial },
+  { name: 'the policy’s rules', role: 'viewer', run: checkRules },
   { name: 'gateways', role: 'viewer', run: checkGateways },
   { name: 'names', role: 'viewer', run: checkNames },
   { name: 'models', role: 'viewer', run: checkCatalogs },

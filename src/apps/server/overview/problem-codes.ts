@@ -103,6 +103,9 @@ export const PROBLEM_CODES = {
     'lacks. No step of a [rotation](../operations/service.md#secrets-and-key-rotation) ' +
     'causes that',
   rollout_waiting: 'A rollout is waiting for approval',
+  rule_never_matches:
+    'A rule has a [`never_matches` or `never_true` warning](policy-facts.md#warnings). The first ' +
+    'ten are named',
   secret_findings_open:
     'There are open [findings of ' +
     'secrets](../guides/providers.md#notice-secrets-in-tool-results). It is silent, and ' +

@@ -1,12 +1,8 @@
 /** Policy tasks that run on a CPU pool, off the decision thread. */
 import { unpackPolicy } from '#policy/files/policy-archive.js';
 import { type CheckedTrial, checkTrial } from '#policy/trial.js';
-import {
-  type CheckedPolicy,
-  checkPolicy,
-  uncheckedPolicy,
-} from '#policy/validation/check-policy.js';
-import { SETTINGS_FILES } from '../modules.js';
+import { type CheckedPolicy, uncheckedPolicy } from '#policy/validation/check-policy.js';
+import { checkFiles } from './check-files.js';
 import {
   fingerprintPolicyDirectory,
   fingerprintTrials,
@@ -27,9 +23,7 @@ export async function checkDirectory(input: CheckDirectory): Promise<CheckedPoli
   const files = await readPolicyDirectory(path).catch((error: unknown) => error as Error);
   const after = await fingerprintPolicyDirectory(path).catch(() => undefined);
   if (after?.stamp !== stamp) return undefined;
-  return files instanceof Error
-    ? uncheckedPolicy(files.message)
-    : checkPolicy(files, SETTINGS_FILES);
+  return files instanceof Error ? uncheckedPolicy(files.message) : checkFiles(files);
 }
 
 /** `packed` is the active policy. Undefined if the trials changed while they were being read. */
@@ -38,5 +32,5 @@ export async function checkTrials(
 ): Promise<CheckedTrial | undefined> {
   const trials = await readTrials(input.path);
   if ((await fingerprintTrials(input.path)) !== input.stamp) return undefined;
-  return checkTrial(await unpackPolicy(input.packed), trials, SETTINGS_FILES);
+  return checkTrial(await unpackPolicy(input.packed), trials, checkFiles);
 }

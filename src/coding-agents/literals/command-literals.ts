@@ -1,0 +1,173 @@
+/** Checks the programs, commands and arguments in a rule against those that the hook reports. */
+
+import type { ContextLiteral } from '#policy/validation/request-spelling.js';
+import { programOf, UNKNOWN_PROGRAM } from '../shell/programs.js';
+import { known } from '../shell/variables.js';
+import {
+  advice,
+  literalText,
+  patternOf,
+  quoted,
+  setCondition,
+  stringCondition,
+} from './conditions.js';
+import { wildcardWarning } from './fact-literals.js';
+import {
+  FILLER,
+  isLike,
+  POSIX_DEVICE,
+  type SampleRequest,
+  sampleCommands,
+  sampleRequests,
+  valuesIn,
+} from './samples.js';
+
+/** After a wildcard, these are usually inside a quoted argument, such as code or SQL. */
+const QUOTED_TEXT = /[;()'"`\\#{}<\s]|\$(?!HOME)/g;
+/** The name of an application or a file, such as `Google Chrome`, which is typed in quotes. */
+const QUOTED_NAME = /^\p{Lu}\p{Ll}|^\/.* \p{Lu}/u;
+/** A `*` that ends a word or follows a subcommand, unlike the glob in `rm -rf *`. */
+const WILDCARD = /\w\*|^(?!git add )\S+ \w+ \*/;
+/** How a program can run another command, whose subcommands then count as its own. */
+const CARRYING_WORDS = [`exec ${FILLER}`, FILLER];
+
+export function programWarning(id: string): string | undefined {
+  const program = `Program::${quoted(id)}`;
+  if (id.includes('*')) {
+    return `* is not a wildcard in ${program}: ${advice(stringCondition('command', id))}`;
+  }
+  const name = programOf(known(id));
+  if (!/\s/.test(id) && name === id) return undefined;
+  const correction = /\s/.test(id) ? commandAdvice(id) : advice(`resource == Program::"${name}"`);
+  return `${program} matches no command, whose resource is only a file name: ${correction}`;
+}
+
+/** `program` is the only one that the rule applies to, if there is one. */
+export function commandWarning(
+  literal: ContextLiteral,
+  program: string | undefined,
+): string | undefined {
+  const [start = '', ...rest] = literal.parts;
+  const never = `${literal.isPattern ? 'never matches' : 'is never'} ${literalText(literal)}`;
+  const correction = shellCorrection([start, ...rest.map(withoutQuotedText)]);
+  if (correction !== undefined) {
+    const form = 'is one program with its arguments, as the shell passes them';
+    return `context.command ${form}, and ${never}: ${correction}`;
+  }
+  if (!literal.isPattern && WILDCARD.test(start)) return wildcardWarning(literal);
+  const isOfProgram = (name: string): boolean =>
+    `${start} `.startsWith(`${name} `) || (literal.isPattern && name.startsWith(start));
+  if (program === undefined ? !start.startsWith('-') : isOfProgram(program)) return undefined;
+  const whole = `${program ?? '*'} ${literal.parts.join('*')}*`;
+  const withProgram = advice(stringCondition('command', whole));
+  return `context.command starts with the program, and ${never}: ${withProgram}`;
+}
+
+function withoutQuotedText(part: string): string {
+  return part.replace(QUOTED_TEXT, (character, at: number) =>
+    character === ' ' && part[at - 1] !== ' ' ? character : '_',
+  );
+}
+
+/** Undefined if the pattern matches a command that is typed like it, or cannot be read. */
+function shellCorrection(parts: readonly string[]): string | undefined {
+  const [start = ''] = parts;
+  const unclosed = ['"', "'"].filter((quote) => start.split(quote).length % 2 === 0).join('');
+  // A wildcard stands for a part of a word, or it ends that word. A leading one covers the program.
+  const sources = [FILLER, `${FILLER} `].map(
+    (filler) => (start === '' ? `${FILLER} ` : '') + parts.join(filler) + unclosed,
+  );
+  const [commands = [], others = []] = sources.map(sampleCommands);
+  const texts = valuesIn([...commands, ...others], 'command');
+  const isUnreadable = commands.some(({ resource }) => resource === UNKNOWN_PROGRAM);
+  // A pattern that ends with an operator looks into the script that `ssh` or a shell gets.
+  const endsWithOperator = /[|&] *$/.test(parts.join(''));
+  if (commands.length === 0 || isUnreadable || endsWithOperator || parts.join('') === '') {
+    return undefined;
+  }
+  return texts.some((text) => isLike(text, parts))
+    ? undefined
+    : shellAdvice(sources[0] ?? '', commands);
+}
+
+export function argumentWarning(text: string, program: string | undefined): string | undefined {
+  if (text === program) return `context.args omits the program: remove ${quoted(text)} from it`;
+  if (/[\w-]\*/.test(text)) {
+    const inCommand = advice(stringCondition('command', `* ${text}*`));
+    return `* is not a wildcard in context.args: ${inCommand}`;
+  }
+  if (!/\S\s+\S|\$\{?HOME\b/.test(text) || QUOTED_NAME.test(text)) return undefined;
+  const commands = sampleCommands(`${FILLER} ${text}`);
+  const args = valuesIn(commands, 'args');
+  if (args.length === 0 || args.includes(text)) return undefined;
+  const never = `context.args has each argument as the shell passes it, not ${quoted(text)}`;
+  const [, ...words] = valuesIn(commands, 'command')[0]?.split(' ') ?? [];
+  if (words.some((word) => word.includes(POSIX_DEVICE.home))) {
+    return `${never}: ${advice(stringCondition('command', `* ${words.join(' ')}*`))}`;
+  }
+  const own = words.filter((word, at) => at > 0 || word !== program);
+  const separate = advice(setCondition('args', own));
+  const inQuotes = advice(stringCondition('command', `*${text}*`));
+  return `${never}: ${separate}, or for a part of a quoted argument ${inQuotes}`;
+}
+
+export function subcommandWarning(text: string, program: string | undefined): string | undefined {
+  const isIn = (source: string): boolean =>
+    valuesIn(sampleCommands(source), 'subcommands').includes(text);
+  const never = `context.subcommands has a program and its first operands, not ${quoted(text)}`;
+  if (text.includes('*')) return `${never}: ${advice(stringCondition('command', text))}`;
+  // A wrapper or another shell reports subcommands only if it has something to run.
+  const isAlone = isIn(text) || isIn(`${text} ${FILLER}`);
+  const isWhole = program === undefined || `${text} `.startsWith(`${program} `);
+  if (isWhole) return isAlone ? undefined : `${never}: ${commandAdvice(text)}`;
+  const sources = ['', ...CARRYING_WORDS].map((words) => `${program} ${words} ${text}`);
+  if (sources.some(isIn)) return undefined;
+  return `${never}: ${commandAdvice(`${program} ${text}`)}`;
+}
+
+/** The condition that matches a command line with any further arguments. */
+function commandAdvice(source: string): string {
+  // The first is the innermost command, because a wrapper comes after the one that it runs.
+  const first = sampleCommands(source).slice(0, 1);
+  const resource = first[0]?.resource ?? source;
+  const [command = ''] = valuesIn(first, 'command');
+  const own = valuesIn(first, 'subcommands').filter((one) => `${one} `.startsWith(`${resource} `));
+  const named = own.toSorted((one, other) => other.length - one.length)[0] ?? resource;
+  const words = named.split(' ');
+  const others = command.split(' ').filter((word) => word !== '' && !words.includes(word));
+  // The letters of `-rf` are also arguments of their own, in whichever order they are typed.
+  const all = valuesIn(first, 'args');
+  const args = others.flatMap((word) => {
+    const letters = [...word.slice(1)].map((letter) => `-${letter}`);
+    const isCluster = /^-\w{2,3}$/.test(word) && letters.every((one) => all.includes(one));
+    return isCluster ? letters : word;
+  });
+  if (args.some((word) => word.includes(POSIX_DEVICE.home))) {
+    return advice(stringCondition('command', `${command}*`));
+  }
+  return advice(
+    words.length > 1
+      ? setCondition('subcommands', [named])
+      : `resource == Program::${quoted(resource)}`,
+    ...(args.length > 0 ? [setCondition('args', args)] : []),
+  );
+}
+
+/** The condition for a command line that the shell changes before it runs a program. */
+function shellAdvice(source: string, commands: readonly SampleRequest[]): string {
+  const texts = valuesIn(commands, 'command').map((text) => patternOf(text).replace(/^\* \*/, '*'));
+  const conditions = texts.filter((text) => /[^*\s]/.test(text));
+  const [variable] = valuesIn(commands, 'variables');
+  if (variable !== undefined && !variable.includes(FILLER)) {
+    return advice(setCondition('variables', [variable]));
+  }
+  if (variable !== undefined) return 'look for NAME=value in context.variables';
+  const written = sampleRequests('shell', source).find(({ action }) => action === 'file:write');
+  if (written !== undefined && source.includes('>')) {
+    return 'a redirection is a file:write of its own, so test context.path of that action';
+  }
+  const each = conditions.map((text) => advice(stringCondition('command', text))).join(' or ');
+  return texts.length > 1
+    ? `each command of a pipeline or list is decided alone, so ${each}`
+    : each;
+}

@@ -1,0 +1,140 @@
+/**
+ * Finds the literals of a rule that no request of a hook contains. A literal is read as the call
+ * that its author had in mind, and compared with what the hook reports for that call.
+ */
+import { observationsOf } from '#policy/analysis/observations.js';
+import { entitiesIn } from '#policy/entity-uid.js';
+import type {
+  ContextLiteral,
+  LiteralUse,
+  RequestSpelling,
+} from '#policy/validation/request-spelling.js';
+import { type LocalAction, RESOURCE_TYPES } from '../hooks/actions.js';
+import {
+  argumentWarning,
+  commandWarning,
+  programWarning,
+  subcommandWarning,
+} from './command-literals.js';
+import {
+  branchWarning,
+  placeWarning,
+  statementWarning,
+  targetWarning,
+  variableWarning,
+  wildcardWarning,
+} from './fact-literals.js';
+import { fileWarning, pathWarning } from './path-literals.js';
+import { serverWarning, toolWarning } from './tool-literals.js';
+
+/** The fields of a hook's context that hold strings. `localRequest` adds the three named here. */
+type TextField =
+  | 'path'
+  | 'directory'
+  | 'project'
+  | {
+      [Name in keyof LocalAction]-?: NonNullable<LocalAction[Name]> extends boolean ? never : Name;
+    }[Exclude<keyof LocalAction, 'action' | 'resource'>];
+
+type Rule = LiteralUse['rule'];
+type FieldCheck = (literal: ContextLiteral, rule: Rule) => string | undefined;
+
+/** Longer literals are not typed by hand, and reading them as commands would take long. */
+const LITERAL_LENGTH_MAX = 1_024;
+
+const member = ({ parts }: ContextLiteral): string => parts.join('*');
+
+/**
+ * A glob that the shell gets stays in a path. A rule that looks for one has only the glob, or names
+ * its directory too, as with `.git` and `.git/*`. Any other `*` is meant as a wildcard.
+ */
+const checkPath: FieldCheck = (literal, rule) => {
+  const [text = ''] = literal.parts;
+  const directory = text.replace(/\/\.?\*+$/, '');
+  const isGlob = (): boolean =>
+    /^[~./*]*$/.test(text) ||
+    (directory !== text && observationsOf(rule).some((one) => one.literal === directory));
+  if (literal.isPattern || !text.includes('*') || isGlob()) return pathWarning(literal);
+  const asPattern = { field: literal.field, parts: text.split('*'), isPattern: true };
+  return pathWarning(asPattern) ?? wildcardWarning(literal);
+};
+
+/** A new fact with strings does not compile until it has a check here. */
+const FIELD_CHECKS: Readonly<Record<TextField, FieldCheck>> = {
+  command: (literal, rule) => commandWarning(literal, onlyProgramOf(rule)),
+  args: (literal, rule) => argumentWarning(member(literal), onlyProgramOf(rule)),
+  subcommands: (literal, rule) => subcommandWarning(member(literal), onlyProgramOf(rule)),
+  sql: (literal) => statementWarning(member(literal)),
+  branch: (literal) => wildcardWarning(literal) ?? branchWarning(literal),
+  variables: (literal) => variableWarning(member(literal)),
+  targets: (literal) => targetWarning(literal.field, member(literal)),
+  destinations: (literal) => targetWarning(literal.field, member(literal)),
+  kubeContext: wildcardWarning,
+  awsProfile: wildcardWarning,
+  terraformWorkspace: wildcardWarning,
+  place: placeWarning,
+  path: checkPath,
+  homePath: checkPath,
+  projectPath: checkPath,
+  directory: checkPath,
+  project: checkPath,
+};
+
+export const REQUEST_SPELLING: RequestSpelling = {
+  entityWarning({ type, id }, isGroup, use) {
+    if (id.length > LITERAL_LENGTH_MAX) return undefined;
+    if (type === 'Mcp_Server') return serverWarning(id);
+    if (type === RESOURCE_TYPES['tool:call'] && areHookActions(use.actions)) {
+      return toolWarning(id, hasHooks(use));
+    }
+    if (!isOfHooks(use)) return undefined;
+    if (type === RESOURCE_TYPES['shell:run']) return programWarning(id);
+    return type === RESOURCE_TYPES['file:read'] ? fileWarning(id, isGroup) : undefined;
+  },
+  contextWarning(literal, use) {
+    const isChecked = Object.hasOwn(FIELD_CHECKS, literal.field) && isOfHooks(use);
+    if (!isChecked || member(literal).length > LITERAL_LENGTH_MAX) return undefined;
+    return FIELD_CHECKS[literal.field as TextField](literal, use.rule);
+  },
+};
+
+/** `halod setup` installs a hook only if the schema declares this action. */
+function hasHooks({ declares }: LiteralUse): boolean {
+  return declares('shell:run');
+}
+
+function areHookActions(actions: readonly string[]): boolean {
+  return actions.length > 0 && actions.every((action) => Object.hasOwn(RESOURCE_TYPES, action));
+}
+
+/** The callers of a company's own actions can spell their requests in any way. */
+function isOfHooks(use: LiteralUse): boolean {
+  return hasHooks(use) && areHookActions(use.actions);
+}
+
+interface Operands {
+  readonly left?: Expression;
+  readonly right?: Expression;
+}
+
+interface Expression {
+  readonly '&&'?: Operands;
+  readonly '=='?: Operands;
+  readonly Var?: string;
+  readonly Value?: unknown;
+}
+
+/** The program that the rule's scope, or an operand of `&&` in a `when`, requires. */
+function onlyProgramOf({ resource, conditions }: Rule): string | undefined {
+  const required = conditions.flatMap(({ kind, body }) =>
+    kind === 'when' ? requiredResources(body as Expression) : [],
+  );
+  const [entity] = entitiesIn([resource, required]);
+  const isProgram = entity?.type === RESOURCE_TYPES['shell:run'];
+  return isProgram && programWarning(entity.id) === undefined ? entity.id : undefined;
+}
+
+function requiredResources({ '&&': both, '==': equal }: Expression = {}): unknown[] {
+  if (both) return [...requiredResources(both.left), ...requiredResources(both.right)];
+  return equal?.left?.Var === 'resource' ? [equal.right?.Value] : [];
+}
