@@ -45,6 +45,7 @@ export class CedarPolicy implements Policy {
   evaluations = 0;
   readonly approvalTtlMs: number;
   readonly hooks: HookSettings;
+  readonly requireUseForTools: boolean;
   readonly models: readonly string[];
   readonly names: PolicyNames;
   readonly rules: readonly Rule[];
@@ -67,6 +68,7 @@ export class CedarPolicy implements Policy {
     this.policies = ready.policies.length;
     this.approvalTtlMs = ready.approvalTtlMs;
     this.hooks = ready.hooks;
+    this.requireUseForTools = ready.requireUseForTools;
     this.names = ready.names;
     this.models = ready.models;
     this.rules = rulesIn(ready);
@@ -101,7 +103,7 @@ export class CedarPolicy implements Policy {
   }
 
   /** A pattern mentions no model, so it is compared with every spelling. */
-  private aliasesOf(request: PolicyRequest): string[] {
+  aliasesOf(request: PolicyRequest): string[] {
     const mentioned = this.aliases.of(request);
     const { type, id } = request.resource;
     if (!this.readsModelName || !isModelType(type)) return mentioned;

@@ -30,6 +30,8 @@ export interface Policy {
   readonly evaluations: number;
   readonly approvalTtlMs: number;
   readonly hooks: HookSettings;
+  /** A tool call at a gateway also needs `mcp:use` on its server. */
+  readonly requireUseForTools: boolean;
   /** The models that permits name. Unlike a restriction, a permit covers only that exact name. */
   readonly models: readonly string[];
   readonly names: PolicyNames;
@@ -49,6 +51,8 @@ export interface Policy {
   ): Verdict;
   /** Whether `decide` denies the request at any time and with any arguments. */
   alwaysDenies(...request: Parameters<Policy['decide']>): boolean;
+  /** The resource's other names, whose restrictions also apply to it. */
+  aliasesOf(request: PolicyRequest): string[];
   /** The request as it is evaluated and recorded: see `normalizeRequest`. */
   normalize(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest;
   /** A module's settings from the same version of the policy directory. */

@@ -76,7 +76,8 @@ testWithRelease(t, RELEASE_1_1, 'the rollback table is complete', async (t, serv
   }
 
   writeFileSync(join(setup.home, 'halos/policy/connections.yaml'), CONNECTIONS);
-  // The only steps that a new setup needs, for each release from 1.5.0 back to 1.1.0.
+  // The only steps that a new setup needs, for each release from 1.6.0 back to 1.1.0.
+  setup.edit('halos/policy/halos.yaml', (text) => text.replace(/^mcp:.*\n/m, ''));
   setup.edit('halos/server.env', (text) => text.replace(/^HALO_EXPECT_BACKUPS=.*\n/m, ''));
   setup.edit('halos/server.env', (text) => text.replace(/^HALO_POLICY_EDITS=.*\n/m, ''));
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^scanUserText:.*\n/m, ''));

@@ -75,6 +75,8 @@ testWithRelease(
       matches(t, notes, containing('a budget with `per: key`'));
       setup.edit('halos/policy/budgets.yaml', (text) => text.replace(/^.*per: key.*\n/m, ''));
     }
+    matches(t, notes, containing('Remove `mcp: {requireUseForTools: true}` from `halos.yaml`'));
+    setup.edit('halos/policy/halos.yaml', (text) => text.replace(/^mcp:.*\n/m, ''));
     matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
     if (release === RELEASE_1_3 || release === RELEASE_1_2) {
       matches(t, notes, /`secretNotices: true`[^-]*remove it before a rollback/);

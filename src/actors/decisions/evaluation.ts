@@ -20,6 +20,7 @@ import { withExceptions } from './exceptions.js';
 import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { missingPosture, principalPosture } from './posture.js';
+import { serverUseOf, withServerUse } from './server-use.js';
 import { type DecisionsState, partiesOf } from './state.js';
 
 export interface Evaluated {
@@ -92,9 +93,12 @@ export class Evaluation {
     const excepted = this.exceptions(given).map(({ item }) => item);
     const input = excepted.length === 0 ? given : exceptedFrom(given, excepted);
     const teams = this.teams(input);
-    return this.omissions(input).some((omitted) =>
-      this.policy.alwaysDenies(...this.query(input, teams, omitted)),
-    );
+    const isDenied = (one: NormalizedDecide): boolean =>
+      this.omissions(one).some((omitted) =>
+        this.policy.alwaysDenies(...this.query(one, teams, omitted)),
+      );
+    const use = serverUseOf(this.policy, input);
+    return isDenied(input) || (use !== undefined && isDenied(use));
   }
 
   /** Null without a valid credential. */
@@ -118,10 +122,10 @@ export class Evaluation {
   }
 
   private policyVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {
-    const verdict = this.strictestVerdict(input, teams);
+    const verdict = this.callVerdict(input, teams);
     if (verdict.result === 'allow' || this.state.grants.isEmpty) return verdict;
     return withExceptions(verdict, this.exceptions(input), (excepted) =>
-      this.strictestVerdict(exceptedFrom(input, excepted), teams),
+      this.callVerdict(exceptedFrom(input, excepted), teams),
     );
   }
 
@@ -133,6 +137,13 @@ export class Evaluation {
     return granteesOf(input, policy.ownersOf(input.request.principal))
       .flatMap((user) => state.grants.of(user, state.directory, nowMs))
       .filter(({ kind, item }) => kind === EXCEPTION_KIND && allowsException(offers, item));
+  }
+
+  private callVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {
+    const own = this.strictestVerdict(input, teams);
+    const use = serverUseOf(this.policy, input);
+    if (use === undefined) return own;
+    return withServerUse(own, this.strictestVerdict(use, teams), use.request.resource.id);
   }
 
   private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {

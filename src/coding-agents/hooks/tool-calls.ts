@@ -10,6 +10,7 @@ import { shellCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
+import { mcpToolId } from './mcp-names.js';
 import { mcpActions } from './mcp-tools.js';
 import { isRooted } from './paths.js';
 
@@ -33,8 +34,7 @@ const REWRITES =
  * `codex/update_plan`.
  */
 export function toolId(client: CodingAgent, tool: string): string {
-  const [, server = client, name = tool] = /^mcp__(.+?)__(.+)$/s.exec(tool) ?? [];
-  return `${server}/${name}`;
+  return mcpToolId(tool) ?? `${client}/${tool}`;
 }
 
 /** Throws `UnusableCall` if the input is malformed or beyond a limit. */

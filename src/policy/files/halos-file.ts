@@ -43,6 +43,8 @@ export interface HalosFile {
   readonly timeZone: string;
   /** An agent is `in` the user that it acts for. */
   readonly actAsUser: boolean;
+  /** A tool call at a gateway also needs `mcp:use` on its server. */
+  readonly requireUseForTools: boolean;
   readonly entities: readonly DeclaredEntity[];
 }
 
@@ -59,6 +61,7 @@ export const NO_HALOS_FILE: HalosFile = {
   approvalTtlMs: APPROVAL_TTL_DEFAULT_MS,
   timeZone: 'UTC',
   actAsUser: false,
+  requireUseForTools: false,
   hooks: { mode: 'enforce', onOutage: 'deny' },
   entities: [],
 };
@@ -75,6 +78,7 @@ class Reader {
   private timeZone = NO_HALOS_FILE.timeZone;
   private hooks: WrittenHookSettings = NO_HALOS_FILE.hooks;
   private actAsUser = NO_HALOS_FILE.actAsUser;
+  private requireUseForTools = NO_HALOS_FILE.requireUseForTools;
 
   constructor(file: PolicyFile, issues: PolicyIssue[]) {
     this.yaml = new YamlReader(file, issues, 'halos_invalid');
@@ -84,11 +88,12 @@ class Reader {
     const root = this.yaml.root();
     if (root !== undefined && root !== null) this.root(root);
     for (const entity of this.entities.values()) this.ancestors(entity);
-    const { approvalTtlMs, timeZone, actAsUser } = this;
+    const { approvalTtlMs, timeZone, actAsUser, requireUseForTools } = this;
     const { mode, onOutage } = this.hooks;
     const byMode = mode === 'observe' ? 'allow' : 'deny';
     const hooks: HookSettings = { mode, onOutage: onOutage === 'auto' ? byMode : onOutage };
-    return { approvalTtlMs, timeZone, actAsUser, hooks, entities: [...this.entities.values()] };
+    const entities = [...this.entities.values()];
+    return { approvalTtlMs, timeZone, actAsUser, requireUseForTools, hooks, entities };
   }
 
   private ancestors({ uid, parents, place }: DeclaredEntity): void {
@@ -123,13 +128,9 @@ class Reader {
             this.approvalTtlMs = ms ?? this.approvalTtlMs;
           },
         }),
-      agents: (value) =>
-        yaml.each(value, {
-          actAsUser: (flag) => {
-            if (isScalar(flag) && typeof flag.value === 'boolean') this.actAsUser = flag.value;
-            else yaml.at(flag, 'actAsUser must be true or false');
-          },
-        }),
+      agents: (value) => yaml.each(value, { actAsUser: (flag) => this.flag(flag, 'actAsUser') }),
+      mcp: (value) =>
+        yaml.each(value, { requireUseForTools: (flag) => this.flag(flag, 'requireUseForTools') }),
       hooks: (value) =>
         yaml.each(value, {
           mode: (word) => this.hookSetting(word, 'mode', ['enforce', 'observe']),
@@ -143,6 +144,11 @@ class Reader {
       resources: (value) => this.list(value, false),
       principals: (value) => this.list(value, true),
     });
+  }
+
+  private flag(node: unknown, key: 'actAsUser' | 'requireUseForTools'): void {
+    if (isScalar(node) && typeof node.value === 'boolean') this[key] = node.value;
+    else this.yaml.at(node, `${key} must be true or false`);
   }
 
   private hookSetting<Key extends keyof WrittenHookSettings>(

@@ -50,6 +50,7 @@ import {
 import { ineffectiveRules, unmatchedExceptions } from './ineffective.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './issue.js';
 import { escapedForbids, schemaIssues, teamEntities } from './memberships.js';
+import { rulesWithOpenTools } from './open-tools.js';
 import type { RequestSpelling } from './request-spelling.js';
 import { messageOf, needsApproval, needsConfirmation, securityIssues } from './security-checks.js';
 import { spellingIssues } from './spellings.js';
@@ -83,6 +84,7 @@ export interface ReadyPolicy {
   readonly approvalTtlMs: number;
   readonly timeZone: string;
   readonly actAsUser: boolean;
+  readonly requireUseForTools: boolean;
   readonly settings: SettingsByFile;
   readonly names: PolicyNames;
   /** From `declaredTexts`. */
@@ -184,6 +186,7 @@ function readyPolicy(
   const ruleActions = new RuleActions(parsed.json, actions);
   issues.push(...spellingIssues(ruleActions, policies, entities, spelling));
   if (issues.some(isError)) return undefined;
+  if (!halos.requireUseForTools) issues.push(...rulesWithOpenTools(policies, ruleActions));
   issues.push(...ineffectiveRules(policies, ruleActions, halos.actAsUser));
   issues.push(...unmatchedExceptions(policies, inSettings));
   const scoped = scopedPolicies(cedar, policies);
@@ -199,6 +202,7 @@ function readyPolicy(
     approvalTtlMs: halos.approvalTtlMs,
     timeZone: halos.timeZone,
     actAsUser: halos.actAsUser,
+    requireUseForTools: halos.requireUseForTools,
     settings: halosFile ? { ...settings, [HALOS_FILE]: agentOwnersOf(entities) } : settings,
     names: policyNames(policies, entities, inSettings),
     declared: declaredTexts(entities),

@@ -129,7 +129,7 @@ function exempts({ source }: ComparedRule, permit: ComparedRule): boolean {
   );
 }
 
-function conjunctsOf(expression: object): object[] {
+export function conjunctsOf(expression: object): object[] {
   const { '&&': both } = expression as { '&&'?: { left: object; right: object } };
   return both === undefined ? [expression] : [both.left, both.right].flatMap(conjunctsOf);
 }

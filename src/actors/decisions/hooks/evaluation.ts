@@ -17,6 +17,7 @@ import { usesException } from '../exceptions.js';
 import { agentOf } from '../owners.js';
 import type { ConfirmationsDraft } from './confirmations.js';
 import type { HookCall, HookOutcome } from './contract.js';
+import { sqlRulesOnly } from './gateway-tools.js';
 import { eitherReading } from './readings.js';
 
 export interface Evaluator {
@@ -30,7 +31,7 @@ export interface Evaluator {
 export function evaluateActions(
   first: NormalizedDecide,
   evaluation: Evaluation,
-  call: Pick<HookCall, 'requests' | 'worstCases'> | undefined,
+  call: Pick<HookCall, 'requests' | 'worstCases' | 'goesToGateway'> | undefined,
 ): Evaluated[] {
   if (call === undefined) return [evaluation.evaluate(first)];
   const { policy } = evaluation;
@@ -54,6 +55,7 @@ export function evaluateActions(
     if (at > 0 && !isDecidedBy(policy, request)) return [];
     const worst = call.worstCases?.[at];
     const best = evaluate(request);
+    if (call.goesToGateway) return sqlRulesOnly(best, evaluation);
     return worst ? eitherReading(best, evaluate(worst)) : best;
   });
 }

@@ -29,7 +29,7 @@ action "egress" appliesTo { principal: [User, Agent], resource: [Host], context:
 action "tool:call" appliesTo {
   principal: [User, Agent],
   resource: [Tool],
-  // With sql, rules see the kinds of statements that a local MCP tool gets.
+  // With sql, rules see the kinds of statements that an MCP tool gets. Only a hook reports them.
   context: { local?: Bool, sql?: Set<String> }
 };
 `;
@@ -38,6 +38,8 @@ const HALOS = `# Settings of the policy as a whole.
 version: 1
 # An agent is in the user whom it acts for, so rules about users and teams cover their agents.
 agents: {actAsUser: true}
+# A caller who is denied mcp:use on an MCP server at the gateway cannot call its tools either.
+mcp: {requireUseForTools: true}
 `;
 
 const HOOK_SETTINGS = `

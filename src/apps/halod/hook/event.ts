@@ -4,6 +4,7 @@ import { existsSync, readlinkSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
+import { gatewayCall } from '#coding-agents/hooks/gateway-calls.js';
 import { builtInCall, localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { ToolEvent } from '#coding-agents/parts/hook.js';
@@ -96,7 +97,7 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   const workspace = workspaceOf(position, input, source, realPath);
   const own =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
-      ? { actions: [], arguments: {} }
+      ? gatewayCall(tool, input)
       : localCall(adapter, tool, input, workspace);
   const others = (sentEvent.otherNames ?? []).map(
     (name) => ({ action: 'tool:call', resource: toolId(adapter, name) }) as const,

@@ -1,6 +1,6 @@
 /**
- * Whether an MCP call goes to a gateway, which then decides it. If in doubt it does not, because
- * deciding a call twice is safe.
+ * Whether an MCP call goes to a gateway, which then decides it, except for the rules about SQL. If
+ * in doubt it does not, because deciding a call twice is safe.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';

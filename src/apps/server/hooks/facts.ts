@@ -15,6 +15,7 @@ import {
   VARIABLE_LENGTH_MAX,
   VARIABLES_MAX,
 } from '#coding-agents/hooks/facts.js';
+import { sqlActionOf } from '#coding-agents/hooks/gateway-calls.js';
 import { readingsOf } from '#coding-agents/hooks/older-devices.js';
 import { localRequest, withArgumentFacts } from '#coding-agents/hooks/requests.js';
 import { listOf, opaque, word, yesOrNo } from '#http/schema/schema.js';
@@ -73,6 +74,7 @@ export const actionFacts = {
 };
 
 interface Call {
+  readonly tool?: string;
   readonly actions: readonly LocalAction[];
   readonly arguments?: unknown;
   readonly directory: string;
@@ -82,12 +84,14 @@ interface Call {
 /** `workload` comes from a verified token, never from the call. */
 export function requestsOf(
   principal: EntityUid,
-  { actions: sent, arguments: input = {}, directory, project }: Call,
+  { tool = '', actions: sent, arguments: input = {}, directory, project }: Call,
   workload?: string,
-): Pick<HookCall, 'requests' | 'worstCases'> {
-  const actions = withArgumentFacts(sent, input as JsonObject);
+): Pick<HookCall, 'requests' | 'worstCases' | 'goesToGateway'> {
   const request = (action: LocalAction) =>
     localRequest(principal, action, directory, project, workload);
+  const ofGateway = sent.length === 0 ? sqlActionOf(tool, input as JsonObject) : undefined;
+  if (ofGateway !== undefined) return { requests: [request(ofGateway)], goesToGateway: true };
+  const actions = withArgumentFacts(sent, input as JsonObject);
   if (project !== undefined) return { requests: actions.map(request) };
   const readings = readingsOf(actions, directory);
   return {

@@ -54,7 +54,7 @@ export const hookCall = fields({
   project,
   repository: optional(name('The directory’s repository, such as `github.com/acme/shop`.')),
   arguments: jsonObject('What an approval is bound to, such as the whole command.'),
-  /** Empty for a tool whose calls a gateway authorizes instead. */
+  /** Empty for a tool whose calls a gateway authorizes. SQL in `arguments` is still decided. */
   actions: listOf(action, 0, ACTIONS_MAX),
   canConfirm: optional(yesOrNo('Whether the client can ask its user.')),
 });

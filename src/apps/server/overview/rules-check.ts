@@ -1,7 +1,8 @@
-/** The overview's problems about rules that test for something that no request has. */
+/** The overview's problems about rules that cannot do what they appear to. */
 import { policyFacts } from '#actors/decisions/metrics.js';
 import type { PolicyIssueCode } from '#policy/validation/issue.js';
 import type { OverviewContext } from './context.js';
+import { openToolProblems } from './open-tools-check.js';
 import type { Problem } from './problem-codes.js';
 
 const CODES: readonly PolicyIssueCode[] = ['never_matches', 'never_true'];
@@ -12,7 +13,8 @@ export async function checkRules({
   status,
 }: Pick<OverviewContext, 'status'>): Promise<{ problems: Problem[] }> {
   const actors = (await status()).actors.map((facts) => ({ name: facts.name, facts }));
-  const warnings = (policyFacts(actors)?.issues ?? []).filter(({ code }) => CODES.includes(code));
+  const issues = policyFacts(actors)?.issues ?? [];
+  const warnings = issues.filter(({ code }) => CODES.includes(code));
   const problems = warnings.slice(0, NAMED_MAX).map(
     ({ file, line, message }): Problem => ({
       code: 'rule_never_matches',
@@ -22,5 +24,5 @@ export async function checkRules({
       nextStep: 'Correct the rule. `halo policy check` lists all such warnings.',
     }),
   );
-  return { problems };
+  return { problems: [...problems, ...openToolProblems(issues)] };
 }

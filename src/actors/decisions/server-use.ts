@@ -1,0 +1,31 @@
+/** With `mcp.requireUseForTools`, a tool call at a gateway also needs `mcp:use` on its server. */
+
+import type { Policy } from '#policy/policy.js';
+import { resourceGroups, serverTypeOf } from '#policy/request/resource-groups.js';
+import { TOOL_ACTION, USE_ACTION } from '#policy/request/tool-actions.js';
+import { strictness, type Verdict } from '#policy/verdict.js';
+import type { NormalizedDecide } from './contract.js';
+import { agentOf } from './owners.js';
+
+/** Undefined unless the request is a tool call that needs `mcp:use`. */
+export function serverUseOf(policy: Policy, input: NormalizedDecide): NormalizedDecide | undefined {
+  const { request } = input;
+  if (!policy.requireUseForTools || serverTypeOf(request.resource.type) === undefined) {
+    return undefined;
+  }
+  const [resource] = resourceGroups(request.resource);
+  // A hook also reports built-in tools and local servers, which no permit for `mcp:use` lists.
+  if (resource === undefined || request.context?.['local'] === true) return undefined;
+  const isToolCall = policy.actionKey(request.action) === policy.actionKey(TOOL_ACTION);
+  if (!isToolCall || policy.actionKey(USE_ACTION) === undefined) return undefined;
+  const { misfits: _ofTool, ...shared } = request;
+  const use = { ...shared, action: USE_ACTION, resource, hidesUndeclared: true };
+  return { ...input, request: policy.normalize(use, agentOf(input), {}) };
+}
+
+/** One verdict for both actions, so that the call has one audit record and one approval. */
+export function withServerUse(ofTool: Verdict, ofUse: Verdict, server: string): Verdict {
+  if (strictness(ofUse) <= strictness(ofTool)) return ofTool;
+  if (ofUse.cause?.code !== 'no_policy_permits') return ofUse;
+  return { ...ofUse, message: `No rule permits ${USE_ACTION} on the MCP server ${server}.` };
+}

@@ -1,0 +1,21 @@
+/**
+ * What a hook reports of a tool call that a gateway decides. The report has no actions, so a server
+ * up to release 1.6 allows it, instead of applying the gateway's rules a second time.
+ */
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { LocalAction, LocalCall } from './actions.js';
+import { mcpToolId } from './mcp-names.js';
+import { statementsInArguments } from './sql.js';
+
+/** The arguments are sent only if the server needs them for the rules about SQL. */
+export function gatewayCall(tool: string, input: JsonObject): LocalCall {
+  return { actions: [], arguments: sqlActionOf(tool, input) === undefined ? {} : input };
+}
+
+/** `tool` is the client's name. Undefined unless an MCP tool's arguments have the fact `sql`. */
+export function sqlActionOf(tool: string, input: JsonObject): LocalAction | undefined {
+  const resource = mcpToolId(tool);
+  if (resource === undefined) return undefined;
+  const sql = statementsInArguments(resource, input);
+  return sql.length === 0 ? undefined : { action: 'tool:call', resource, sql };
+}
