@@ -150,14 +150,14 @@ export class AccessTokens {
   private async store({ connection, isForced }: Refresh, issued: Issued): Promise<void> {
     const { ask, clock } = this.services;
     const { user, server, revision } = connection;
-    const { grant, expiresAtMs } = issued;
+    const { grant, expiresAtMs, scope } = issued;
     const sealed = this.grants.vault.sealGrant(connection, grant);
     const next = this.grants.newId();
     for (let attempt = 1; ; attempt += 1) {
       const lifetimeMs = expiresAtMs === undefined ? null : expiresAtMs - clock.monotonicMs();
       const tokens = { revision: next, sealed, lifetimeMs };
       try {
-        const refreshed = { user, server, revision, tokens, isForced };
+        const refreshed = { user, server, revision, tokens, scope, isForced };
         const result = await ask(connections).refreshed(refreshed);
         if (result === 'deleted') await this.grants.revoke({ ...connection, sealed });
         return;

@@ -12,6 +12,7 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/views/state.js';
 import { connections } from './contract.js';
 import { type Draft, WRITES } from './decide.js';
+import { Inventory } from './inventory.js';
 import { attemptKey, ConnectionsState, clientKey, connectionsIn, userKey } from './state.js';
 import { Upkeep, type UpkeepEnvironment } from './upkeep.js';
 
@@ -19,6 +20,7 @@ export function connectionsActor(environment: UpkeepEnvironment): ActorDefinitio
   const { store } = environment;
   return streamActor(connections, environment, () => {
     const upkeep = new Upkeep(environment);
+    const inventory = new Inventory(environment, upkeep.grants.vault);
     return {
       shares: [directoryView],
       emptyState: (views) => new ConnectionsState(views),
@@ -28,6 +30,7 @@ export function connectionsActor(environment: UpkeepEnvironment): ActorDefinitio
           const items = connectionsIn(found?.body).filter((one) => !state.isEnded(one));
           return { items, nowMs: storeTimeMs };
         },
+        list: (state, query) => inventory.list(state, query),
         registration: async (_state, id) => {
           const [found] = await store.documents([clientKey(id)]);
           return fromJson(found?.body ?? 'null') as string | null;

@@ -1,7 +1,9 @@
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { wrappedFactsText } from '#cli/program/console.js';
-import { type connectionCheck, connectionChecks } from './schemas.js';
+import { LIST, REVOKE } from './admin-commands.js';
+import { leftoverCommand, leftoverDetail, leftoverTitle } from './leftover-text.js';
+import { type connectionCheck, connectionChecks, type leftoverConnections } from './schemas.js';
 
 const SCOPE_SOURCES: Readonly<Record<string, string>> = {
   configured: 'scope in connections.yaml',
@@ -11,12 +13,13 @@ const SCOPE_SOURCES: Readonly<Record<string, string>> = {
 
 const CHECK: CommandSpec = {
   usage: 'check [server]',
-  description: 'Show each server’s issuer and the scopes that users will be asked for',
+  description: 'Show each server’s issuer and scopes, and the connections that allow more',
   prepare: ({ words: [server] }) => {
     const query = server === undefined ? '' : `?server=${encodeURIComponent(server)}`;
     return async (api) => {
       const value = readAs(connectionChecks, await api.get(`/api/v1/connection-checks${query}`));
-      const text = value.items.map(checkText).join('\n') || 'connections.yaml lists no server.\n';
+      const blocks = [...value.items.map(checkText), ...(value.leftovers ?? []).map(leftoverText)];
+      const text = blocks.join('\n') || 'connections.yaml lists no server.\n';
       return { value, text, hasFailed: value.items.some(({ error }) => error !== undefined) };
     };
   },
@@ -24,8 +27,8 @@ const CHECK: CommandSpec = {
 
 export const CONNECTION_COMMANDS: CommandGroup = {
   name: 'connection',
-  description: 'Check the sign-in of MCP servers that act as their user',
-  commands: [CHECK],
+  description: 'List, check and revoke users’ connections to MCP servers',
+  commands: [LIST, CHECK, REVOKE],
 };
 
 function checkText(check: Received<typeof connectionCheck>): string {
@@ -43,4 +46,12 @@ function checkText(check: Received<typeof connectionCheck>): string {
     ['scopes from', request && SCOPE_SOURCES[request.scopeSource]],
   ];
   return wrappedFactsText(facts.filter((fact): fact is [string, string] => fact[1] !== undefined));
+}
+
+function leftoverText(leftovers: Received<typeof leftoverConnections>): string {
+  return wrappedFactsText([
+    ['server', leftovers.server],
+    ['warning', `${leftoverTitle(leftovers)}. ${leftoverDetail(leftovers)}`],
+    ['to end them', leftoverCommand(leftovers)],
+  ]);
 }

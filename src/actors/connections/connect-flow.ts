@@ -76,9 +76,6 @@ export class ConnectFlow {
   /** What connecting to that server, or to each one, would request. */
   async check(name: string | undefined): Promise<Check[]> {
     const servers = [...this.declared().values()].filter((one) => one.name === (name ?? one.name));
-    if (name !== undefined && servers.length === 0) {
-      throw problemError(connectionProblems.connection_server_unknown);
-    }
     const { grants } = this;
     const keyless = !grants.vault.hasKey && { error: 'the server has no --connection-key-file' };
     const checkOne = async (declared: DeclaredServer): Promise<Check> => {
@@ -155,7 +152,7 @@ export class ConnectFlow {
       revision: grants.newId(),
       sealed,
       lifetimeMs: expiresAtMs === undefined ? null : expiresAtMs - clock.monotonicMs(),
-      scope: scope ?? null,
+      scope: scope ?? grant.authority.scope ?? null,
     });
     await stored.catch(async (error: unknown) => {
       const isDeprovisioned =

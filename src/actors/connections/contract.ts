@@ -1,5 +1,10 @@
 import type { Party } from '#audit/format/event.js';
+import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import type { listedConnection } from './schemas.js';
+
+/** The users whose connections are read at once: a few megabytes at most. */
+export const PAGE_MAX = 200;
 
 /** Names one user's connection to one MCP server. */
 export interface ConnectionKey {
@@ -21,6 +26,8 @@ export interface StoredConnection extends ConnectionKey {
   /** The user's generation when they began to connect. */
   readonly generation: number;
   readonly connectedAtMs: number;
+  /** The granted scopes; null if unknown. Absent if a release up to 1.6 made the connection. */
+  readonly scope?: string | null | undefined;
   /** Random, and new with each access token. */
   readonly revision: string;
   /** An encrypted `Grant`; null after the authorization server has ended it. */
@@ -82,6 +89,8 @@ export interface Release extends ByClaim {
 
 export interface Refreshed extends AtRevision {
   readonly tokens: NewTokens;
+  /** Absent unless the authorization server has stated the new token's scopes. */
+  readonly scope?: string | undefined;
   readonly isForced: boolean;
 }
 
@@ -104,6 +113,23 @@ export interface UserConnections {
   readonly nowMs: number;
 }
 
+export type ListedConnection = Info<typeof listedConnection>;
+
+export interface ListConnections {
+  readonly user?: string | undefined;
+  readonly server?: string | undefined;
+  /** `next` of the previous page. */
+  readonly after?: string | undefined;
+  /** Counts users, not connections. */
+  readonly limit?: number;
+}
+
+/** With `server`, a page can be empty and still have a next page. */
+export interface ConnectionPage {
+  readonly items: readonly ListedConnection[];
+  readonly next: string | undefined;
+}
+
 /**
  * On the thread of the devices actor, whose view of the user directory it shares. No call carries
  * a token that is not encrypted.
@@ -114,6 +140,8 @@ export const connections = actor(
   {
     /** Omits those that a deprovisioning has ended. */
     ofUser: read<string, UserConnections>(),
+    /** Likewise, for administrators. */
+    list: read<ListConnections, ConnectionPage>(),
     registration: read<string, string | null>(),
     /** Whether the user has begun an attempt, and has not returned from it. */
     hasOpenAttempt: read<ConnectionKey, boolean>(),

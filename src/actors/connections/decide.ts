@@ -130,10 +130,10 @@ function resume({ unit }: Draft, { binding, ...key }: Omit<Attempt, 'sealed'>) {
   return { sealed: stored.sealed, generation: stored.generation };
 }
 
-function connect(draft: Draft, { scope, lifetimeMs, ...input }: Connect): null {
+function connect(draft: Draft, { lifetimeMs, ...input }: Connect): null {
   const { unit, state } = draft;
   if (state.isEnded(input)) throw problemError(directoryProblems.user_inactive);
-  const { user, server, url, issuer } = input;
+  const { user, server, url, issuer, scope } = input;
   const data = { user, server, url, issuer, scope };
   unit.evidence.record({ kind: 'connection.created', by: userParty(user), data });
   put(draft, { ...input, connectedAtMs: unit.nowMs, ...expiry(lifetimeMs, unit.nowMs) });
@@ -160,7 +160,7 @@ function claim(draft: Draft, { claim: id, isForced, ...key }: NewClaim): boolean
 }
 
 /** Needs no claim: however late they arrive, these are the only tokens that still work. */
-function refreshed(draft: Draft, { tokens, isForced, ...key }: Refreshed) {
+function refreshed(draft: Draft, { tokens, scope, isForced, ...key }: Refreshed) {
   const { nowMs } = draft.unit;
   const found = find(draft, key);
   if (found === undefined || found.sealed === null) return 'deleted';
@@ -171,6 +171,7 @@ function refreshed(draft: Draft, { tokens, isForced, ...key }: Refreshed) {
     ...expiry(tokens.lifetimeMs, nowMs),
     revision: tokens.revision,
     sealed: tokens.sealed,
+    scope: scope ?? found.scope,
     claim: undefined,
     pause: undefined,
     rejection: undefined,

@@ -1,6 +1,8 @@
 /** Listing, making and ending connections. None of these routes returns a token. */
 import { array, optional, string } from 'superstruct';
 import { roleMissing } from '#http/callers/caller-kinds.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { paging } from '#http/routes/paging.js';
 import {
   administrator,
   defineRoute,
@@ -10,11 +12,20 @@ import {
 } from '#http/routes/route.js';
 import { fields, textLike, userName } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
+import { problemError } from '#runtime/problem.js';
 import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import { CALLBACK_PATH, PAGE_PATH } from './connect-flow.js';
+import { connections, PAGE_MAX } from './contract.js';
+import { findLeftovers } from './leftovers.js';
 import { connectionProblems } from './problems.js';
-import { connection, connectionChecks, disconnected, serverName } from './schemas.js';
+import {
+  connection,
+  connectionChecks,
+  disconnected,
+  listedConnection,
+  serverName,
+} from './schemas.js';
 
 const FLOW_PROBLEMS = [
   connectionProblems.connection_server_unknown,
@@ -127,8 +138,44 @@ const checkConnections = defineRoute({
   query: fields({ server: optional(serverName) }),
   answers: [{ status: 200, description: 'That server, or each one.', body: connectionChecks }],
   problems: [connectionProblems.connection_server_unknown],
-  handle: async ({ query }, { connections }) => {
-    return { status: 200, info: { items: await connections.flow.check(query.server) } };
+  handle: async ({ query: { server } }, { ask, connections }) => {
+    const [items, { found }] = await Promise.all([
+      connections.flow.check(server),
+      findLeftovers(ask, server),
+    ]);
+    if (server !== undefined && items.length + found.length === 0) {
+      throw problemError(connectionProblems.connection_server_unknown);
+    }
+    return { status: 200, info: { items, ...(found.length > 0 && { leftovers: found }) } };
+  },
+});
+
+const DOCUMENT_ID = /^[\w-]{43}$/;
+const pages = paging<string>(
+  'Users',
+  { lengthMax: 43, write: (id) => id, read: (id) => (DOCUMENT_ID.test(id) ? id : undefined) },
+  { standard: 100, most: PAGE_MAX },
+);
+
+const listAllConnections = defineRoute({
+  operationId: 'listConnections',
+  summary: 'List users’ connections to MCP servers, with their granted scopes',
+  method: 'GET',
+  path: '/api/v1/connections',
+  callers: ['viewer'],
+  query: fields({ user: optional(userName()), server: optional(serverName), ...pages.query }),
+  answers: [
+    {
+      status: 200,
+      description: 'All connections of some users. An empty page can still have a next page.',
+      body: fields({ items: array(listedConnection), ...pages.next }),
+    },
+  ],
+  problems: [httpProblems.cursor_invalid],
+  handle: async ({ query }, { ask }) => {
+    const user = query.user && canonicalUser(query.user);
+    const page = await ask(connections).list({ user, server: query.server, ...pages.parse(query) });
+    return { status: 200, info: { items: page.items, next: pages.nextOf(page.next) } };
   },
 });
 
@@ -138,4 +185,5 @@ export const connectionRoutes: readonly Route[] = [
   finishConnection,
   endConnection,
   checkConnections,
+  listAllConnections,
 ];

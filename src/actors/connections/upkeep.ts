@@ -11,14 +11,12 @@ import { type Clock, delay } from '#runtime/time/clock.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import type { StoredDocument } from '#storage/store.js';
 import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
-import { connections, type StoredConnection } from './contract.js';
+import { connections, PAGE_MAX, type StoredConnection } from './contract.js';
 import { Grants } from './grants.js';
 import { type ConnectionSettings, NO_CONNECTIONS } from './options.js';
 import { connectionsFile } from './settings.js';
 import { type ConnectionsState, connectionsIn, USER_KIND, userKey } from './state.js';
 
-/** The documents of one background step: a few megabytes at most. */
-const PAGE_MAX = 200;
 /** A scan also runs at startup, for what happened while no replica of this version was running. */
 const SCAN_PERIOD_MS = HOUR_MS;
 /** Together about an hour. The tokens are only in memory by then. */
@@ -34,7 +32,7 @@ export interface UpkeepEnvironment extends SettingsEnvironment {
 }
 
 export class Upkeep {
-  private readonly grants: Grants;
+  readonly grants: Grants;
   private scan = { afterId: '', dueMs: 0, checked: 0, resealed: 0, unreadable: 0 };
   private isClosed = false;
 

@@ -25,6 +25,7 @@ import { hasUnseededPeople } from './scim/identity-binding.js';
 import { infoOfGroup, infoOfPerson } from './scim/info.js';
 import { scimProblems } from './scim/problems.js';
 import { SCIM_STREAM } from './scim/records.js';
+import { mayMissUsers, unknownUsers } from './scim/unknown-users.js';
 import { isIdentityKilled } from './user-block.js';
 import { DIRECTORY_STREAM, directoryView, userIn } from './views/state.js';
 
@@ -50,6 +51,8 @@ export function directoryActor(environment: StorageEnvironment): ActorDefinition
         isStale: staleMs !== undefined,
       }),
       isRequired: ({ users }) => users.isRequired,
+      mayMissUsers,
+      unknownUsers,
       getPerson: ({ users, scim }, id) => {
         const person = scim.people.byId.get(id);
         if (person === undefined) return NOT_FOUND;

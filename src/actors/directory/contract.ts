@@ -15,6 +15,7 @@ import type {
   GetGroup,
   GroupInfo,
   PersonInfo,
+  UnknownUser,
 } from './scim/calls.js';
 
 /** The most recent deprovisioning or reinstatement of a user. */
@@ -142,6 +143,10 @@ export const directory = actor(
     /** Binds SCIM users that an earlier release stored. Returns whether some remain. */
     seedBindings: write<void, boolean>({ usesReserve: true }),
     isRequired: read<void, boolean>(),
+    /** Whether SCIM has provisioned users, while others can have access too. */
+    mayMissUsers: read<void, boolean>(),
+    /** Those of the given users who are active, and whom no SCIM client can deactivate. */
+    unknownUsers: read<readonly string[], readonly UnknownUser[]>(),
     require: write<RequireDirectory, RequiredDirectory>({ revokes: true }),
     /** The SCIM reads. Code: `directory_entry_not_found`. */
     getPerson: read<string, PersonInfo>(),

@@ -2,10 +2,11 @@ import { teamsFile } from '#policy/files/teams-file.js';
 import { defineModule } from '#storage/writes/module.js';
 import { directoryAuditEvents } from './audit-events.js';
 import { directory } from './contract.js';
+import { scimFile } from './scim/settings.js';
 
 export const directoryModule = defineModule({
   contract: directory,
-  settings: [teamsFile],
+  settings: [teamsFile, scimFile],
   stored: { journal: ['bindings', 'directory', 'scim'] },
   auditEvents: directoryAuditEvents,
   writes: {

@@ -5,7 +5,7 @@ import { count, fields, userName, yesOrNo } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { directory } from './contract.js';
 
-/** Lists users after a catch-up read, in any order. */
+/** Lists users after a catch-up read. */
 export type ListUsers = (ask: Ask) => Promise<readonly string[]>;
 
 /** The most users to list. `total` is always exact. */
@@ -32,11 +32,10 @@ const ROUTE = {
   ],
 };
 
-/** `lists` has one function per kind of credential, which finds its unprovisioned holders. */
-export function requiredRoutes(lists: readonly ListUsers[]): readonly Route[] {
+/** `unprovisioned` finds the holders of credentials who are not provisioned, sorted by name. */
+export function requiredRoutes(unprovisioned: ListUsers): readonly Route[] {
   const respond = async (ask: Ask, required: boolean, ref?: string): Promise<Answer> => {
-    const found = await Promise.all(lists.map((list) => list(ask)));
-    const users = [...new Set(found.flat())].sort();
+    const users = await unprovisioned(ask);
     const lacking = { total: users.length, users: users.slice(0, NAMED_MAX) };
     return { status: 200, body: { required, lacking }, ...(ref === undefined ? {} : { ref }) };
   };

@@ -14,7 +14,6 @@ import {
   apiKeysCreatedBy,
   keysOfUser,
   knownByKeys,
-  unprovisionedWithKeys,
 } from '#actors/api-keys/routes.js';
 import { auditRoutes } from '#actors/audit-chain/http/routes.js';
 import { auditSinkRoutes } from '#actors/audit-export/routes.js';
@@ -38,10 +37,9 @@ import {
   deviceRoutes,
   devicesCreatedBy,
   knownByDevices,
-  unprovisionedWithDevices,
 } from '#actors/devices/routes.js';
 import type { KnowsUser, ListCreated } from '#actors/directory/receipt.js';
-import { type ListUsers, requiredRoutes } from '#actors/directory/required-routes.js';
+import { requiredRoutes } from '#actors/directory/required-routes.js';
 import { directoryRoutes } from '#actors/directory/routes.js';
 import { scimRoutes } from '#actors/directory/scim/http/routes.js';
 import { findingRoutes } from '#actors/findings/routes.js';
@@ -61,7 +59,6 @@ import {
   knownBySessions,
   seedSessionBindings,
   sessionRoutes,
-  unprovisionedWithSessions,
 } from '#actors/sessions/routes.js';
 import { loginLinkRoutes } from '#actors/sessions/sign-in/login-link-routes.js';
 import { signInRoutes } from '#actors/sessions/sign-in/routes.js';
@@ -91,6 +88,7 @@ import { promptRoute } from './self-service/prompt-route.js';
 import { usageRoutes } from './self-service/usage-routes.js';
 import { listedRoles } from './teams/listed-roles.js';
 import { teamRoutes } from './teams/routes.js';
+import { unprovisionedUsers } from './unprovisioned-users.js';
 
 /** What a module adds to the HTTP threads. */
 interface ModuleApi {
@@ -101,8 +99,6 @@ interface ModuleApi {
   readonly knows?: KnowsUser;
   /** The credentials that a user created, for the receipt of a deprovisioning. */
   readonly created?: ListCreated;
-  /** Its users who would lose access if SCIM provisioning were required. */
-  readonly unprovisioned?: ListUsers;
 }
 
 /** Keyed by name, so that a missing module is a compile error. */
@@ -110,7 +106,6 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   sessions: {
     routes: sessionRoutes,
     knows: knownBySessions,
-    unprovisioned: unprovisionedWithSessions,
   },
   requests: { routes: requestRoutes(STOPPED_CALL) },
   'kill-list': { routes: killListRoutes },
@@ -119,7 +114,6 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
     routes: [...enrollmentRoutes, ...deviceRoutes],
     knows: knownByDevices,
     created: devicesCreatedBy,
-    unprovisioned: unprovisionedWithDevices,
   },
   decisions: { routes: [...decisionRoutes, ...mandateRoutes, ...policyRoutes] },
   budgets: {
@@ -142,7 +136,6 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
     credential: apiKeyCredential,
     knows: knownByKeys,
     created: apiKeysCreatedBy,
-    unprovisioned: unprovisionedWithKeys,
   },
   connections: { routes: connectionRoutes },
   limiter: { routes: [] },
@@ -164,7 +157,7 @@ const USER_ROUTES = [
     listedRoles,
     seedBindings: seedSessionBindings,
   }),
-  ...requiredRoutes(APIS.flatMap(({ unprovisioned }) => unprovisioned ?? [])),
+  ...requiredRoutes(unprovisionedUsers),
 ];
 
 export const ROUTES: readonly Route[] = [

@@ -189,7 +189,7 @@ export class OAuthRequests {
     return {
       grant: { ...party, accessToken, refreshToken: tokens.refresh_token ?? party.refreshToken },
       expiresAtMs: seconds > 0 ? startMs + seconds * 1_000 : undefined,
-      scope: SCOPE.test(scope) ? scope : party.authority.scope,
+      scope: SCOPE.test(scope) ? scope : undefined,
     };
   }
 

@@ -50,6 +50,7 @@ export interface Issued {
   readonly grant: Grant;
   /** On the monotonic clock; undefined if the server did not specify a lifetime. */
   readonly expiresAtMs: number | undefined;
+  /** Undefined if the response has none, which means that they are as requested or as before. */
   readonly scope: string | undefined;
 }
 

@@ -31,6 +31,13 @@ export interface GroupInfo extends EntryInfo {
   readonly members?: readonly NamedEntry[];
 }
 
+/** A user name that no SCIM user has. */
+export interface UnknownUser {
+  readonly user: string;
+  /** A deactivated SCIM user who has that name as an email address. */
+  readonly leaver?: string;
+}
+
 /** A page of the entries that meet all conditions. */
 export interface FindEntries {
   readonly conditions: readonly Condition[];

@@ -14,7 +14,7 @@ import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/
 import type { callReach, callSession, listedCall, spendReport } from '#actors/calls/schemas.js';
 import type { seatReport } from '#actors/calls/seats/schemas.js';
 import type { catalog } from '#actors/catalog/schemas.js';
-import type { connection } from '#actors/connections/schemas.js';
+import type { connection, listedConnection } from '#actors/connections/schemas.js';
 import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
@@ -40,6 +40,7 @@ export type AccessRequest = typeof accessRequest.TYPE & { readonly stoppedCall?:
 export type ExportPlan = typeof exportPlan.TYPE;
 export type Omission = typeof omission.TYPE;
 export type Connection = typeof connection.TYPE;
+export type ListedConnection = typeof listedConnection.TYPE;
 export type Agent = typeof agentSummary.TYPE;
 export type TokenExplanation = typeof explanation.TYPE;
 export type TokenRevocation = typeof revocation.TYPE;

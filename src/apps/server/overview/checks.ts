@@ -18,6 +18,7 @@ import type { Role } from '#identity/roles.js';
 import { verificationProblems } from './audit-check.js';
 import { checkBackups } from './backup-check.js';
 import { checkCatalogs } from './catalog-check.js';
+import { checkConnections } from './connections-check.js';
 import type { OverviewContext } from './context.js';
 import { checkLosses, checkVacuum } from './database-check.js';
 import { checkFindings } from './findings-check.js';
@@ -40,6 +41,7 @@ import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
 import { checkRules } from './rules-check.js';
 import type { overview } from './schemas.js';
+import { checkScim } from './scim-check.js';
 import { checkTeamless } from './teamless-check.js';
 import { checkTrial } from './trial-check.js';
 
@@ -324,6 +326,8 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'API keys', role: 'viewer', run: checkKeys },
   { name: 'limits', role: 'viewer', run: checkLimits },
   { name: 'deprovisioned users', role: 'viewer', run: checkLeavers },
+  { name: 'users outside SCIM', role: 'viewer', run: checkScim },
+  { name: 'connections', role: 'viewer', run: checkConnections },
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },

@@ -27,6 +27,12 @@ export const PROBLEM_CODES = {
   budget_exhausted: 'A subject’s settled usage has reached its limit',
   budget_nearly_exhausted: 'A subject’s settled usage has reached the budget’s `alertAt`',
   check_failed: 'Part of the overview could not be read',
+  connections_retired:
+    'Users’ tokens are still stored for a server that was [removed from ' +
+    '`connections.yaml`](../guides/tools-and-egress.md#see-and-end-connections)',
+  connections_too_wide:
+    'Connections have scopes [beyond the configured ' +
+    'ones](../guides/tools-and-egress.md#see-and-end-connections)',
   database_dns_failing:
     'The database [cannot be found in DNS](../operations/postgresql.md#database-maintenance)',
   database_login_rejected:
@@ -57,6 +63,9 @@ export const PROBLEM_CODES = {
   hook_missing:
     'A coding agent runs tools [without its ' +
     'hook](../guides/policies.md#notice-a-removed-hook)',
+  leaver_has_access:
+    'A deactivated SCIM user’s email address is [a user name with working ' +
+    'credentials](../guides/sso.md#users-whom-scim-does-not-know). Critical',
   leaver_still_listed:
     'A deprovisioned user is still listed as an administrator, an approver or a lead. It ' +
     'raises no alert',
@@ -118,6 +127,9 @@ export const PROBLEM_CODES = {
     '[team](../guides/budgets.md#define-teams) have spent money today or yesterday. Checked ' +
     'every ten seconds',
   team_without_models: 'A team’s list allows none of the models that gateways serve',
+  users_unknown_to_scim:
+    'SCIM is in use, but [does not know](../guides/sso.md#users-whom-scim-does-not-know) some ' +
+    'users who have devices, sessions or API keys',
   vacuum_blocked:
     'The database [cannot remove dead rows](../operations/postgresql.md#database-maintenance)',
   writes_lost:

@@ -17,5 +17,10 @@ export const people: Feature = {
     '/console/roles': lazyScreens('policy')('Roles'),
   },
   results: { user: hrefOf, session: (_id, user) => hrefOf(user) },
-  problems: { leaver_still_listed: (user) => ['Open user', hrefOf(user)] },
+  problems: {
+    leaver_has_access: (user) => ['Review and deprovision', hrefOf(user)],
+    leaver_still_listed: (user) => ['Open user', hrefOf(user)],
+    users_unknown_to_scim: (user) =>
+      user === '' ? ['Open people', '/console/people'] : ['Open user', hrefOf(user)],
+  },
 };

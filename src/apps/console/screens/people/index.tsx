@@ -35,6 +35,7 @@ import { Usage } from '../spend/usage.js';
 import type { AddToTeam } from '../teams/of-user.js';
 import { deprovision, Receipt, reinstate, signOut, tokenTags } from './actions.js';
 import { Agents } from './agents.js';
+import { Connections } from './connections.js';
 import { hrefOf } from './feature.js';
 import { SESSIONS_CURSOR, SessionTable } from './sessions.js';
 
@@ -132,6 +133,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
         <DeviceTable of={devices} whose="user" empty={<Empty title="No devices" />} />
       </Card>
       <LazyApiKeys user={user} title="API keys" />
+      <Connections user={user} />
       <Card title="Temporary access">
         <RequestTable of={requests} isOfOneUser empty={<Empty title="No grants or requests" />} />
       </Card>

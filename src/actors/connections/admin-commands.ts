@@ -1,0 +1,124 @@
+/** `halo connection list` and `halo connection revoke`. */
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
+import { below, type Column, minor, tableText, timeColumn } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { PAGE_MAX } from './contract.js';
+import { disconnected, listedConnection } from './schemas.js';
+
+type Listed = Received<typeof listedConnection>;
+type Filter = Readonly<Record<'user' | 'server', string | undefined>>;
+
+/** Each one waits for the authorization server, which may limit how fast it is called. */
+const CONCURRENT_MAX = 8;
+
+const COLUMNS: readonly Column<Listed>[] = [
+  { heading: 'USER', value: ({ user }) => user },
+  { heading: 'SERVER', value: ({ server }) => server },
+  { heading: 'STATUS', value: ({ status }) => status },
+  minor(timeColumn('CONNECTED', ({ connectedAt }) => connectedAt)),
+  below({ heading: 'SCOPES', value: scopesText }),
+];
+const EXCESS = below<Listed>({
+  heading: 'NOT CONFIGURED',
+  value: ({ excessScopes }) => (excessScopes ? excessScopes.join(' ') || 'unknown' : ''),
+});
+
+const FILTERS = [
+  { name: 'user', value: 'USER', help: 'Only this user’s connections' },
+  { name: 'server', value: 'NAME', help: 'Only the connections to this MCP server' },
+];
+
+export const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List users’ connections with their granted scopes',
+  options: [...FILTERS, LIMIT],
+  prepare: ({ given }) => {
+    const filter = filterOf(given);
+    const limit = limitOf(given);
+    return forKnownUser(filter.user, async (api) => {
+      const all = await allConnections(api, filter);
+      const value = { items: all.slice(0, limit), more: all.length > limit };
+      return { value, text: listingText(value, limit, connectionsText) };
+    });
+  },
+};
+
+export const REVOKE: CommandSpec = {
+  usage: 'revoke',
+  description: 'Delete and revoke the tokens of a user, of a server, or of both together',
+  options: FILTERS,
+  prepare: ({ given }) => {
+    const filter = filterOf(given);
+    if (filter.user === undefined && filter.server === undefined) {
+      throw new UsageError('specify --user, --server or both');
+    }
+    return forKnownUser(filter.user, (api) => revoke(api, filter));
+  },
+};
+
+function filterOf(given: GivenOptions<string>): Filter {
+  return { user: given.text('user'), server: given.text('server') };
+}
+
+/** The server's pages have no useful order, so sorting needs them all. */
+async function allConnections(api: Api, filter: Filter): Promise<Listed[]> {
+  const query = { limit: Infinity, ...filter };
+  const { items } = await fetchItems(api, '/api/v1/connections', listedConnection, query, PAGE_MAX);
+  return items.toSorted((a, b) => a.user.localeCompare(b.user) || a.server.localeCompare(b.server));
+}
+
+function scopesText({ scopes, scopesAssumed }: Listed): string {
+  if (scopes.length === 0) return 'unknown';
+  return scopes.join(' ') + (scopesAssumed ? ' (as requested)' : '');
+}
+
+function connectionsText(items: readonly Listed[]): string {
+  if (items.length === 0) return 'No connections.\n';
+  const hasExcess = items.some(({ excessScopes }) => excessScopes !== undefined);
+  return tableText(hasExcess ? [...COLUMNS, EXCESS] : COLUMNS, items);
+}
+
+interface Ended {
+  readonly user: string;
+  readonly server: string;
+  readonly revoked: boolean;
+}
+
+/** Fails if nothing matches, so that a mistyped name does not look like a success. */
+async function revoke(api: Api, filter: Filter): Promise<CommandOutput> {
+  const all = await allConnections(api, filter);
+  const items: Ended[] = [];
+  for (let at = 0; at < all.length; at += CONCURRENT_MAX) {
+    const batch = all.slice(at, at + CONCURRENT_MAX);
+    items.push(...(await Promise.all(batch.map((one) => end(api, one)))));
+  }
+  return { value: { items }, text: endedText(items), hasFailed: items.length === 0 };
+}
+
+async function end(api: Api, { user, server }: Listed): Promise<Ended> {
+  const path = `/api/v1/users/${encodeURIComponent(user)}/connections/${server}`;
+  const { revoked } = readAs(disconnected, await api.delete(path));
+  return { user, server, revoked };
+}
+
+function endedText(items: readonly Ended[]): string {
+  if (items.length === 0) return 'No connection matches, so nothing was ended.\n';
+  const table = tableText<Ended>(
+    [
+      { heading: 'USER', value: ({ user }) => user },
+      { heading: 'SERVER', value: ({ server }) => server },
+      { heading: 'TOKENS', value: ({ revoked }) => (revoked ? 'deleted and revoked' : 'deleted') },
+    ],
+    items,
+  );
+  if (items.every(({ revoked }) => revoked)) return table;
+  return (
+    `${table}Where the issuer confirmed no revocation, Halos no longer has the tokens.\n` +
+    'Remove Halos’s authorization in that service’s settings.\n'
+  );
+}

@@ -1,0 +1,27 @@
+/** What a connection may do at its MCP server, compared with what `connections.yaml` asks for. */
+import { OFFLINE_SCOPE } from './oauth/scopes.js';
+
+/** Issuers add these unasked, and they allow nothing at the MCP server. */
+const SIGN_IN_SCOPES = [OFFLINE_SCOPE, 'openid', 'profile', 'email'];
+/** Entra ID replaces such a scope with the permissions that the application has. */
+const ALL_CONSENTED = /(?:^|\/)\.default$/;
+
+/** GitHub and Slack separate the granted scopes with commas. */
+export function scopesIn(text: string | null | undefined): string[] {
+  return [...new Set(text?.split(/[ ,]+/).filter((one) => one !== ''))];
+}
+
+/** The `granted` scopes that are not `configured`. Halos asked for the `requested` ones. */
+export function excessScopes(
+  granted: readonly string[],
+  requested: readonly string[],
+  configured: readonly string[],
+): string[] {
+  const wasExpanded = requested.some((one) => ALL_CONSENTED.test(one) && configured.includes(one));
+  // Entra ID reports Microsoft Graph's scopes without the resource's URL.
+  const isConfigured = (scope: string): boolean =>
+    configured.some((one) => one === scope || (URL.canParse(one) && one.endsWith(`/${scope}`)));
+  return (wasExpanded ? requested : granted).filter(
+    (scope) => !SIGN_IN_SCOPES.includes(scope) && !isConfigured(scope),
+  );
+}

@@ -1,0 +1,29 @@
+/** The wording about leftover connections, which `halo` and the overview share. */
+
+interface Leftovers {
+  readonly server: string;
+  readonly cause: string;
+  readonly total: number;
+  readonly users: readonly string[];
+  readonly scopes: readonly string[];
+}
+
+export function leftoverTitle({ server, cause, total }: Leftovers): string {
+  const count = total === 1 ? '1 connection' : `${total.toLocaleString('en-US')} connections`;
+  return cause === 'retired'
+    ? `${count} to the removed server ${server} ${total === 1 ? 'has' : 'have'} kept tokens`
+    : `${count} to ${server} ${total === 1 ? 'is' : 'are'} wider than the configured scope`;
+}
+
+export function leftoverDetail({ cause, total, users, scopes }: Leftovers): string {
+  const affected = `This affects ${users.join(', ')}${total > users.length ? ' and others' : ''}.`;
+  if (cause === 'retired') {
+    return `The tokens work again if connections.yaml lists that name and URL again. ${affected}`;
+  }
+  const excess = scopes.length === 0 ? 'the issuer’s default scopes' : scopes.join(' ');
+  return `The tokens have ${excess}, which connections.yaml does not list. ${affected}`;
+}
+
+export function leftoverCommand({ server }: Leftovers): string {
+  return `halo connection revoke --server ${server}`;
+}

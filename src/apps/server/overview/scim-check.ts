@@ -1,0 +1,72 @@
+/** The overview's problems about users whose access no SCIM client can end. */
+
+import { directory } from '#actors/directory/contract.js';
+import type { UnknownUser } from '#actors/directory/scim/calls.js';
+import { scimFile } from '#actors/directory/scim/settings.js';
+import { shellWord } from '#cli/program/shell-word.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { unprovisionedUsers } from '../unprovisioned-users.js';
+import type { OverviewContext } from './context.js';
+import type { Problem } from './problem-codes.js';
+
+type Context = Pick<OverviewContext, 'ask' | 'clock' | 'settings'>;
+
+/** Further users appear as these are dealt with. */
+const NAMED_MAX = 10;
+/** Finding the holders reads every device, session and API key: too much for each second. */
+const CACHED_MS = 10_000;
+
+const cache = new WeakMap<Ask, { readonly atMs: number; readonly users: readonly string[] }>();
+
+export async function checkScim(context: Context): Promise<{ problems: Problem[] }> {
+  const { ask, settings } = context;
+  if (settings.isAwaited || !(await ask(directory).mayMissUsers())) return { problems: [] };
+  const { serviceUsers } = settings.of(scimFile);
+  const holders = (await cachedHolders(context)).filter((user) => !serviceUsers.has(user));
+  // The users' status is never cached, so a deactivation or a deprovisioning shows immediately.
+  const unknown = await ask(directory).unknownUsers(holders);
+  const leavers = unknown.filter(({ leaver }) => leaver !== undefined);
+  const others = unknown.filter(({ leaver }) => leaver === undefined).map(({ user }) => user);
+  const critical = leavers.slice(0, NAMED_MAX).map((one) => leaverProblem(one, leavers.length));
+  return { problems: others.length === 0 ? critical : [...critical, unknownProblem(others)] };
+}
+
+async function cachedHolders({ ask, clock }: Context): Promise<readonly string[]> {
+  const atMs = clock.monotonicMs();
+  const last = cache.get(ask);
+  if (last !== undefined && atMs - last.atMs < CACHED_MS) return last.users;
+  const users = await unprovisionedUsers(ask);
+  cache.set(ask, { atMs, users });
+  return users;
+}
+
+function leaverProblem({ user, leaver }: UnknownUser, total: number): Problem {
+  const more = total > NAMED_MAX ? ` There are ${total.toLocaleString('en-US')} such users.` : '';
+  return {
+    code: 'leaver_has_access',
+    severity: 'critical',
+    title: `${user} still has access, although ${leaver} is deactivated`,
+    detail: `SCIM lists ${user} as an email address of ${leaver}, but not as a user.${more}`,
+    nextStep:
+      'Users can edit their addresses at some providers, so check that both are one person. ' +
+      `Then run \`halo user deprovision ${shellWord(user)} --reason TEXT\`.`,
+    subject: { kind: 'user', id: user },
+  };
+}
+
+function unknownProblem(users: readonly string[]): Problem {
+  const [first = ''] = users;
+  const isOne = users.length === 1;
+  const who = isOne ? `${first} has` : `${users.length.toLocaleString('en-US')} users have`;
+  const more = users.length > NAMED_MAX ? ' and others' : '';
+  return {
+    code: 'users_unknown_to_scim',
+    severity: 'warning',
+    title: `${who} access that SCIM cannot end`,
+    detail: `SCIM has not provisioned ${users.slice(0, NAMED_MAX).join(', ')}${more}.`,
+    nextStep:
+      'Provision each user under the name that they sign in with, or deprovision them. ' +
+      'List the users of applications under `serviceUsers` in scim.yaml.',
+    ...(isOne && { subject: { kind: 'user', id: first } }),
+  };
+}
