@@ -149,6 +149,7 @@ const importDirection: UnitRule = {
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
     'src/actors/api-keys/warnings.ts',
+    'src/summaries/displayed-names.ts',
     'src/actors/budgets/limit-text.ts',
     'src/actors/budgets/period-lengths.ts',
     'src/actors/decisions/approval-lines.ts',

@@ -16,8 +16,10 @@ import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
+import { callerLabel } from '#summaries/displayed-names.js';
 import { runText } from '#summaries/run-text.js';
 import { summaryText } from '#summaries/summary-text.js';
+import { keyLabelOf } from './keys/key-label.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './records/call-store.js';
 import { call, type callReach, type listedCall, type spendReport } from './schemas.js';
 
@@ -27,7 +29,6 @@ type Item = Report['items'][number];
 
 const CENT = 10_000;
 export const DOLLAR = MICROUSD_PER_DOLLAR;
-const KEY_END_LENGTH = 6;
 /** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
 const OMITTED_FIELDS = ['calls', 'run', ...ADDED_FIELDS.flatMap(({ names }) => names)];
 const CALL_FIELDS = Object.keys(call.schema).filter((name) => !OMITTED_FIELDS.includes(name));
@@ -111,10 +112,8 @@ function groupColumn(name: string): Column<Item> {
   return { heading: name.toUpperCase(), value };
 }
 
-/** Names are not unique, and a whole ID would fill half of a terminal. */
 function keyText({ key = '', keyName, keyOwner }: Item): string | undefined {
-  const owner = keyOwner === undefined ? '' : ` of ${keyOwner}`;
-  return keyName && `${keyName}${owner} (…${key.slice(-KEY_END_LENGTH)})`;
+  return keyName && keyLabelOf(key, keyName, keyOwner);
 }
 
 /** Up to `shown` rows of a report, in its order: the costliest ones of the latest days. */
@@ -158,8 +157,7 @@ export function spendText(report: Report, by: readonly string[], shown: number):
 const timeText = (at: string): string => at.slice(0, 19).replace('T', ' ');
 
 function callerText(one: ShownCall): string {
-  const agent = [senderOf(one), one.agent].filter(Boolean).join(' as ');
-  return [agent, one.user].filter(Boolean).join(' for ') || '-';
+  return callerLabel(senderOf(one), one.agent, one.user) || '-';
 }
 
 const CALL_COLUMNS: readonly Column<ShownCall>[] = [

@@ -19,6 +19,7 @@ import {
   spendCsv,
   spendText,
 } from './cli-output.js';
+import { resolveKey } from './keys/key-label.js';
 import { DIMENSIONS, TOTALS_DAYS } from './records/call-store.js';
 import { callReach, listedCall, spendReport } from './schemas.js';
 import { seatsCsv, seatsText } from './seats/cli-output.js';
@@ -37,7 +38,11 @@ const FOLLOW_OVERLAP_MS = 30_000;
 const FOLLOW_MAX = 10_000;
 const FOLLOW_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 const CSV = { name: 'csv', help: 'Print CSV' };
-const KEY_FILTER = { name: 'key', value: 'ID', help: 'Only the API key with this ID' };
+const KEY_FILTER = {
+  name: 'key',
+  value: 'ID',
+  help: 'Only the API key with this ID, name or displayed label',
+};
 
 const filterOption = (name: string) => ({ name, value: 'NAME', help: `Only this ${name}` });
 
@@ -110,6 +115,8 @@ const SPEND: CommandSpec = {
           text: screenful(value.items.length, (shown) => seatsText(value, by, shown)),
         };
       }
+      const key = parameters.get('key');
+      if (key !== null) parameters.set('key', await resolveKey(api, key));
       const value = readAs(spendReport, await api.get(`/api/v1/spend?${parameters.toString()}`));
       warnOfDeletedDays(value.keptSince, output);
       if (isCsv) return { value, text: spendCsv(value, by) };

@@ -25,6 +25,7 @@ import { calls } from './contract.js';
 import { withKeyNames } from './keys/key-names.js';
 import { callProblems } from './problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping } from './records/call-store.js';
+import { splitFilter } from './records/displayed-filter.js';
 import { searchCalls, withSummaries } from './records/review.js';
 import { callFault, parseCall } from './records/sent-calls.js';
 import {
@@ -238,8 +239,15 @@ const listCalls = (scope: Scope): Route =>
       const before = isPastEnd ? { atMs: untilMs, requestId: '' } : after;
       const filter = scope.limited(given, caller);
       const isWhole = filter.requestId !== undefined;
-      if (text !== undefined) {
-        const found = await searchCalls(context, { filter, sinceMs, before, limit }, text);
+      const { keeps, ...indexed } = splitFilter(filter);
+      // A search adds summaries, which only auditors may see.
+      if (text !== undefined || (keeps !== undefined && !scope.isOwn)) {
+        const found = await searchCalls(
+          context,
+          { ...indexed, sinceMs, before, limit },
+          text,
+          keeps,
+        );
         const { last, unsearched } = found;
         const items = found.items.map((one) => scope.shown(one, isWhole));
         const next = last && BY_TIME.write(last);

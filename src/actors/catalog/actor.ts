@@ -3,9 +3,11 @@
  *
  * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
  * that no client is sent to a removed one. Also owns the last recorded configuration of the
- * gateways, the policy and the server (`config-changes.ts`), and what gateways report of their
- * prices and rejections (`status.ts`). Keeps nothing else in memory.
+ * gateways, the policy and the server (`config-changes.ts`), what gateways report of their prices
+ * and rejections (`status.ts`), and their latest calls without a money budget (`unbudgeted.ts`).
+ * Keeps nothing else in memory.
  */
+
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
@@ -26,6 +28,7 @@ import { catalogs } from './contract.js';
 import { listCatalogs } from './list.js';
 import { KIND, publish } from './state.js';
 import { listPrices, listRejected, noteStatus, statusKeys } from './status.js';
+import { listUnbudgeted, noteUnbudgeted, unbudgetedKeys } from './unbudgeted.js';
 
 export function catalogActor(
   environment: StorageEnvironment,
@@ -41,6 +44,8 @@ export function catalogActor(
       prices: (state, _input, context) => listPrices(environment.store, state, context.storeTimeMs),
       rejectedFeatures: (_state, _input, context) =>
         listRejected(environment.store, context.storeTimeMs),
+      unbudgeted: (_state, _input, context) =>
+        listUnbudgeted(environment.store, context.storeTimeMs),
       list: (state, _input, context) => listCatalogs(environment.store, state, context.storeTimeMs),
     },
     draft: (gateways: Followed<GatewaysState>, unit: OpenUnitOfWork): ConfigDraft => ({
@@ -54,6 +59,10 @@ export function catalogActor(
         decide: ({ unit }, input) => publish(unit, input),
       },
       noteStatus: { rows: statusKeys, decide: ({ unit }, input) => noteStatus(unit, input) },
+      noteUnbudgeted: {
+        rows: unbudgetedKeys,
+        decide: ({ unit }, input) => noteUnbudgeted(unit, input),
+      },
       notePolicy: { rows: () => [POLICY_KEY], decide: notePolicy },
       noteSettings: {
         rows: ({ gateway = 'server' }) => [configKey(gateway)],

@@ -1,3 +1,4 @@
+import type { AdmissionRequest, CallCost, Caller } from '#client/admissions/admission-types.js';
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { RejectedFeature } from '#client/rejected-features.js';
 import type { Info } from '#http/schema/info.js';
@@ -65,6 +66,15 @@ export interface NoteStatus {
   readonly rejected: readonly RejectedFeature[];
 }
 
+/** A model call that cost money and was charged to no money budget, with what selected them. */
+export interface UnbudgetedCall extends Pick<CallCost, 'model' | 'aliases'> {
+  readonly gateway: string;
+  readonly caller: Caller;
+  readonly prompt: string | undefined;
+  /** Those that the gateway listed. */
+  readonly budgets: NonNullable<AdmissionRequest['budgets']>;
+}
+
 export const catalogs = actor(
   'catalog',
   { threadIndex: 3 },
@@ -80,6 +90,9 @@ export const catalogs = actor(
     noteStatus: write<NoteStatus, null>(),
     /** One for each running gateway process that uses the price catalog. */
     prices: read<void, readonly ProcessPrices[]>(),
+    noteUnbudgeted: write<UnbudgetedCall, null>(),
+    /** Those of the last day, newest first. */
+    unbudgeted: read<void, readonly UnbudgetedCall[]>(),
     /** Newest first. */
     rejectedFeatures: read<void, readonly FeatureSummary[]>(),
   },

@@ -34,6 +34,7 @@ const price = fields({
 
 const model = fields({
   name: name('The name that kills, policies and budgets use, or a pattern.'),
+  realName: optional(name('The name that a list of allowed models needs, if it is another one.')),
   provider: name('The provider’s name in `gateway.yaml`.'),
   failover: optional(listOf(name('A further provider, in order.'), 0, CATALOG_LIMITS.tools)),
   dialect: word(['openai', 'anthropic'], 'The API that clients use.'),

@@ -17,7 +17,12 @@ import type { AccessRequest } from '../requests/record.js';
 import { allowsException, requestsFile } from '../requests/settings.js';
 import type { Decide, MissingInputs, NormalizedDecide } from './contract.js';
 import { withExceptions } from './exceptions.js';
-import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
+import {
+  deprovisionedParty,
+  displayedParties,
+  killedParty,
+  resourceParties,
+} from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { missingPosture, principalPosture } from './posture.js';
 import { serverUseOf, withServerUse } from './server-use.js';
@@ -86,6 +91,7 @@ export class Evaluation {
     const teams = this.teams(input);
     const parties = [request.principal, ...resourceParties(request), ...partiesOf(caller)];
     parties.push(...this.partiesBehind(input, teams));
+    if (input.hook !== undefined) parties.push(...displayedParties(input.hook));
     return { input, verdict: this.blocked(parties) ?? this.policyVerdict(input, teams), parties };
   }
 

@@ -10,6 +10,7 @@ import { isDeprovisioned } from '../directory/user-block.js';
 import type { DirectoryState } from '../directory/views/state.js';
 import type { KillEntry, KillTarget } from '../kill-list/contract.js';
 import type { KillListState } from '../kill-list/views/state.js';
+import type { HookCall } from './hooks/contract.js';
 
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
   // Kill kinds contain no underscores.
@@ -32,6 +33,15 @@ export function resourceParties(request: Requested): Party[] {
       ? resourceGroups(resource)
       : toolSplits(resource.id).map(({ server }) => ({ type: serverType, id: server }));
   return [...namesOf(request).map((id) => ({ type: resource.type, id })), ...groups];
+}
+
+/**
+ * The names under which a hook call is displayed. A shell or a file tool is decided as its programs
+ * and files, so no request has the tool's own name.
+ */
+export function displayedParties({ tool, agent, sender }: HookCall): Party[] {
+  const tools = [tool, `${agent}/${tool}`].map((id) => ({ type: 'Tool', id }));
+  return sender === undefined ? tools : [...tools, { type: 'Agent', id: sender }];
 }
 
 /** The targets whose kill denies a request for that resource. */

@@ -24,8 +24,9 @@ import { newestOnTop, screenfulTable } from '#cli/program/screenful.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
+import { storedName } from '#summaries/displayed-names.js';
 import { type AckStatus, isFullyAcknowledged, type ListPosition } from './ack-status.js';
-import { killChecked, type Target } from './kill-target.js';
+import { killChecked, storedTarget, type Target } from './kill-target.js';
 import { KILL_KINDS } from './kinds.js';
 import { ownKillWarning } from './own-kill.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
@@ -105,9 +106,10 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
     const skipPrompt = given.on('yes');
     return async (api, output) => {
       const { kind, id } = target;
-      const resolved = kind === 'device' ? await resolveDevice(api, id, output) : id;
+      const resolved =
+        kind === 'device' ? await resolveDevice(api, id, output) : storedTarget(target, output);
       const named = { ...request, id: resolved };
-      return killChecked(api, named, output, skipPrompt, () =>
+      return killChecked(api, { kind, id: resolved, typed: id }, output, skipPrompt, () =>
         killAndWait(api, named, output, waitForGateways),
       );
     };
@@ -201,12 +203,14 @@ const LIFT: CommandSpec = {
   description: 'Lift a kill; does nothing if the target is not killed',
   prepare: ({ words }) => {
     const { kind, id } = targetOf(words);
-    return forKnownUser(kind === 'user' ? id : undefined, async (api, output) => {
+    return forKnownUser(kind === 'user' ? storedName(kind, id) : undefined, async (api, output) => {
       const lift = async (one: string) => readAs(liftResult, await api.delete(pathOf(kind, one)));
       // An entry may hold a device's name, if the API or an older `halo` created it.
       const literal = await lift(id);
       const isName = kind === 'device' && literal.lifted === false;
-      const resolved = isName ? await resolveDevice(api, id, output) : id;
+      // An older server does not convert a displayed name.
+      const stored = literal.lifted === false ? storedName(kind, id) : id;
+      const resolved = isName ? await resolveDevice(api, id, output) : stored;
       const value = resolved === id ? literal : await lift(resolved);
       const place = ['version', String(value.version)] as const;
       // Report a no-op, or a misspelled name would look lifted while the target stays killed.

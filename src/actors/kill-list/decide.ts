@@ -5,7 +5,6 @@
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Members, Team } from '#policy/files/teams-file.js';
-import { canonicalHostPattern } from '#policy/request/resource-groups.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { problemError } from '#runtime/problem.js';
 import { type Loss, lossKey } from '#storage/lost-writes.js';
@@ -13,6 +12,7 @@ import type { Writes } from '#storage/writes/actor-parts.js';
 import { type AuditEvent, eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { storedName } from '#summaries/displayed-names.js';
 import type {
   Kill,
   KillEntry,
@@ -245,18 +245,17 @@ function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
     draft.lift(entry, by.id);
   }
   if (draft.canFailOver) {
-    const canonicalId = (kind === 'host' && canonicalHostPattern(id)) || id;
-    noteLift(draft.unit, entry ?? { kind, id: canonicalId });
+    noteLift(draft.unit, entry ?? { kind, id: storedName(kind, id) });
   }
   return { ...draft.at(), lifted: entry !== undefined };
 }
 
-/** Finds a kill stored with an untrimmed ID (by an older release) or as a normalized host. */
+/** Finds a kill stored with an untrimmed ID (by an older release) or as `storedName` spells it. */
 function inOtherSpelling(
   { entries }: KillListDraft,
   { kind, id }: KillTarget,
 ): KillEntry | undefined {
-  const ids = [id, kind === 'host' ? canonicalHostPattern(id) : id];
+  const ids = [id, storedName(kind, id)];
   return [...entries.values()].find((one) => one.kind === kind && ids.includes(one.id.trim()));
 }
 

@@ -3,10 +3,11 @@
  */
 
 import { type Api, ApiError } from '#cli/api/api.js';
-import { nameWarnings } from '#cli/api/unknown-name.js';
+import { nameWarnings, optionalGet } from '#cli/api/unknown-name.js';
 import { isUnknownUser, unknownUserText } from '#cli/api/unknown-user.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
+import { namesInLabel, storedName } from '#summaries/displayed-names.js';
 import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
 import { wouldStopOwnToken } from './own-kill.js';
 
@@ -19,6 +20,16 @@ const CHECK_MAX_MS = 4_000;
 export interface Target {
   readonly kind: string;
   readonly id: string;
+  /** The name as the user typed it, if `id` was derived from it. */
+  readonly typed?: string;
+}
+
+/** The ID under which a kill is stored. An older server would store the name as it is typed. */
+export function storedTarget({ kind, id }: Target, { err }: Pick<Output, 'err'>): string {
+  const stored = storedName(kind, id);
+  const isRespelled = stored.toLowerCase() !== id.toLowerCase();
+  if (isRespelled) err(`halo: ${printable(`${id} is the ${kind} ${stored}`)}\n`);
+  return stored;
 }
 
 /**
@@ -50,7 +61,10 @@ export async function killChecked<Killed>(
   return killed;
 }
 
-async function targetWarning(api: Api, { kind, id }: Target): Promise<string | undefined> {
+async function targetWarning(
+  api: Api,
+  { kind, id, typed = id }: Target,
+): Promise<string | undefined> {
   if (!KILL_KINDS.includes(kind)) {
     const meant = intendedKind(kind);
     const suggestion = meant === undefined ? '' : `; did you mean ${meant}?`;
@@ -61,10 +75,24 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
   }
   const mistake = patternMistake({ kind, id });
   if (mistake !== undefined) return mistake;
-  if (kind === 'tool' && !id.includes('/')) return 'the gateway names a tool as SERVER/TOOL';
+  if (kind === 'tool' && namesInLabel(typed).length > 0) {
+    return `this stops every call of ${id}; the kinds program and host stop only one of those`;
+  }
+  if (kind === 'tool' && !id.includes('/')) return bareToolWarning(api, id);
   if (kind === 'user' && (await isUnknownUser(api, id))) return unknownUserText(id);
   const warnings = await nameWarnings(api, kind, id);
   return warnings === undefined && kind === 'team' ? teamWarning(api, id) : warnings?.[0];
+}
+
+/** Only a coding agent's own tools, such as `Bash`, have no server. */
+async function bareToolWarning(api: Api, id: string): Promise<string | undefined> {
+  const { status, warnings } = await optionalGet(
+    api,
+    `/api/v1/names/tool/${encodeURIComponent(id)}`,
+  );
+  if (status === 'known') return undefined;
+  const [warning] = Array.isArray(warnings) ? warnings : [];
+  return typeof warning === 'string' ? warning : 'the gateway names a tool as SERVER/TOOL';
 }
 
 /** Whether a path returns 404. Other errors must not prevent a kill. */

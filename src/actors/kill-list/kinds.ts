@@ -1,6 +1,8 @@
 /** The built-in kinds of kill, and the mistakes that the form of a target alone reveals. */
+import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
 import { editDistance, folded } from '#policy/names/similar-names.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
+import { storedName } from '#summaries/displayed-names.js';
 import type { KillTarget } from './contract.js';
 
 /** The kinds that Halos knows. Users may define others. */
@@ -14,6 +16,7 @@ export const KILL_KINDS: readonly string[] = [
   'provider',
   'mcp-server',
   'tool',
+  'program',
   'host',
   'skill',
   'experiment',
@@ -33,8 +36,18 @@ export function intendedKind(kind: string): string | undefined {
 
 /** Why no name can match this target. */
 export function patternMistake({ kind, id }: KillTarget): string | undefined {
-  if (['tool', 'mcp-server', 'model'].includes(kind) && id.includes('*')) {
+  if (['tool', 'mcp-server', 'model', 'program'].includes(kind) && id.includes('*')) {
     return `* is not a wildcard in a kill of kind ${kind}`;
+  }
+  if (['host', 'program'].includes(kind) && DESTINATION_KIND.test(id)) {
+    return `${id} is the target of a command, which only a rule stops; kill its program instead`;
+  }
+  if (kind === 'program' && /[,/]| [a-z-]/.test(id)) {
+    return `${id} matches no program; write one file name, without arguments`;
+  }
+  // An older server stored a displayed name as it was typed.
+  if (kind !== 'host' && storedName(kind, id) !== id) {
+    return `gateways know ${id} as ${storedName(kind, id)}; kill that name`;
   }
   if (kind === 'host' && canonicalHostPattern(id) === undefined) {
     return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;

@@ -7,7 +7,7 @@ import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { infoOf } from '#http/schema/info.js';
 import { fields, instant, name, userName } from '#http/schema/schema.js';
 import { validated } from '#http/schema/validation.js';
-import { canonicalHostPattern } from '#policy/request/resource-groups.js';
+import { storedName } from '#summaries/displayed-names.js';
 import { type KillTarget, killList } from './contract.js';
 import { killListProblems } from './problems.js';
 import { killEntry, killListDocument, killResult, liftResult } from './schemas.js';
@@ -91,12 +91,15 @@ const lift = defineRoute({
 
 /** Normalizes a user name, so that killing `Alice` kills `alice`. */
 function canonical({ kind, id }: { kind: string; id: string }): { kind: string; id: string } {
-  return { kind, id: kind === USER ? validated('path', { id }, userById).id : id };
+  return {
+    kind,
+    id: kind === USER ? validated('path', { id: storedName(kind, id) }, userById).id : id,
+  };
 }
 
-/** Normalizes a host pattern, because a kill with any other spelling would match nothing. */
+/** Converts a displayed name, because a kill with any but the stored spelling matches nothing. */
 function killable({ kind, id }: KillTarget): KillTarget {
-  return { kind, id: kind === 'host' ? (canonicalHostPattern(id) ?? id) : id };
+  return { kind, id: storedName(kind, id) };
 }
 
 export const killListRoutes: readonly Route[] = [getKillList, kill, lift];

@@ -6,6 +6,7 @@ import { CATALOG_LIMITS } from '#client/catalog.js';
 import type { GatewayProcess } from '#client/gateway.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
+import { isSameModel } from '#policy/names/aliases.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { GatewayConfig, Model } from './config/config.js';
@@ -75,10 +76,16 @@ export class CatalogPublisher {
     this.last = now;
     const publication = publicationOf(source, models, listenUrl);
     let result = await this.publish(publication);
+    // Release 1.6 rejects `realName`.
+    const unnamed = publication.models.map((model) => ({ ...model, realName: undefined }));
+    const hasRealNames = publication.models.some(({ realName }) => realName !== undefined);
+    if (!result.isAway && result.status === 422 && hasRealNames) {
+      result = await this.publish({ ...publication, models: unnamed });
+    }
     if (!result.isAway && result.status === 422) {
       result = await this.publish({
         ...publication,
-        models: publication.models.map(forOlderServer),
+        models: unnamed.map(forOlderServer),
         showKillReasons: undefined,
       });
     }
@@ -140,8 +147,10 @@ function publicationOf(source: Published, models: ModelTable, listenUrl: string)
 function described(model: Model) {
   const { name, provider, candidates, maxInputTokens, providerTools, rates, priceSource } = model;
   const { input, output, cacheRead } = rates ?? {};
+  const { realName = name } = model;
   return {
     name,
+    realName: name.endsWith('*') || isSameModel(name, realName) ? undefined : realName,
     provider: provider.name,
     failover: candidates?.slice(1, CATALOG_LIMITS.tools).map((one) => one.provider.name),
     dialect: provider.dialect,

@@ -1,13 +1,16 @@
 /** Validates a policy directory as the server does, and formats the result. */
 
+import { resolve } from 'node:path';
 import { SETTINGS_NAMES } from '#apps/server/modules.js';
 import { checkFiles } from '#apps/server/policy/check-files.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
 import type { CommandOutput } from '#cli/program/command.js';
+import type { ServedModels } from '#client/admissions/model-lists.js';
 import type { ObservedNames } from '#policy/names/name-check.js';
 import { openPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { CodedError } from '#runtime/failure.js';
+import { modelListIssues, unusedBudgetIssues } from './policy-gateway.js';
 import { issueLine } from './policy-issues.js';
 import { withNameIssues } from './policy-names.js';
 
@@ -23,13 +26,20 @@ export interface PolicyCheck {
 export async function checkPolicy(
   directory: string,
   observe: () => Promise<ObservedNames | undefined> = async () => undefined,
+  fetchServed: () => Promise<ServedModels> = async () => [],
 ): Promise<PolicyCheck> {
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
     throw new CodedError('policy_unreadable', error.message);
   });
   const { policy, digest, issues: found } = openPolicy(checkFiles(files));
   const observed = policy && (await observe());
-  const issues = policy ? withNameIssues(found, policy.names, observed) : found;
+  const issues = policy
+    ? [
+        ...withNameIssues(found, policy.names, observed),
+        ...modelListIssues(policy, files, observed ? await fetchServed() : []),
+        ...(await unusedBudgetIssues(policy, files, resolve(directory))),
+      ]
+    : found;
   const accepted = policy !== undefined;
   const lines = issues.map(issueLine);
   const settings = files.filter(({ name }) => SETTINGS_NAMES.includes(name));

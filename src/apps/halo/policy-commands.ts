@@ -23,7 +23,12 @@ const CHECK: CommandSpec = {
       const { checkPolicy } = await import('./policy-check.js');
       const { fetchObservedNames } = await import('./policy-names.js');
       const { checkProposed, withTrial } = await import('./policy-proposed.js');
-      const active = await checkPolicy(directory, () => fetchObservedNames(openApi, output));
+      const { fetchServedModels } = await import('./policy-gateway.js');
+      const active = await checkPolicy(
+        directory,
+        () => fetchObservedNames(openApi, output),
+        () => fetchServedModels(openApi),
+      );
       return withTrial(active.output, (await checkProposed(directory, active))?.output);
     });
   },

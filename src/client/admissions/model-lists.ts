@@ -4,8 +4,15 @@ import { coversModel, matches } from './hold-plan.js';
 
 const HOW_TO_SWITCH = 'Request one of them instead; in a coding agent, select it with /model.';
 
-/** What each gateway has published. A name that ends in `*` stands for further models. */
-export type ServedModels = readonly { readonly models: readonly { readonly name: string }[] }[];
+export interface ServedModel {
+  /** If it ends in `*`, it stands for further models. */
+  readonly name: string;
+  /** The model that it runs, if `name` is the gateway's own. */
+  readonly realName?: string | undefined;
+}
+
+/** What each gateway has published. */
+export type ServedModels = readonly { readonly models: readonly ServedModel[] }[];
 
 type Patterns = Pick<ModelList, 'models'>;
 
@@ -13,9 +20,37 @@ export function allowsModel(lists: readonly Patterns[], model: string): boolean 
   return lists.every(({ models }) => models.some((one) => coversModel(one, model)));
 }
 
+/** The name that a gateway compares with lists, so that renaming a model does not allow it. */
+export function listedName({ name, realName = name }: ServedModel): string {
+  return realName;
+}
+
+/** Without duplicates. */
+export function listedNames(gateways: ServedModels): string[] {
+  return [...new Set(gateways.flatMap(({ models }) => models.map(listedName)))];
+}
+
+/** A warning for each entry of a list that covers only a gateway's own name for a model. */
+export function ownNameWarnings(list: readonly string[], gateways: ServedModels): string[] {
+  const denied = gateways
+    .flatMap(({ models }) => models)
+    .filter(({ realName }) => realName !== undefined && !allowsModel([{ models: list }], realName));
+  if (denied.length === 0) return [];
+  const names = listedNames(gateways);
+  return list.flatMap((entry) => {
+    const meant = denied.find(({ name }) => coversModel(entry, name));
+    if (meant === undefined || names.some((name) => coversModel(entry, name))) return [];
+    return ownNameText(meant);
+  });
+}
+
+export function ownNameText({ name, realName }: ServedModel): string {
+  return `${name} is only a gateway’s name for ${realName}. To allow it, list ${realName}.`;
+}
+
 /** Whether the lists leave a caller without any model. It is false while no gateway lists one. */
 export function allowsNoServedModel(lists: readonly Patterns[], gateways: ServedModels): boolean {
-  const served = [...new Set(gateways.flatMap(({ models }) => models.map(({ name }) => name)))];
+  const served = listedNames(gateways);
   const known = served.filter((name) => !name.endsWith('*'));
   if (served.length === 0 || known.some((name) => allowsModel(lists, name))) return false;
   // A pattern without any known model, as for a self-hosted provider, may serve any listed name.

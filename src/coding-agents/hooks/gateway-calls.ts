@@ -3,8 +3,8 @@
  * up to release 1.6 allows it, instead of applying the gateway's rules a second time.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
+import { mcpToolId } from '#policy/names/aliases.js';
 import type { LocalAction, LocalCall } from './actions.js';
-import { mcpToolId } from './mcp-names.js';
 import { statementsInArguments } from './sql.js';
 
 /** The arguments are sent only if the server needs them for the rules about SQL. */

@@ -1,17 +1,10 @@
-/** Reads the names in which agents join an MCP server and its tool. */
+/** For agents that join an MCP server and its tool with a character that both names can contain. */
 import { UnusableCall } from './actions.js';
 
 /** Real names have a few separators. The limit bounds the actions of a call. */
 const NAMES_MAX = 16;
 
-/** `mcp__ops__deploy` becomes `ops/deploy`. Undefined for a built-in tool. */
-export function mcpToolId(tool: string): string | undefined {
-  const [, server, name] = /^mcp__(.+?)__(.+)$/s.exec(tool) ?? [];
-  return server === undefined ? undefined : `${server}/${name}`;
-}
-
 /**
- * For agents that join the two with a character that both names can contain.
  * Each name of the form `mcp__SERVER__TOOL` that `joined` can stand for. If none of `servers`
  * fits, as for a plugin's server, the server's name can end at any separator.
  */

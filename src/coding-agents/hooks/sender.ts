@@ -6,6 +6,9 @@
 /** A header, because an older server ignores it, but would reject an unknown field. */
 export const SENDER_HEADER = 'x-halo-client';
 
+/** The senders that are no coding agent of their own. */
+export const GUEST_SENDERS = ['cursor'] as const;
+
 const SENDER = /^[a-z][a-z-]{0,23}(?:\/[\w.+-]{1,32})?$/;
 
 export function isSender(text: string | undefined): text is string {
@@ -13,7 +16,7 @@ export function isSender(text: string | undefined): text is string {
 }
 
 /** Such as `cursor/2.4.7`. A version in another form is left out. */
-export function senderText(name: string, version: unknown): string {
+export function senderText(name: (typeof GUEST_SENDERS)[number], version: unknown): string {
   const text = `${name}/${String(version)}`;
   return typeof version === 'string' && isSender(text) ? text : name;
 }

@@ -1,6 +1,8 @@
 /** Maps a coding agent's tool calls to actions. */
+
 import { basename } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
+import { mcpToolId } from '#policy/names/aliases.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import type { CodingAgent } from '../names.js';
 import { settingsDirectory } from '../parts/files.js';
@@ -10,7 +12,6 @@ import { shellCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
-import { mcpToolId } from './mcp-names.js';
 import { mcpActions } from './mcp-tools.js';
 import { isRooted } from './paths.js';
 

@@ -102,7 +102,7 @@ export class NameCheck {
     return suggestion === undefined ? { status: 'unverified' } : { status: 'unknown', suggestion };
   }
 
-  private has(kind: NameKind, name: string): boolean {
+  has(kind: NameKind, name: string): boolean {
     return this.known[kind].keys.has(keyOf({ kind, name }));
   }
 

@@ -6,6 +6,7 @@
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
 import { CONFIG_CHANGED, changesOf, namesIn } from '#policy/changes/setting-changes.js';
+import { mcpToolId } from '#policy/names/aliases.js';
 import { canonicalUser, isUserType } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
 import { commandTargetsOf, type DecisionData, reasonsOf } from '#summaries/summary.js';
@@ -135,10 +136,12 @@ export function spellingsOf(name: string | undefined): readonly unknown[] | unde
 
 /**
  * Returns the forms of a target. A command's target can be given with its kind, as in
- * `kubeContext=prod`.
+ * `kubeContext=prod`, and an MCP tool as `halo calls` displays it.
  */
 export function targetSpellingsOf(name: string | undefined): readonly unknown[] | undefined {
-  return spellingsOf(name)?.concat(name?.trim().replace(DESTINATION_KIND, ''));
+  if (name === undefined) return undefined;
+  const trimmed = name.trim();
+  return spellingsOf(name)?.concat(trimmed.replace(DESTINATION_KIND, ''), mcpToolId(trimmed) ?? []);
 }
 
 /** Those whom a change of the policy or of a group's members names, also as canonical users. */

@@ -43,11 +43,12 @@ export async function withSummaries(
   return joined(items, await summariesOf(ask, refs, isWhole));
 }
 
-/** Newest first, without regard to letter case. */
+/** Newest first, without regard to letter case. It skips the calls that `keeps` rejects. */
 export async function searchCalls(
   { ask, clock }: Pick<RouteContext, 'ask' | 'clock'>,
   query: ListCalls,
-  wanted: string,
+  wanted = '',
+  keeps: (call: RecordedCall) => boolean = () => true,
 ): Promise<SearchedCalls> {
   const endMs = clock.monotonicMs() + SEARCH_MS;
   const text = wanted.toLowerCase();
@@ -57,13 +58,18 @@ export async function searchCalls(
   let last = query.before;
   do {
     const page = await ask(calls).list({ ...query, before: last, limit: CALLS_PER_READ });
-    const refs = page.flatMap((call) => refToRead(call) ?? []);
+    const refs = page.filter(keeps).flatMap((call) => refToRead(call) ?? []);
     const summaries = await findSummaries(ask, { refs, isWhole: false, text });
     for (const call of page) {
       if (items.length === query.limit) break;
       last = { atMs: call.atMs, requestId: call.requestId };
+      if (!keeps(call)) continue;
       const found = summaries.get(refToRead(call) ?? '');
-      if (found?.hasText || includesText([call.command, call.tool, call.model, call.host], text)) {
+      if (
+        text === '' ||
+        found?.hasText ||
+        includesText([call.command, call.tool, call.model, call.host], text)
+      ) {
         items.push(call);
         if (found !== undefined) recorded.set(found.ref, found.summary);
       } else if (refToRead(call) !== undefined && lacksText(found)) unsearched += 1;

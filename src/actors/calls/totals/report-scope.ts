@@ -7,6 +7,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { shortText } from '#summaries/summary.js';
 import type { RecordedCall } from '../contract.js';
 import { TOTALS_DAYS } from '../records/call-store.js';
+import { withStoredValues } from '../records/displayed-filter.js';
 import { date, dimensions } from '../schemas.js';
 
 export const TOP_MAX = 100;
@@ -47,8 +48,10 @@ export function scopeOf(isOwn: boolean): Scope {
       if (isOwn || command === undefined) return call;
       return { ...call, command: isWhole ? command : shortText(command) };
     },
-    limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter =>
-      isOwn ? { ...filter, user: caller.kind === 'person' ? caller.user : '' } : filter,
+    limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter => {
+      const stored = withStoredValues(filter);
+      return isOwn ? { ...stored, user: caller.kind === 'person' ? caller.user : '' } : stored;
+    },
   };
 }
 

@@ -31,6 +31,8 @@ export type HookSession = DeviceSession | JobSession;
 /** The strictest result of its requests applies. */
 interface ToolCall {
   readonly tool: string;
+  /** The program that ran another agent's hook, such as `cursor`. */
+  readonly sender?: string | undefined;
   readonly directory: string;
   readonly repository?: string | undefined;
   readonly requests: readonly CanonicalRequest[];

@@ -1,14 +1,14 @@
 /** Chooses the model with which a coding agent starts if a team's list excludes its usual one. */
 import type { ModelList } from '#client/admissions/admission-types.js';
 import { coversModel, matches } from '#client/admissions/hold-plan.js';
-import { allowsModel } from '#client/admissions/model-lists.js';
+import { allowsModel, listedName } from '#client/admissions/model-lists.js';
 import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import type { ModelOffer } from '#coding-agents/profiles/delivery.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { newestFirst } from '#policy/names/model-family.js';
 import type { Catalog } from '../../catalog/contract.js';
 
-type Served = Pick<Catalog['models'][number], 'name' | 'dialect'>;
+type Served = Pick<Catalog['models'][number], 'name' | 'realName' | 'dialect'>;
 
 /** The date of a snapshot, such as `-20250929` or `-2025-08-07`. */
 const DATE = /[-@]20\d\d-?\d\d-?\d\d/;
@@ -21,7 +21,9 @@ export function defaultModelsOf(
   lists: readonly ModelList[],
   served: readonly Served[],
 ): ModelOffer['defaults'] {
-  const allowed = served.filter(({ name }) => !name.endsWith('*') && allowsModel(lists, name));
+  const allowed = served.filter(
+    (one) => !one.name.endsWith('*') && allowsModel(lists, listedName(one)),
+  );
   const patterns = lists.flatMap(({ models }) => models);
   const entries = PROFILE_AGENTS.flatMap((agent) => {
     const { dialects, modelPatterns } = PRODUCTS[agent];

@@ -1,5 +1,5 @@
 /** Applies the caller's lists of models to what a call would really run. */
-import { modelDenial } from '#client/admissions/model-lists.js';
+import { allowsModel, modelDenial, ownNameText } from '#client/admissions/model-lists.js';
 import type { Pass } from '../admission/pass.js';
 import { forApi, type Model } from '../config/model.js';
 import { Rejection } from '../errors.js';
@@ -33,5 +33,10 @@ export function modelRejection(
     ...request.otherModels.flatMap(realNamesOf),
   ];
   const denial = names.map((name) => modelDenial(modelLists, name)).find(Boolean);
-  return denial === undefined ? undefined : new Rejection('model_not_allowed', denial);
+  if (denial === undefined) return undefined;
+  const isMisnamed = allowsModel(modelLists, model.name) && !isAllowed(pass, model);
+  return new Rejection(
+    'model_not_allowed',
+    isMisnamed ? `${ownNameText(model)} ${denial}` : denial,
+  );
 }

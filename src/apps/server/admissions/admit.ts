@@ -47,6 +47,7 @@ import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
 import { type Found, identify, kindOf } from './identify.js';
 import type { admissionRequest } from './schemas.js';
+import { noteIfUnbudgeted } from './unbudgeted-calls.js';
 
 const HOLD_TTL_SECONDS = 900;
 /** Enough to store a decision if only the budgets are stuck. */
@@ -159,6 +160,7 @@ class Steps {
       // Everything else has passed, so a gateway that fails open on budgets can go ahead.
       throw retryable ? new Denial('budgets_unavailable', detail, { retryable }) : error;
     });
+    noteIfUnbudgeted(this.context, this.gateway, identified.caller, this.request, items);
     const resource = intent && { type: intent.resource.type, id: this.resourceId(intent) };
     const aliases = intent?.resource.aliases;
     return {

@@ -10,6 +10,7 @@ import { catalogs } from '#actors/catalog/contract.js';
 import {
   allowsModel,
   allowsNoServedModel,
+  listedNames,
   type ServedModels,
 } from '#client/admissions/model-lists.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -191,7 +192,7 @@ function isUsedUp({ used, limit, per }: Limit): boolean {
 function modelComparison(
   served: ServedModels,
 ): (old: EffectiveLimits, next: EffectiveLimits) => Change[] {
-  const names = [...new Set(served.flatMap(({ models }) => models.map(({ name }) => name)))];
+  const names = listedNames(served);
   const results = new Map<string, Change[]>();
   const compare = (old: Lists, next: Lists): Change[] => {
     // A key's own list does not change here, and would make each key a group of its own.

@@ -2,7 +2,7 @@ import { agents } from '#actors/agents/contract.js';
 import { catalogs } from '#actors/catalog/contract.js';
 import type { TeamChange } from '#actors/edits/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
-import { allowsNoServedModel } from '#client/admissions/model-lists.js';
+import { allowsNoServedModel, ownNameWarnings } from '#client/admissions/model-lists.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Team, Teams } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -61,9 +61,11 @@ async function modelConsequences(
   next: Team['models'],
 ): Promise<Consequence[]> {
   if (next === undefined || old?.join() === next.join()) return [];
+  const served = await ask(catalogs).list();
   return [
     ...(await unmatchedModels(ask, next)),
-    ...(allowsNoServedModel([{ models: next }], await ask(catalogs).list())
+    ...marked('warning', ownNameWarnings(next, served)),
+    ...(allowsNoServedModel([{ models: next }], served)
       ? marked('denial', ['The team’s list allows none of the models that gateways serve.'])
       : []),
   ];

@@ -1,5 +1,6 @@
 import { catalogs } from '#actors/catalog/contract.js';
 import { coversModel } from '#client/admissions/hold-plan.js';
+import { listedName } from '#client/admissions/model-lists.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { type Consequence, marked } from './consequence.js';
 import { naming } from './known-users.js';
@@ -11,6 +12,7 @@ export async function unmatchedModels(
 ): Promise<Consequence[]> {
   const served = (await ask(catalogs).list()).flatMap(({ models }) => models);
   if (served.length === 0) return [];
-  const unmatched = patterns.filter((one) => !served.some(({ name }) => coversModel(one, name)));
+  const names = served.flatMap((model) => [model.name, listedName(model)]);
+  const unmatched = patterns.filter((one) => !names.some((name) => coversModel(one, name)));
   return marked('warning', naming('No gateway lists a model that matches', unmatched));
 }

@@ -18,11 +18,13 @@ import type { KillTarget } from '#actors/kill-list/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { rulesOf } from '#client/calls/call-rules.js';
 import { confirmationAdvice, WAITING_PATH } from '#coding-agents/hooks/links.js';
+import { senderOf } from '#coding-agents/hooks/sender.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Job } from '#identity/job.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { problemError } from '#runtime/problem.js';
+import { toolLabel } from '#summaries/displayed-names.js';
 import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
 
@@ -70,7 +72,7 @@ export async function decideHookCall(
     return { decision: 'allow', reasons: [] };
   }
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
-  const reported = { session, tool, directory, repository, ...readings };
+  const reported = { session, tool, sender: senderOf(shown), directory, repository, ...readings };
   const decided = await decide(context.ask, {
     request,
     arguments: checkedArguments(call.arguments as JsonObject),
@@ -162,7 +164,7 @@ function activityOf(
   { decision, observed, reasons, message, action }: Result,
   kill: KillTarget | undefined,
 ): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill' | 'rules'> {
-  const label = names.length === 0 ? tool : `${tool}: ${names.join(', ')}`;
+  const label = toolLabel(tool, names);
   const outcome = observed === undefined ? OUTCOMES[decision] : OBSERVED_OUTCOMES[observed];
   if (outcome === 'ok') return { tool: label, outcome, ...(message && { reason: message }) };
   if (kill) return { tool: label, outcome: 'killed', kill: `${kill.kind}:${kill.id}` };

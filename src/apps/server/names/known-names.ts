@@ -9,9 +9,13 @@ import { budgets } from '#actors/budgets/contract.js';
 import { type Catalog, catalogs } from '#actors/catalog/contract.js';
 import { decisions, type SeenName } from '#actors/decisions/contract.js';
 import { matches } from '#client/admissions/hold-plan.js';
+import { builtInActionOf } from '#coding-agents/hooks/built-in-tools.js';
+import { GUEST_SENDERS } from '#coding-agents/hooks/sender.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import { NameCheck, type NameResult, type ObservedNames } from '#policy/names/name-check.js';
 import type { Named, NameKind, PolicyNames } from '#policy/names/references.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { storedName } from '#summaries/displayed-names.js';
 
 /** The most budgets whose usage is searched for an agent. */
 const BUDGETS_SEARCHED_MAX = 10;
@@ -51,9 +55,25 @@ export async function knownNames(ask: Ask): Promise<KnownNames> {
 
 /** Checks the target of a kill or a limit. */
 export async function checkTarget(ask: Ask, names: NameCheck, target: Named): Promise<NameResult> {
+  if (isNameOfHook(names, target)) return { status: 'known' };
   const result = names.check({ ...target, usage: 'kill' });
   if (result.status !== 'unknown' || target.kind !== 'agent') return result;
   return (await hasUsage(ask, 'agent', target.name)) ? { status: 'known' } : result;
+}
+
+/** Whether hook calls are displayed under this name, although none of their requests has it. */
+function isNameOfHook(names: NameCheck, { kind, name }: Named): boolean {
+  if (kind === 'agent') return GUEST_SENDERS.some((one) => one === name);
+  if (kind !== 'tool') return false;
+  const isOf = (agent: string): boolean => names.has('tool', `${agent}/${name}`);
+  return builtInActionOf(name) !== undefined || CODING_AGENTS.some(isOf);
+}
+
+/** A rejected request of an MCP server that calls no tool is displayed under the server's name. */
+export function serverTakenForTool(names: NameCheck, { kind, name }: Named): string | undefined {
+  if (kind !== 'tool' || name.includes('/') || names.has('tool', name)) return undefined;
+  if (!names.has('mcp-server', storedName('mcp-server', name))) return undefined;
+  return `${name} is an MCP server, not a tool. To stop it, use the kind mcp-server`;
 }
 
 /**
@@ -87,11 +107,17 @@ function serversOf({ kind, name }: Named): string[] {
 }
 
 function namesInCatalog({ models, mcp }: Catalog): Named[] {
-  const ofModels = models.flatMap(({ name, provider, failover = [], providerTools }): Named[] => {
-    const providers = [provider, ...failover];
-    const tools = providers.flatMap((one) => providerTools.map((tool) => `${one}/${tool}`));
-    return [{ kind: 'model', name }, ...named('provider', providers), ...named('tool', tools)];
-  });
+  const ofModels = models.flatMap(
+    ({ name, realName = name, provider, failover = [], providerTools }): Named[] => {
+      const providers = [provider, ...failover];
+      const tools = providers.flatMap((one) => providerTools.map((tool) => `${one}/${tool}`));
+      return [
+        ...named('model', [name, realName]),
+        ...named('provider', providers),
+        ...named('tool', tools),
+      ];
+    },
+  );
   return [...ofModels, ...mcp.map(({ name }): Named => ({ kind: 'mcp-server', name }))];
 }
 

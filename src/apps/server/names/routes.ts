@@ -5,7 +5,8 @@ import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { type NameCheck, unknownNameText } from '#policy/names/name-check.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { checkTarget, knownNames } from './known-names.js';
+import { storedName } from '#summaries/displayed-names.js';
+import { checkTarget, knownNames, serverTakenForTool } from './known-names.js';
 import { checkedName, nameKind, observedNames } from './schemas.js';
 import { findUnmatchedKills } from './unmatched-kills.js';
 
@@ -40,8 +41,11 @@ const checkName = defineRoute({
       body: checkedName,
     },
   ],
-  handle: async ({ path }, { ask }) => {
+  handle: async ({ path: { kind, name: typed } }, { ask }) => {
+    const path = { kind, name: storedName(kind, typed) };
     const { names } = await knownNames(ask);
+    const mistake = serverTakenForTool(names, path);
+    if (mistake) return { status: 200, info: { status: 'unknown' as const, warnings: [mistake] } };
     const result = await checkTarget(ask, names, path);
     const own = result.status === 'unknown' ? [unknownNameText(path, result.suggestion)] : [];
     const ofGroups = path.kind === 'team' ? await groupWarnings(ask, names, path.name) : [];

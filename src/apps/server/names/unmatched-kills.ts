@@ -15,7 +15,7 @@ import { isNameKind } from '#policy/names/references.js';
 import { SimilarNames } from '#policy/names/similar-names.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
-import { checkTarget, hasUsage, type KnownNames } from './known-names.js';
+import { checkTarget, hasUsage, type KnownNames, serverTakenForTool } from './known-names.js';
 
 export interface UnmatchedKill extends KillTarget {
   readonly title: string;
@@ -97,6 +97,8 @@ class Search {
     const mistake = patternMistake(target);
     if (mistake !== undefined) return { title, detail: `${mistake}.` };
     if (isNameKind(kind) && kind !== 'group') {
+      const ofServer = serverTakenForTool(this.known.names, { kind, name: id });
+      if (ofServer !== undefined) return { title, detail: `${ofServer}.`, isMistake: true };
       const result = await checkTarget(this.ask, this.known.names, { kind, name: id });
       if (kind === 'agent' && result.status !== 'known' && this.agentLookups++ < LOOKUPS_MAX) {
         const detail = await deviceTakenForAgent(this.ask, id);

@@ -44,6 +44,7 @@ import type { overview } from './schemas.js';
 import { checkScim } from './scim-check.js';
 import { checkTeamless } from './teamless-check.js';
 import { checkTrial } from './trial-check.js';
+import { checkUnbudgeted } from './unbudgeted-check.js';
 
 export type Findings = Partial<Omit<Info<typeof overview>, 'asOfMs' | 'problems'>> & {
   readonly problems?: readonly Problem[];
@@ -322,6 +323,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'models', role: 'viewer', run: checkCatalogs },
   { name: 'prices', role: 'viewer', run: checkPrices },
   { name: 'budgets', role: 'viewer', run: checkBudgets },
+  { name: 'spend without a budget', role: 'viewer', run: checkUnbudgeted },
   { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
   { name: 'API keys', role: 'viewer', run: checkKeys },
   { name: 'limits', role: 'viewer', run: checkLimits },

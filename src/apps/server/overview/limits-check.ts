@@ -4,7 +4,7 @@
 
 import { budgets } from '#actors/budgets/contract.js';
 import { catalogs } from '#actors/catalog/contract.js';
-import { allowsNoServedModel } from '#client/admissions/model-lists.js';
+import { allowsNoServedModel, ownNameWarnings } from '#client/admissions/model-lists.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
@@ -42,7 +42,18 @@ export async function checkLimits({
       nextStep: 'Choose models on each team’s page in the console.',
     });
   }
-  return { problems };
+  const misnamed = settings.of(teamsFile).all.flatMap(({ name, models = [] }) =>
+    ownNameWarnings(models, served).map(
+      (detail): Problem => ({
+        code: 'name_unmatched',
+        severity: 'warning',
+        title: `The list of team ${name} has a name that allows no model`,
+        detail,
+        nextStep: 'Replace the name on the team’s page in the console.',
+      }),
+    ),
+  );
+  return { problems: [...problems, ...misnamed.slice(0, NAMED_MAX)] };
 }
 
 function listed(names: readonly string[]): string {

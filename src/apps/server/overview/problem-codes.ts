@@ -126,6 +126,9 @@ export const PROBLEM_CODES = {
     'There is a budget per team, and users without a ' +
     '[team](../guides/budgets.md#define-teams) have spent money today or yesterday. Checked ' +
     'every ten seconds',
+  spend_unlimited:
+    'In the last day, a paid model call was charged to [no money ' +
+    'budget](../guides/budgets.md#find-spend-without-a-limit), and still would be',
   team_without_models: 'A team’s list allows none of the models that gateways serve',
   users_unknown_to_scim:
     'SCIM is in use, but [does not know](../guides/sso.md#users-whom-scim-does-not-know) some ' +

@@ -17,6 +17,7 @@ const KINDS = [
   'workload',
   'mcp-server',
   'tool',
+  'program',
   'host',
   'skill',
   'experiment',

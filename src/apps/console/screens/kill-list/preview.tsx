@@ -1,6 +1,7 @@
 /** Previews the effect of a kill. A failed lookup never delays the kill. */
 
 import type { VNode } from 'preact';
+import { storedName } from '#summaries/displayed-names.js';
 import { path, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -38,7 +39,8 @@ export const EFFECTS: Readonly<Record<string, string>> = {
   device: 'Halos rejects this device’s credential.',
   team: 'Gateways block the team’s members and their agents, also if another team pays for them.',
   'mcp-server': 'Gateways block every call to this MCP server.',
-  tool: 'Gateways block calls to this tool, which they name as SERVER/TOOL.',
+  tool: 'Gateways and hooks block every call to this tool, such as SERVER/TOOL or Bash.',
+  program: 'Hooks block every command that runs this program.',
   host: 'Gateways block connections to this host: HOST, HOST:PORT or *.DOMAIN.',
   other:
     'Gateways that follow the kill list block it, and Halos denies its authorization requests.',
@@ -166,7 +168,8 @@ function OwnUserWarning({ user }: { readonly user: string }): VNode | null {
 
 /** Describes the target, warns if Halos has never seen it, and suggests names. */
 export function KillPreview({ kind, id: typed }: Target): VNode {
-  const id = useDebounced(typed);
+  const label = useDebounced(typed);
+  const id = storedName(kind, label);
   const found = useResource<Listed<SearchResult>>(
     id === '' ? undefined : withQuery('/search', { q: id, limit: 100 }),
     0,
@@ -204,6 +207,9 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
           {connected !== undefined &&
             ` ${counted(connected, 'gateway is', 'gateways are')} connected.`}
         </Notice>
+      )}
+      {id.toLowerCase() !== label.toLowerCase() && (
+        <Notice tone="info" title={`This kills the ${kind} ${id}`} />
       )}
       {kind === 'user' && <OwnUserWarning user={id} />}
       {isUser && (

@@ -1,7 +1,7 @@
 /** The models and prices of the running gateways, and client setup instructions. */
 
 import type { VNode } from 'preact';
-import { allowsModel } from '#client/admissions/model-lists.js';
+import { allowsModel, listedName } from '#client/admissions/model-lists.js';
 import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -47,7 +47,7 @@ function sourceBadge(model: Model): VNode {
 
 function noteOn(model: Model, lists: Lists): string | false {
   if (isPattern(model)) return 'Any other match';
-  return !allowsModel(lists, model.name) && 'Not allowed for you';
+  return !allowsModel(lists, listedName(model)) && 'Not allowed for you';
 }
 
 const columnsFor = (lists: Lists): readonly Column<Model>[] => [

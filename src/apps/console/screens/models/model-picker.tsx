@@ -1,7 +1,7 @@
 /** Fills a list of models from those that gateways serve, one family at a time. */
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { allowsModel } from '#client/admissions/model-lists.js';
+import { allowsModel, listedNames } from '#client/admissions/model-lists.js';
 import { parseModelName } from '#policy/names/aliases.js';
 import { useResource } from '../../api/resource.js';
 import type { Catalog } from '../../api/types.js';
@@ -22,8 +22,7 @@ interface Family {
 
 function familiesOf(catalogs: readonly Catalog[]): Family[] {
   const members = new Map<string, string[]>();
-  const names = catalogs.flatMap(({ models }) => models.map(({ name }) => name));
-  const served = [...new Set(names.filter((one) => !one.includes('*')))];
+  const served = listedNames(catalogs).filter((one) => !one.includes('*'));
   for (const name of served) {
     const [family] = FAMILY.exec(parseModelName(name).key) ?? [];
     const isCovered = family !== undefined && allowsModel([{ models: [`${family}*`] }], name);

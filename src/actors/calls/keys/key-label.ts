@@ -1,0 +1,30 @@
+/** An API key as `halo spend` displays it, and the ID that such a label stands for. */
+import { type Api, ApiError } from '#cli/api/api.js';
+import { optionalGet } from '#cli/api/unknown-name.js';
+import { isRecord } from '#runtime/json.js';
+
+const ID_END_LENGTH = 6;
+const KEY_ID = /^key_[\da-f-]{36}$/;
+/** The names that contain a text, of which only exact matches count. */
+const SEARCHED_MAX = 200;
+
+/** Names are not unique, and a whole ID would fill half of a terminal. */
+export function keyLabelOf(id: string, name: string, owner: string | undefined): string {
+  return `${name}${owner === undefined ? '' : ` of ${owner}`} (…${id.slice(-ID_END_LENGTH)})`;
+}
+
+/**
+ * The ID of the key with this label or name; `text` itself if there is none or the server cannot
+ * tell. Rejects with `ApiError` if several keys have the name.
+ */
+export async function resolveKey(api: Api, text: string): Promise<string> {
+  if (KEY_ID.test(text)) return text;
+  const idEnd = /\(…([\w-]+)\)$/.exec(text)?.[1];
+  const query = new URLSearchParams({ search: idEnd ?? text, limit: String(SEARCHED_MAX) });
+  const { items } = await optionalGet(api, `/api/v1/api-keys?${query}`);
+  const ids = (Array.isArray(items) ? items.filter(isRecord) : [])
+    .filter(({ id, name }) => (idEnd === undefined ? name === text : String(id).endsWith(idEnd)))
+    .map(({ id }) => String(id));
+  if (ids.length <= 1) return ids[0] ?? text;
+  throw new ApiError(`${ids.length} API keys are named ${text}: specify one of ${ids.join(', ')}`);
+}

@@ -1,0 +1,96 @@
+/** The part of `halo policy check` that compares the policy with what gateways serve and charge. */
+
+import { readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { array } from 'superstruct';
+import { parse } from 'yaml';
+import { budgetsFile } from '#actors/budgets/settings.js';
+import { catalog } from '#actors/catalog/schemas.js';
+import { unlimitedFile } from '#actors/catalog/settings.js';
+import type { Api } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import { ownNameWarnings, type ServedModels } from '#client/admissions/model-lists.js';
+import { fields } from '#http/schema/schema.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import type { Policy } from '#policy/policy.js';
+import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
+import { isRecord } from '#runtime/json.js';
+import { decodeText } from '#runtime/text/decode-text.js';
+import { YamlReader } from '#runtime/yaml/yaml-reader.js';
+
+/** Empty without a server. The check of names has already reported one that cannot be reached. */
+export async function fetchServedModels(
+  openApi: () => Promise<Api | undefined>,
+): Promise<ServedModels> {
+  try {
+    const body = await (await openApi())?.get('/api/v1/catalog');
+    return body === undefined ? [] : readAs(fields({ items: array(catalog) }), body).items;
+  } catch {
+    return [];
+  }
+}
+
+/** A warning for each entry of a team's list that is only a gateway's own name for a model. */
+export function modelListIssues(
+  policy: Policy,
+  files: readonly PolicyFile[],
+  served: ServedModels,
+): PolicyIssue[] {
+  const { all } = policy.settings(teamsFile);
+  return warningsIn(files, teamsFile.name, (yaml) => {
+    for (const [at, { models = [] }] of all.entries()) {
+      for (const text of ownNameWarnings(models, served))
+        yaml.warnAt(['teams', at, 'models'], text);
+    }
+  });
+}
+
+/**
+ * Warns if no money budget has `per`, and the `gateway.yaml` beside the policy directory names none
+ * either. If another one does apply, a budget without `per` is probably for another gateway.
+ */
+export async function unusedBudgetIssues(
+  policy: Policy,
+  files: readonly PolicyFile[],
+  directory: string,
+): Promise<PolicyIssue[]> {
+  const budgets = [...policy.settings(budgetsFile).values()];
+  const money = budgets.filter(({ unit }) => unit === 'microusd');
+  const isIntended = policy.settings(unlimitedFile).models.includes('*');
+  if (isIntended || money.length === 0 || money.some(({ per }) => per !== undefined)) return [];
+  const listed = await listedBudgets(join(dirname(directory), 'gateway.yaml'));
+  if (listed === undefined || money.some(({ name }) => listed.includes(name))) return [];
+  return warningsIn(files, budgetsFile.name, (yaml) => {
+    for (const budget of money) {
+      const cause = `${budget.name} has no per, and gateway.yaml does not name it`;
+      const path = ['budgets', budgets.indexOf(budget), 'name'];
+      yaml.warnAt(path, `${cause}, so it limits no model call: add per: user, or per: all`);
+    }
+  });
+}
+
+/** Undefined unless the file can be read and has models. `halo-gateway check` validates it. */
+async function listedBudgets(path: string): Promise<unknown[] | undefined> {
+  try {
+    const { models, budgets } = parse(decodeText(await readFile(path)), { logLevel: 'error' });
+    if (!Array.isArray(models) || models.length === 0) return undefined;
+    return Array.isArray(budgets) ? budgets.filter(isRecord).map(({ name }) => name) : [];
+  } catch {
+    return undefined;
+  }
+}
+
+function warningsIn(
+  files: readonly PolicyFile[],
+  name: string,
+  warn: (yaml: YamlReader) => void,
+): PolicyIssue[] {
+  const file = files.find((one) => one.name === name);
+  const issues: PolicyIssue[] = [];
+  if (file === undefined) return issues;
+  const yaml = new YamlReader(file, issues);
+  // It parses the file, which an accepted policy has shown to be valid.
+  yaml.root();
+  warn(yaml);
+  return issues;
+}
