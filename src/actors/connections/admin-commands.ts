@@ -118,7 +118,7 @@ function endedText(items: readonly Ended[]): string {
   );
   if (items.every(({ revoked }) => revoked)) return table;
   return (
-    `${table}Where the issuer confirmed no revocation, Halos no longer has the tokens.\n` +
-    'Remove Halos’s authorization in that service’s settings.\n'
+    `${table}Tokens that are only deleted may still be valid at their issuer.\n` +
+    'To end them there, remove Halos’s authorization in that service’s settings.\n'
   );
 }

@@ -20,7 +20,7 @@ export function leftoverDetail({ cause, total, users, scopes }: Leftovers): stri
   if (cause === 'retired') {
     return `The tokens work again if connections.yaml lists that name and URL again. ${affected}`;
   }
-  const excess = scopes.length === 0 ? 'the issuer’s default scopes' : scopes.join(' ');
+  const excess = scopes.length === 0 ? 'the issuer’s default scopes' : scopes.join(', ');
   return `The tokens have ${excess}, which connections.yaml does not list. ${affected}`;
 }
 

@@ -82,7 +82,7 @@ async function atGateway(credential: string, tool: string, input: Input): Promis
   const text = await response.text();
   if (upstream.requests.length > before) return 'runs';
   if (text.includes('needs approval')) return 'approval';
-  if (text.includes('Halos denied')) return 'denied';
+  if (/Halos denied|kill/.test(text)) return 'denied';
   throw new Error(text);
 }
 
@@ -214,6 +214,21 @@ t.test('a call that needs mcp:use has one audit record, without its arguments', 
     ['billing/invoices', ['no-billing-for-contractors'], null],
     ['ops/uptime', ['call-tools'], null],
   ]);
+});
+
+t.test('a call that a kill stops is exported as the audit guide says', async (t) => {
+  await site.must('halo', 'kill', 'tool', 'ops/reboot', '--reason', 'a test', '--wait', '--yes');
+  t.equal(await withApiKey('ops/reboot', {}), 'denied');
+  for (const outcome of ['killed', 'failed']) {
+    const isListed = async (): Promise<boolean> =>
+      (await site.must('halo', 'calls', '--outcome', outcome, '--csv')).includes('ops/reboot');
+    await eventually(isListed, WITHIN_MS, outcome);
+  }
+  // A later decision shows that the audit log has caught up.
+  await withApiKey('ops/later', {});
+  const decisions = () => site.must('halo', 'audit', 'tail', '--kind', 'decision.made', '--json');
+  await eventually(async () => (await decisions()).includes('ops/later'), WITHIN_MS, 'the record');
+  t.notMatch(await decisions(), /ops\/reboot/);
 });
 
 t.test('in observe mode, the rules about SQL are only recorded', async (t) => {
