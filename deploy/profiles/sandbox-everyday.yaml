@@ -16,7 +16,21 @@ versions:
   v1:
     base:
       claude-code:
+        # Git stops halfway through a checkout if it cannot save the branch's upstream in
+        # .git/config. With these settings, it saves none, and `git push` needs none.
+        env:
+          GIT_CONFIG_COUNT: "2"
+          GIT_CONFIG_KEY_0: branch.autoSetupMerge
+          GIT_CONFIG_VALUE_0: "false"
+          GIT_CONFIG_KEY_1: push.default
+          GIT_CONFIG_VALUE_1: current
         permissions:
+          # These options save an upstream regardless. The same commands work without them.
+          deny:
+            - Bash(git checkout*--track*)
+            - Bash(git switch*--track*)
+            - Bash(git checkout* -t *)
+            - Bash(git switch* -t *)
           # Asks before a command leaves the sandbox, even if another rule allows that command.
           ask: ["Bash(dangerouslyDisableSandbox:true)"]
         sandbox:

@@ -11,11 +11,29 @@ export type CoverageState = (typeof COVERAGE_STATES)[number];
 export const SANDBOX_STATES = ['on', 'off', 'unavailable'] as const;
 export type SandboxState = (typeof SANDBOX_STATES)[number];
 
+/** Why an agent uses another gateway than that of Halos. Only Claude Code has such a sign-in. */
+export const GATEWAY_CONFLICT_CODES = ['signed_in', 'required'] as const;
+export type GatewayConflict = (typeof GATEWAY_CONFLICT_CODES)[number];
+
+/** `halod` and the console show the same remedy. */
+export const GATEWAY_CONFLICTS: Readonly<Record<GatewayConflict, { label: string; fix: string }>> =
+  {
+    signed_in: {
+      label: 'Signed in to another gateway',
+      fix: 'Run `claude auth logout`, and restart Claude Code.',
+    },
+    required: {
+      label: 'Must sign in to another gateway',
+      fix: 'Have `forceLoginMethod` removed from its settings, and run `claude auth logout`.',
+    },
+  };
+
 export interface AgentCoverage {
   readonly agent: CodingAgent;
   readonly state: CoverageState;
   readonly version?: string;
   readonly sandbox?: SandboxState;
+  readonly otherGateway?: GatewayConflict;
 }
 
 const VERSION = /^[!-~]{1,64}$/;
@@ -24,10 +42,11 @@ export function coverageFacts(
   agents: readonly (Omit<AgentCoverage, 'version'> & { readonly version: string | null })[],
 ): Record<string, string | null> {
   return Object.fromEntries(
-    agents.flatMap(({ agent, state, version, sandbox = null }) => [
+    agents.flatMap(({ agent, state, version, sandbox = null, otherGateway }) => [
       [agent, state],
       [`${agent}.version`, version],
       [`${agent}.sandbox`, sandbox],
+      ...(otherGateway ? [[`${agent}.otherGateway`, otherGateway]] : []),
     ]),
   );
 }
@@ -39,10 +58,14 @@ export function coverageIn(facts: Readonly<Record<string, unknown>>): AgentCover
     if (state === undefined) return [];
     const version = facts[`${agent}.version`];
     const sandbox = SANDBOX_STATES.find((one) => one === facts[`${agent}.sandbox`]);
+    const otherGateway = GATEWAY_CONFLICT_CODES.find(
+      (one) => one === facts[`${agent}.otherGateway`],
+    );
     return {
       agent,
       state,
       ...(sandbox && { sandbox }),
+      ...(otherGateway && { otherGateway }),
       ...(typeof version === 'string' && VERSION.test(version) && { version }),
     };
   });

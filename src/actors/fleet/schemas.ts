@@ -1,5 +1,9 @@
 import { array, optional } from 'superstruct';
-import { COVERAGE_STATES, SANDBOX_STATES } from '#coding-agents/coverage.js';
+import {
+  COVERAGE_STATES,
+  GATEWAY_CONFLICT_CODES,
+  SANDBOX_STATES,
+} from '#coding-agents/coverage.js';
 import {
   count,
   fields,
@@ -108,6 +112,13 @@ const agentCoverage = fields({
   ),
   version: optional(name('The agent’s version.')),
   sandbox: optional(word(SANDBOX_STATES, '`unavailable`: it is turned on, but cannot start.')),
+  otherGateway: optional(
+    word(
+      GATEWAY_CONFLICT_CODES,
+      'It bypasses Halos. `signed_in`: run `claude auth logout`. `required`: first remove ' +
+        '`forceLoginMethod` from its settings.',
+    ),
+  ),
 });
 
 const coverage = fields({

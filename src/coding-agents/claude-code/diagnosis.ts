@@ -9,6 +9,7 @@ import { tableOrEmpty } from '../settings/read-settings.js';
 import { isTable, type Table, valueAt } from '../settings/table.js';
 import { FILES, projectFiles } from './files.js';
 import { managedFiles } from './managed-settings.js';
+import { gatewaySignIn } from './other-gateway.js';
 import { sandbox } from './sandbox.js';
 import { BASE_URL, HINT_HEADERS, OVERRIDING_VARIABLES } from './setup.js';
 import { USAGE_KEYS } from './usage.js';
@@ -43,6 +44,7 @@ export const diagnosis: DiagnosisPart = {
   overridesOf,
   whyNoPromptId,
   sandbox,
+  gatewaySignIn,
 };
 
 function readSources(files: readonly string[]): Promise<Source[]> {

@@ -137,6 +137,10 @@ const KEYS_BY_TYPE: readonly (readonly [ValueType, readonly string[]])[] = [
     ['permissions.defaultMode'],
   ],
   [oneOf('claudeai', 'console'), ['forceLoginMethod']],
+  [
+    listOf(oneOf('anthropic', 'bedrock', 'customEndpoint', 'foundry', 'vertex'), 1),
+    ['allowedProviders'],
+  ],
   [either(STRING, listOf(STRING, 1)), ['forceLoginOrgUUID']],
   [oneOf('latest', 'stable'), ['autoUpdatesChannel']],
   [{ ...namesOf(listOf(HOOK_GROUP)), expected: 'lists of valid hooks, by event' }, ['hooks']],

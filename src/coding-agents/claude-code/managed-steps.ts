@@ -7,6 +7,11 @@ import { managedDirectory, POLICY_HELPER } from './managed-settings.js';
 
 /** Claude Code's shortest interval, and its longest wait. */
 const HELPER = { path: POLICY_HELPER, timeoutMs: 10_000, refreshIntervalMs: 60_000 };
+/**
+ * Only the base URL in these settings. Claude Code then rejects a sign-in to another gateway, whose
+ * settings would replace the hook and the profile.
+ */
+const PROVIDERS = ['customEndpoint'];
 /** What the helper and its background refresh need. `NODE_OPTIONS` would let a user inject code. */
 const KEPT_VARIABLES = [
   'HOME',
@@ -35,7 +40,9 @@ export function managedSteps(
 [ ! -e '/Library/Managed Preferences/com.anthropic.claudecode.plist' ] ||
   echo "halod: a configuration profile hides $directory: add the keys of 50-halos.json to it" >&2
 `;
-  const text = textOf([{ file, path: ['policyHelper'], value: HELPER }, ...settings]);
+  const usesModels = settings.some(({ path }) => path[0] === 'apiKeyHelper');
+  const providers = usesModels ? [{ file, path: ['allowedProviders'], value: PROVIDERS }] : [];
+  const text = textOf([{ file, path: ['policyHelper'], value: HELPER }, ...providers, ...settings]);
   const files = [
     { mode: '755', path: HELPER.path, text: HELPER_SCRIPT },
     { mode: '644', path: '"$directory/managed-settings.d/50-halos.json"', text },

@@ -65,6 +65,23 @@ const MARKETPLACE = mapOf({
 /** Leaves out the variables that would take calls away from the gateway. */
 const VARIABLE =
   /^(?!ANTHROPIC_(?:BASE_URL|API_KEY|AUTH_TOKEN)$|CLAUDE_CODE_USE_|HALO_)[A-Z][A-Z\d_]*$/;
+/**
+ * With these Git settings, a branch needs no upstream in `.git/config`, which the sandbox protects.
+ * Any other value still needs consent, because many of Git's settings run a program.
+ */
+const GIT_VARIABLES = {
+  GIT_CONFIG_COUNT: '2',
+  GIT_CONFIG_KEY_0: 'branch.autoSetupMerge',
+  GIT_CONFIG_VALUE_0: 'false',
+  GIT_CONFIG_KEY_1: 'push.default',
+  GIT_CONFIG_VALUE_1: 'current',
+};
+const GIT_VARIABLE_RULES: KeyRules = Object.fromEntries(
+  Object.entries(GIT_VARIABLES).map(([name, safeValue]) => [
+    `env.${name}`,
+    { ...withConsent(TEXT, 'one'), isSafe: (value: unknown) => value === safeValue },
+  ]),
+);
 const MANAGED_HOOKS = 'allowManagedHooksOnly';
 const PERMISSIONS = ['permissions', 'allowManagedPermissionRulesOnly'];
 const PLUGINS = [MANAGED_HOOKS, 'strictKnownMarketplaces'];
@@ -107,6 +124,7 @@ export const CLAUDE_CODE_KEYS: KeyRules = {
     names: new RegExp(`^(?:${HOOK_EVENTS.join('|')})$`),
   },
   'env.*': { ...withConsent(TEXT, 'one'), names: VARIABLE },
+  ...GIT_VARIABLE_RULES,
   'enabledPlugins.*': {
     ...withConsent(FLAG, [false, true], ...PLUGINS),
     names: /^[\w.-]+@[\w.-]+$/,

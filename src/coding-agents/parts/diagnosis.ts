@@ -60,6 +60,17 @@ export interface Sandbox {
   faultOf(machine: Machine, run: Run): Promise<SandboxFault | 'unknown' | undefined>;
 }
 
+/** An agent's own sign-in to a gateway, which outranks the settings for Halos. */
+export interface GatewaySignIn {
+  /** The arguments with which its program reports how it is signed in. */
+  readonly statusArguments: readonly string[];
+  isInStatus(output: string): boolean;
+  /** Whether its credentials file has one. It cannot see one in a keychain. */
+  isInFile(userFile: string): Promise<boolean>;
+  /** The settings file that makes it sign in to a gateway. */
+  requiredBy(userFile: string, machine: Machine): Promise<string | undefined>;
+}
+
 export interface DiagnosisPart {
   /** `overridesOf` looks for the settings among them. */
   readonly offSwitches: readonly OffSwitch[];
@@ -96,6 +107,8 @@ export interface DiagnosisPart {
   ): Promise<string | undefined>;
   /** Absent if it has none. */
   readonly sandbox?: Sandbox;
+  /** Absent if it has none. */
+  readonly gatewaySignIn?: GatewaySignIn;
   /** The existing sessions that would bypass the gateway. */
   sessionFindings?(file: string): Promise<Finding[]>;
 }

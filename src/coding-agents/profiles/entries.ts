@@ -26,9 +26,9 @@ export function ruleAt(client: ProfileAgent, path: Path): KeyRule | undefined {
   const rules = PROFILE_PARTS[client].keys;
   const name = path.at(-1) ?? '';
   const ofMap = [...path.slice(0, -1), '*'].join('.');
-  if (Object.hasOwn(rules, ofMap)) return rules[ofMap];
   const key = path.join('.');
-  return !name.includes('.') && Object.hasOwn(rules, key) ? rules[key] : undefined;
+  if (!name.includes('.') && Object.hasOwn(rules, key)) return rules[key];
+  return Object.hasOwn(rules, ofMap) ? rules[ofMap] : undefined;
 }
 
 export function isSection(client: ProfileAgent, path: Path): boolean {

@@ -111,6 +111,11 @@ t.test('the everyday sandbox profile needs exactly what its consent file lists',
   matches(t, read(shipped('yaml').replace(/^consent:\n(?: .*\n)+/m, '')).issues, warnings);
 });
 
+t.test('any other Git setting than those of the everyday sandbox needs consent', async (t) => {
+  const { issues } = version(claude({ env: { GIT_CONFIG_KEY_0: 'core.fsmonitor' } }), {});
+  matches(t, issues, [/^warning.*env\.GIT_CONFIG_KEY_0 .*consent/]);
+});
+
 t.test('a merge that leaves no model or no version is rejected', async (t) => {
   const only = (model: string) => claude({ availableModels: [model] });
   matches(t, version(only('opus'), { a: only('haiku') }).issues, [/^error.*leaves no model/]);

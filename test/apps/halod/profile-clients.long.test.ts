@@ -32,6 +32,7 @@ import { inScratchSystem } from './fixtures/scratch-system.js';
 
 const [CLAUDE, CODEX] = CLIENTS as [Client, Client];
 const DENIAL = /has been denied|policy forbids/;
+const PROVIDERS = ['anthropic', 'bedrock', 'customEndpoint', 'foundry', 'vertex'];
 const CACHE = '.halod/profile/cache.json';
 /** A device may send six reports of a kind per minute. */
 const REFRESH_MS = 90_000;
@@ -260,7 +261,7 @@ function machineSamples(): object[] {
     { ...shared, type: 'agent', prompt: '', model: '' },
   ];
   const words = ['', 'a b', 'disable', 'plan', 'console', 'stable'];
-  const lists = [[], [''], [3], sources];
+  const lists = [[], [''], [3], sources, PROVIDERS];
   const maps = [
     { a: '' },
     { a: true },
@@ -293,6 +294,20 @@ async function machineFiles(t: Test, bob: Laptop): Promise<void> {
     await bob.run(CLAUDE);
     t.ok(bob.request, `it starts with ${JSON.stringify(invalid)}`);
   }
+}
+
+async function otherGateway(t: Test, bob: Laptop): Promise<void> {
+  // Nothing listens there.
+  const url = 'http://127.0.0.1:9';
+  const enterpriseGateway = { url, jwt: 'made-up', expiresAt: Date.now() + 3_600_000 };
+  const gatewayTrust = { '127.0.0.1': 'http-loopback' };
+  bob.write('.claude/.credentials.json', JSON.stringify({ gatewayTrust, enterpriseGateway }));
+  const status = () => bob.spawn(process.execPath, programPath('halod'), 'status');
+  matches(t, await status(), { code: 1, out: /signed in to another gateway/ });
+  t.match(await bob.run(CLAUDE), /claude auth logout/, 'the client rejects that sign-in');
+  await bob.spawn(CLAUDE.program, 'auth', 'logout');
+  t.notMatch((await status()).out, /another gateway/);
+  t.strictSame(await bob.runs('graph'), [false, true], 'Halos governs it again');
 }
 
 async function faults(t: Test, site: NewSetup, bob: Laptop): Promise<void> {
@@ -358,6 +373,7 @@ async function everyCase(t: Test): Promise<void> {
   await t.test('Claude Code starts whatever the machine’s own settings contain', (t) =>
     machineFiles(t, bob),
   );
+  await t.test('Claude Code rejects a sign-in to another gateway', (t) => otherGateway(t, bob));
   await t.test('the clients start despite a damaged cache, a bad profile or an outage', (t) =>
     faults(t, site, bob),
   );

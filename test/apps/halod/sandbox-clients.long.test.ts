@@ -27,7 +27,15 @@ import { untilProfiles } from '../../fixtures/profiles.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { CLIENTS, type Client, OFFLINE, skipOnboarding } from '../gateway/fixtures/workstation.js';
-import { PACKAGES, PREPARATION, PROJECT, PROTECTED, TRIALS } from './fixtures/sandbox-work.js';
+import {
+  APP,
+  FREQUENT,
+  PACKAGES,
+  PREPARATION,
+  PROJECT,
+  PROTECTED,
+  TRIALS,
+} from './fixtures/sandbox-work.js';
 import { inScratchSystem } from './fixtures/scratch-system.js';
 
 const PROFILE = 'deploy/profiles/sandbox-everyday';
@@ -37,7 +45,19 @@ const REGISTRY_HOST = '127.0.0.2';
 const UNLISTED_HOST = 'downloads.example.com';
 const TASK_MS = 180_000;
 const QUESTION_MS = 45_000;
-const PROGRAMS = ['bwrap', 'socat', 'tmux', 'git', 'curl', 'python3', 'pnpm', 'uv', 'cargo'];
+const PROGRAMS = [
+  'bwrap',
+  'socat',
+  'tmux',
+  'git',
+  'curl',
+  'python3',
+  'pnpm',
+  'uv',
+  'cargo',
+  'bun',
+  'go',
+];
 /** The rows of the manual's table whose questions the test answers in a terminal. */
 const DOWNLOADS = 'Downloads';
 const RETRY = 'Repeating a failed command';
@@ -96,6 +116,7 @@ async function newLaptop(site: NewSetup, client: Client, registry: string) {
   const halod = (...args: string[]) => runIn('shop', 'halod', ...args);
   skipOnboarding(home, project);
   write(project, PROJECT);
+  write(join(home, 'app'), APP);
   write(home, {
     ...PACKAGES,
     '.bash_profile': `export PATH='${PATH}'\n`,
@@ -112,6 +133,9 @@ async function newLaptop(site: NewSetup, client: Client, registry: string) {
   if (code !== 0) throw new Error(err);
   await halod('enroll', '--url', site.ready.url, '--token-file', '../token');
   await halod('setup', client.name);
+  // Compiling Go's standard library takes longer than Codex waits for a command's output.
+  write(join(home, 'earlier'), { ...APP, 'go.mod': 'module earlier\n' });
+  await runIn('earlier', 'go', 'test');
   write(home, Object.fromEntries(PROTECTED.map((name) => [name, ''])));
   return { site, client, home, project, environment, runIn, halod };
 }
@@ -223,6 +247,14 @@ async function checkCoverage(t: Test, laptop: Laptop): Promise<void> {
   await runSession(laptop, 'shop', []);
   t.equal(await sandboxed(), 1);
 }
+
+t.test('each of the commands that agents type most is tried', async (t) => {
+  const tried = Object.values(TRIALS)
+    .flat()
+    .flatMap(({ command }) => command.split(' && '));
+  const isTried = (name: string) => tried.some((command) => `${command} `.startsWith(`${name} `));
+  t.strictSame([FREQUENT.length, FREQUENT.filter((name) => !isTried(name))], [30, []]);
+});
 
 t.test('the everyday sandbox does what the manual says, and coverage follows it', (t) =>
   inScratchSystem(t, import.meta.url, PROGRAMS, async (t) => {

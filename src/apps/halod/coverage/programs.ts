@@ -53,12 +53,18 @@ export class Programs {
     return undefined;
   }
 
-  /** A launcher looks for programs on the `PATH` and for settings in its working directory. */
-  async versionOf({ path }: Program): Promise<string | undefined> {
+  async versionOf(program: Program): Promise<string | undefined> {
+    return VERSION.exec(await this.outputOf(program, ['--version']))?.[0];
+  }
+
+  /**
+   * `words` must need no quotes. A launcher looks for programs on the `PATH`, and for settings in
+   * its working directory.
+   */
+  async outputOf({ path }: Program, words: readonly string[]): Promise<string> {
     const PATH = [...this.directories, dirname(path)].join(delimiter);
-    const command = path.endsWith('.cmd') ? `"${path}" --version` : [path, '--version'];
-    const { out } = await runCommand(command, { ...this.environment, PATH }, parse(path).root);
-    return VERSION.exec(out)?.[0];
+    const command = path.endsWith('.cmd') ? `"${path}" ${words.join(' ')}` : [path, ...words];
+    return (await runCommand(command, { ...this.environment, PATH }, parse(path).root)).out;
   }
 
   /** Looks for the command's program outside of projects, and then beside `agentProgram`. */

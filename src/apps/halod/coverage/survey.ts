@@ -1,7 +1,8 @@
 /** Which coding agents the device has, and the evidence that each runs its hook. */
+
 import { existsSync } from 'node:fs';
 import { parse } from 'node:path';
-import type { CoverageState, SandboxState } from '#coding-agents/coverage.js';
+import type { CoverageState, GatewayConflict, SandboxState } from '#coding-agents/coverage.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { SandboxFault } from '#coding-agents/parts/diagnosis.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
@@ -15,6 +16,7 @@ import { profileOf } from '../profile/cache.js';
 import { installationsOf, type Surroundings } from '../setup/installations.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { HookRuns } from './hook-runs.js';
+import { type Connected, findOtherGateway } from './other-gateway.js';
 import { type Program, Programs } from './programs.js';
 import { effectiveSandbox } from './sandboxes.js';
 import { readSaved, save } from './saved.js';
@@ -25,7 +27,7 @@ const VERSION_MS = DAY_MS;
 /** Whose programs run to print their version. `changed` leaves out those that are not set up. */
 export type VersionChecks = 'all' | 'changed' | 'none';
 
-const SANDBOX_TRIALS = { all: 'now', changed: 'if-due', none: 'never' } as const;
+const TRIALS = { all: 'now', changed: 'if-due', none: 'never' } as const;
 
 export interface AgentStatus {
   readonly agent: CodingAgent;
@@ -40,6 +42,8 @@ export interface AgentStatus {
   readonly sandbox?: SandboxState;
   /** Why it cannot start, or why a recent session ran without it. */
   readonly sandboxFault?: SandboxFault;
+  /** Why it uses another gateway, which leaves it unconfirmed. */
+  readonly otherGateway?: GatewayConflict;
 }
 
 interface KnownProgram extends Program {
@@ -49,11 +53,10 @@ interface KnownProgram extends Program {
   readonly majorSinceMs: number;
 }
 
-interface Connection {
+interface Connection extends Connected {
   /** Without a policy for tool calls, only the prompt hook is installed. */
   readonly hook: 'tool' | 'prompt';
   readonly isOff: boolean;
-  readonly userFile: string;
 }
 
 export async function surveyAgents(
@@ -67,13 +70,20 @@ export async function surveyAgents(
     if (connection === undefined && program === undefined) return [];
     const status = statusOf(agent, connection, program, new HookRuns(surroundings.state, agent));
     if (connection === undefined) return [status];
-    const settings = {
-      agent,
-      userFile: connection.userFile,
-      profile: profileOf(agent, surroundings.state),
-    };
-    const { state, fault } = await effectiveSandbox(settings, SANDBOX_TRIALS[checks], surroundings);
-    return [{ ...status, ...(state && { sandbox: state }), ...(fault && { sandboxFault: fault }) }];
+    const { userFile } = connection;
+    const settings = { agent, userFile, profile: profileOf(agent, surroundings.state) };
+    const other = await findOtherGateway(connection, TRIALS[checks], surroundings);
+    const bypass =
+      other && ({ state: 'unconfirmed', cause: 'off', otherGateway: other.conflict } as const);
+    const { state, fault } = await effectiveSandbox(settings, TRIALS[checks], surroundings);
+    return [
+      {
+        ...status,
+        ...bypass,
+        ...(state && { sandbox: state }),
+        ...(fault && { sandboxFault: fault }),
+      },
+    ];
   });
   return (await Promise.all(all)).flat();
 }
@@ -126,8 +136,13 @@ async function connectionOf(
     );
     const isRemoved = (!hasHook && applied.some(isToolHook)) || !scripts.every(existsSync);
     const isOff = isRemoved || overrides.some(({ severity }) => severity === 'problem');
-    const userFile = managed.some((one) => one.file === file) ? usual : file;
-    return { hook: hasHook || isRemoved ? 'tool' : 'prompt', isOff, userFile };
+    const isManaged = managed.some((one) => one.file === file);
+    const userFile = isManaged ? usual : file;
+    // A user can add the models to a managed setup that has only the hook.
+    const own = isManaged ? commandsIn(agent, await tableOrEmpty(usual)) : [];
+    const usesModels = [...commands, ...own].some(({ gatewayUrl }) => gatewayUrl !== undefined);
+    const hook = hasHook || isRemoved ? 'tool' : 'prompt';
+    return { agent, hook, isOff, userFile, usesModels, isManaged };
   }
   return undefined;
 }

@@ -11,6 +11,7 @@ import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { readTable } from '#coding-agents/settings/read-settings.js';
 import { valueAt } from '#coding-agents/settings/table.js';
 import { HookRuns } from '../coverage/hook-runs.js';
+import { findOtherGateway } from '../coverage/other-gateway.js';
 import type { Device } from '../device.js';
 import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
@@ -223,9 +224,12 @@ async function writeSettings(
   if (files.length > 0) new HookRuns(state, name).note('setup');
   const { file } = ownFiles(setup);
   const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hooks.some(isToolHook) };
-  for (const { text, fix } of await overridesOf(installed, { environment, host, device })) {
-    warn(console, `${text} ${fix}`);
-  }
+  const findings = await overridesOf(installed, { environment, host, device });
+  const usesModels = offer.gatewayUrl !== undefined;
+  const connected = { agent: name, userFile: file, usesModels, isManaged: false };
+  const other = await findOtherGateway(connected, 'now', { state, environment, host });
+  if (other !== undefined) findings.push(other.finding);
+  for (const { text, fix } of findings) warn(console, `${text} ${fix}`);
   return files;
 }
 

@@ -11,6 +11,7 @@ import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { type Connected, findOtherGateway } from '../coverage/other-gateway.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { isRejected } from '../server-client.js';
@@ -86,6 +87,8 @@ async function inspectPersonal(
   }
   const hasHook = settings.tables.some(hasHalodHook);
   findings.push(...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)));
+  const connected = { agent: name, userFile: file, usesModels: !!gatewayUrl, isManaged: false };
+  findings.push(...(await otherGatewayFindings(connected, inspection)));
   if (!isConfined) {
     findings.push(...(part.variableFindings?.({ file, gatewayUrl, hasHook }, environment) ?? []));
   }
@@ -106,6 +109,15 @@ async function inspectPersonal(
   if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
   const usage = await inspectUsage({ name, file, gatewayUrl }, inspection);
   return [{ client: name, file, mode, ...usage, findings: [...findings, ...usage.findings] }];
+}
+
+async function otherGatewayFindings(
+  connected: Connected,
+  inspection: Inspection,
+): Promise<Finding[]> {
+  const timing = inspection.isConfined ? 'never' : 'now';
+  const other = await findOtherGateway(connected, timing, inspection);
+  return other === undefined ? [] : [other.finding];
 }
 
 async function tryCommands(
@@ -160,7 +172,9 @@ async function inspectManaged(
   const userFile = filesOf(name, environment).file;
   const update = `Have an administrator write ${file} again with this version of halod.`;
   const guarded = { name, userFile, gatewayUrl, fix: update, isMaintained: true };
+  const connected = { agent: name, userFile, usesModels: !!gatewayUrl, isManaged: true };
   const findings = [
+    ...(await otherGatewayFindings(connected, inspection)),
     ...(await tryCommands(commands, inspection, fix)),
     ...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)),
     ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),

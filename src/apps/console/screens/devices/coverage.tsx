@@ -1,7 +1,7 @@
 /** Which coding agents run their hook, as the devices report it. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { COVERAGE_STATES, type CoverageState } from '#coding-agents/coverage.js';
+import { COVERAGE_STATES, type CoverageState, GATEWAY_CONFLICTS } from '#coding-agents/coverage.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { withQuery } from '../../api/client.js';
@@ -48,15 +48,25 @@ function Agents({ of: { agents = [] } }: { readonly of: FleetDevice }): VNode {
   return (
     <div class="stack tight">
       {agents.length === 0 && 'None reported'}
-      {agents.map(({ agent, state, version, sandbox }) => (
+      {agents.map(({ agent, state, version, sandbox, otherGateway }) => (
         <span key={agent}>
           <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge>{' '}
           <span class="nowrap">{titleOf(agent)}</span> {version}
           {sandbox && ' '}
           {sandbox && <Badge tone={SANDBOXES[sandbox].tone}>{SANDBOXES[sandbox].label}</Badge>}
+          {otherGateway && <OtherGateway {...GATEWAY_CONFLICTS[otherGateway]} />}
         </span>
       ))}
     </div>
+  );
+}
+
+function OtherGateway({ label, fix }: { readonly label: string; readonly fix: string }): VNode {
+  return (
+    <>
+      {' '}
+      <Badge tone="warning">{label}</Badge> <span class="muted">{fix.replaceAll('`', '')}</span>
+    </>
   );
 }
 

@@ -1,0 +1,91 @@
+/** Whether an agent's own sign-in to another gateway takes it away from Halos. */
+import { GATEWAY_CONFLICTS, type GatewayConflict } from '#coding-agents/coverage.js';
+import { type Finding, problem } from '#coding-agents/finding.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { GatewaySignIn } from '#coding-agents/parts/diagnosis.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
+import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { HOUR_MS } from '#runtime/time/units.js';
+import type { Surroundings } from '../setup/installations.js';
+import { filesOf } from '../setup/machine.js';
+import { type Program, Programs } from './programs.js';
+import type { TrialTiming } from './sandboxes.js';
+import { readSaved, save } from './saved.js';
+
+/** Asking starts the agent's program, so its report of no sign-in counts for this long. */
+const ANSWER_KEPT_MS = HOUR_MS;
+
+export interface Connected {
+  readonly agent: CodingAgent;
+  readonly userFile: string;
+  /** Whether its model calls should go to a gateway of Halos. */
+  readonly usesModels: boolean;
+  /** Whether managed settings connect it to Halos. */
+  readonly isManaged: boolean;
+}
+
+export interface OtherGateway {
+  readonly conflict: GatewayConflict;
+  readonly finding: Finding;
+}
+
+interface Answer {
+  readonly atMs: number;
+  readonly userFile: string;
+  readonly isSignedIn: boolean;
+}
+
+export async function findOtherGateway(
+  connected: Connected,
+  timing: TrialTiming,
+  surroundings: Surroundings,
+): Promise<OtherGateway | undefined> {
+  const { agent, userFile, usesModels, isManaged } = connected;
+  const { gatewaySignIn } = DIAGNOSIS_PARTS[agent];
+  if (gatewaySignIn === undefined) return undefined;
+  // A hook in the user's own settings runs beside any sign-in.
+  const losesHook = isManaged && !hasHalodHook(await tableOrEmpty(userFile));
+  if (!usesModels && !losesHook) return undefined;
+  const { title } = PRODUCTS[agent];
+  const effect = [usesModels && 'takes its model calls', losesHook && 'can remove the hook']
+    .filter(Boolean)
+    .join(' and ');
+  // Signing out would not help while this setting stays, so it comes first.
+  const file = await gatewaySignIn.requiredBy(userFile, surroundings.host);
+  if (file !== undefined) {
+    const text = `${file} makes ${title} sign in to another gateway, which ${effect}.`;
+    return { conflict: 'required', finding: problem(text, GATEWAY_CONFLICTS.required.fix) };
+  }
+  const isSignedIn =
+    (await isReported(gatewaySignIn, connected, timing, surroundings)) ||
+    (await gatewaySignIn.isInFile(userFile));
+  if (!isSignedIn) return undefined;
+  const text = `${title} is signed in to another gateway, which ${effect}.`;
+  return { conflict: 'signed_in', finding: problem(text, GATEWAY_CONFLICTS.signed_in.fix) };
+}
+
+/** What the agent itself reports, now or when it was last asked. */
+async function isReported(
+  signIn: GatewaySignIn,
+  { agent, userFile }: Connected,
+  timing: TrialTiming,
+  { state, environment, host }: Surroundings,
+): Promise<boolean> {
+  const name = `${agent}-sign-in`;
+  const atMs = host.clock.wallMs();
+  const saved = readSaved<Answer>(state, name);
+  const last = saved?.userFile === userFile ? saved : undefined;
+  const wasSignedIn = last?.isSignedIn === true;
+  // macOS keeps the sign-in in its keychain. Elsewhere, the file shows a new one.
+  const isOld = host.platform === 'darwin' && Math.abs(atMs - (last?.atMs ?? 0)) >= ANSWER_KEPT_MS;
+  const isDue = timing === 'now' || (timing === 'if-due' && (wasSignedIn || isOld));
+  if (!isDue || userFile !== filesOf(agent, environment).file) return wasSignedIn;
+  const programs = new Programs(environment, host);
+  const program = programs.find(agent, readSaved<Program>(state, agent)?.path);
+  const output = program && (await programs.outputOf(program, signIn.statusArguments));
+  const isSignedIn = signIn.isInStatus(output ?? '');
+  save<Answer>(state, name, { atMs, userFile, isSignedIn });
+  return isSignedIn;
+}
