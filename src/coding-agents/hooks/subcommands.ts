@@ -111,6 +111,11 @@ export function subcommandsOf(program: string, args: readonly string[]): string[
   return [...found].slice(0, SUBCOMMANDS_MAX);
 }
 
+/** Whether the hook knows this program's options, as it does for common tools such as `git`. */
+export function isKnownTool(program: string): boolean {
+  return OPTIONS.has(program) || SHORT_HELP.has(program);
+}
+
 export function isDryRun(
   program: string,
   all: readonly string[],

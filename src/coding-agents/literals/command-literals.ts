@@ -1,6 +1,8 @@
 /** Checks the programs, commands and arguments in a rule against those that the hook reports. */
 
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
+import { isDatabaseClient, isInterpreter } from '../hooks/sql.js';
+import { isKnownTool } from '../hooks/subcommands.js';
 import { programOf, UNKNOWN_PROGRAM } from '../shell/programs.js';
 import { known } from '../shell/variables.js';
 import {
@@ -28,15 +30,14 @@ const QUOTED_TEXT = /[;()'"`\\#{}<\s]|\$(?!HOME)/g;
 const QUOTED_NAME = /^\p{Lu}\p{Ll}|^\/.* \p{Lu}/u;
 /** A `*` that ends a word or follows a subcommand, unlike the glob in `rm -rf *`. */
 const WILDCARD = /\w\*|^(?!git add )\S+ \w+ \*/;
-/** How a program can run another command, whose subcommands then count as its own. */
-const CARRYING_WORDS = [`exec ${FILLER}`, FILLER];
 
 export function programWarning(id: string): string | undefined {
   const program = `Program::${quoted(id)}`;
   if (id.includes('*')) {
     return `* is not a wildcard in ${program}: ${advice(stringCondition('command', id))}`;
   }
-  const name = programOf(known(id));
+  const written = programOf(known(id));
+  const name = isKnownTool(written.toLowerCase()) ? written.toLowerCase() : written;
   if (!/\s/.test(id) && name === id) return undefined;
   const correction = /\s/.test(id) ? commandAdvice(id) : advice(`resource == Program::"${name}"`);
   return `${program} matches no command, whose resource is only a file name: ${correction}`;
@@ -53,6 +54,11 @@ export function commandWarning(
   if (correction !== undefined) {
     const form = 'is one program with its arguments, as the shell passes them';
     return `context.command ${form}, and ${never}: ${correction}`;
+  }
+  if (start.startsWith('^')) {
+    const plain = `${literal.parts.join('*').slice(1)}*`.replace('.*', '*').replace('$*', '');
+    const asPattern = advice(stringCondition('command', plain));
+    return `context.command ${never}, which is no regular expression: ${asPattern}`;
   }
   if (!literal.isPattern && WILDCARD.test(start)) return wildcardWarning(literal);
   const isOfProgram = (name: string): boolean =>
@@ -77,7 +83,11 @@ function shellCorrection(parts: readonly string[]): string | undefined {
   const sources = [FILLER, `${FILLER} `].map(
     (filler) => (start === '' ? `${FILLER} ` : '') + parts.join(filler) + unclosed,
   );
-  const [commands = [], others = []] = sources.map(sampleCommands);
+  // A shell at the end of a pipeline adds the unknown program, for the script that it gets.
+  const isPipeline = /\| *(?:ba|z)?sh\b/.test(parts.join(''));
+  const [commands = [], others = []] = sources.map((source) =>
+    sampleCommands(source).filter(({ resource }) => !isPipeline || resource !== UNKNOWN_PROGRAM),
+  );
   const texts = valuesIn([...commands, ...others], 'command');
   const isUnreadable = commands.some(({ resource }) => resource === UNKNOWN_PROGRAM);
   // A pattern that ends with an operator looks into the script that `ssh` or a shell gets.
@@ -92,7 +102,7 @@ function shellCorrection(parts: readonly string[]): string | undefined {
 
 export function argumentWarning(text: string, program: string | undefined): string | undefined {
   if (text === program) return `context.args omits the program: remove ${quoted(text)} from it`;
-  if (/[\w-]\*/.test(text)) {
+  if (/[\w-]\*|^\*\.?\w/.test(text)) {
     const inCommand = advice(stringCondition('command', `* ${text}*`));
     return `* is not a wildcard in context.args: ${inCommand}`;
   }
@@ -111,6 +121,13 @@ export function argumentWarning(text: string, program: string | undefined): stri
   return `${never}: ${separate}, or for a part of a quoted argument ${inQuotes}`;
 }
 
+/** Only for a rule that tests nothing else, because `which git` does have that argument. */
+export function programInArgumentsWarning(text: string): string | undefined {
+  if (!isKnownTool(text)) return undefined;
+  const correction = advice(`resource == Program::${quoted(text)}`);
+  return `context.args omits the program: in place of ${quoted(text)}, ${correction}`;
+}
+
 export function subcommandWarning(text: string, program: string | undefined): string | undefined {
   const isIn = (source: string): boolean =>
     valuesIn(sampleCommands(source), 'subcommands').includes(text);
@@ -120,23 +137,30 @@ export function subcommandWarning(text: string, program: string | undefined): st
   const isAlone = isIn(text) || isIn(`${text} ${FILLER}`);
   const isWhole = program === undefined || `${text} `.startsWith(`${program} `);
   if (isWhole) return isAlone ? undefined : `${never}: ${commandAdvice(text)}`;
-  const sources = ['', ...CARRYING_WORDS].map((words) => `${program} ${words} ${text}`);
-  if (sources.some(isIn)) return undefined;
+  // A command that the program runs, as with `ssh HOST` or `docker exec NAME`, counts as its own.
+  const [first = ''] = text.split(' ');
+  const isProgram = isKnownTool(first) || isDatabaseClient([first]) || isInterpreter([first]);
+  const carriers = ['', FILLER, ...(isProgram ? [`exec ${FILLER}`] : [])];
+  if (carriers.some((words) => isIn(`${program} ${words} ${text}`))) return undefined;
   return `${never}: ${commandAdvice(`${program} ${text}`)}`;
 }
 
 /** The condition that matches a command line with any further arguments. */
 function commandAdvice(source: string): string {
-  // The first is the innermost command, because a wrapper comes after the one that it runs.
-  const first = sampleCommands(source).slice(0, 1);
-  const resource = first[0]?.resource ?? source;
-  const [command = ''] = valuesIn(first, 'command');
-  const own = valuesIn(first, 'subcommands').filter((one) => `${one} `.startsWith(`${resource} `));
+  const commands = sampleCommands(source);
+  // Only the command of a wrapper, such as `sudo`, has both its own name and that of the program.
+  if (commands.length > 1)
+    return advice(stringCondition('command', `${valuesIn(commands, 'command').at(-1)}*`));
+  const resource = commands[0]?.resource ?? source;
+  const [command = ''] = valuesIn(commands, 'command');
+  const own = valuesIn(commands, 'subcommands').filter((one) =>
+    `${one} `.startsWith(`${resource} `),
+  );
   const named = own.toSorted((one, other) => other.length - one.length)[0] ?? resource;
   const words = named.split(' ');
   const others = command.split(' ').filter((word) => word !== '' && !words.includes(word));
   // The letters of `-rf` are also arguments of their own, in whichever order they are typed.
-  const all = valuesIn(first, 'args');
+  const all = valuesIn(commands, 'args');
   const args = others.flatMap((word) => {
     const letters = [...word.slice(1)].map((letter) => `-${letter}`);
     const isCluster = /^-\w{2,3}$/.test(word) && letters.every((one) => all.includes(one));

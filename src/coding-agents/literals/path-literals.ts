@@ -32,9 +32,19 @@ const REMOTE = 'ssh:';
 export function pathWarning(literal: ContextLiteral): string | undefined {
   const { field } = literal;
   const correction = pathCorrection(literal);
-  if (correction === undefined) return undefined;
+  if (correction === undefined) return globWarning(literal);
   const never = `${literal.isPattern ? 'never matches' : 'is never'} ${literalText(literal)}`;
   return `context.${field} ${PATH_FORMS.get(field)}, and ${never}: ${correction}`;
+}
+
+/** In a glob, two stars and a slash also stand for no directory at all. */
+function globWarning(literal: ContextLiteral): string | undefined {
+  const { field, parts, isPattern } = literal;
+  const pattern = parts.join('*');
+  const isAtStart = field === 'projectPath' && pattern.startsWith('**/');
+  if (!isPattern || (!isAtStart && !pattern.includes('/**/'))) return undefined;
+  const correction = stringCondition(isAtStart ? 'path' : field, pattern.replaceAll('/**/', '/*'));
+  return `** in ${literalText(literal)} stands for at least one directory: ${advice(correction)}`;
 }
 
 export function fileWarning(id: string, isGroup: boolean): string | undefined {
@@ -44,7 +54,11 @@ export function fileWarning(id: string, isGroup: boolean): string | undefined {
   const isPattern = parts.length > 1;
   const correction = pathCorrection({ field: 'path', parts, isPattern });
   if (!isPattern) {
-    return correction && `${file} matches no file, whose ID is an absolute path: ${correction}`;
+    if (correction === undefined) return undefined;
+    const never = `${file} matches no file, whose ID is an absolute path: ${correction}`;
+    const mayBeDirectory = /(?:^|\/)\.?[^./\\]+$/.test(id);
+    const below = pathCorrection({ field: 'path', parts: [`${id}/`, ''], isPattern: true });
+    return mayBeDirectory && below ? `${never}, or for a directory ${below}` : never;
   }
   const reason = id.includes('*')
     ? `* is not a wildcard in ${file}`

@@ -2,8 +2,8 @@
  * Finds the literals of a rule that no request of a hook contains. A literal is read as the call
  * that its author had in mind, and compared with what the hook reports for that call.
  */
+
 import { observationsOf } from '#policy/analysis/observations.js';
-import { entitiesIn } from '#policy/entity-uid.js';
 import type {
   ContextLiteral,
   LiteralUse,
@@ -13,6 +13,7 @@ import { type LocalAction, RESOURCE_TYPES } from '../hooks/actions.js';
 import {
   argumentWarning,
   commandWarning,
+  programInArgumentsWarning,
   programWarning,
   subcommandWarning,
 } from './command-literals.js';
@@ -25,6 +26,7 @@ import {
   wildcardWarning,
 } from './fact-literals.js';
 import { fileWarning, pathWarning } from './path-literals.js';
+import { requiredPrograms, testsOnlyArguments } from './rule-programs.js';
 import { serverWarning, toolWarning } from './tool-literals.js';
 
 /** The fields of a hook's context that hold strings. `localRequest` adds the three named here. */
@@ -41,6 +43,9 @@ type FieldCheck = (literal: ContextLiteral, rule: Rule) => string | undefined;
 
 /** Longer literals are not typed by hand, and reading them as commands would take long. */
 const LITERAL_LENGTH_MAX = 1_024;
+
+/** Each literal is read once for each of a rule's programs, so a longer list is not compared. */
+const PROGRAMS_MAX = 8;
 
 const member = ({ parts }: ContextLiteral): string => parts.join('*');
 
@@ -61,9 +66,12 @@ const checkPath: FieldCheck = (literal, rule) => {
 
 /** A new fact with strings does not compile until it has a check here. */
 const FIELD_CHECKS: Readonly<Record<TextField, FieldCheck>> = {
-  command: (literal, rule) => commandWarning(literal, onlyProgramOf(rule)),
-  args: (literal, rule) => argumentWarning(member(literal), onlyProgramOf(rule)),
-  subcommands: (literal, rule) => subcommandWarning(member(literal), onlyProgramOf(rule)),
+  command: (literal, rule) => forEachProgram(rule, (program) => commandWarning(literal, program)),
+  args: (literal, rule) =>
+    forEachProgram(rule, (program) => argumentWarning(member(literal), program)) ??
+    (testsOnlyArguments(rule) ? programInArgumentsWarning(member(literal)) : undefined),
+  subcommands: (literal, rule) =>
+    forEachProgram(rule, (program) => subcommandWarning(member(literal), program)),
   sql: (literal) => statementWarning(member(literal)),
   branch: (literal) => wildcardWarning(literal) ?? branchWarning(literal),
   variables: (literal) => variableWarning(member(literal)),
@@ -112,29 +120,14 @@ function isOfHooks(use: LiteralUse): boolean {
   return hasHooks(use) && areHookActions(use.actions);
 }
 
-interface Operands {
-  readonly left?: Expression;
-  readonly right?: Expression;
-}
-
-interface Expression {
-  readonly '&&'?: Operands;
-  readonly '=='?: Operands;
-  readonly Var?: string;
-  readonly Value?: unknown;
-}
-
-/** The program that the rule's scope, or an operand of `&&` in a `when`, requires. */
-function onlyProgramOf({ resource, conditions }: Rule): string | undefined {
-  const required = conditions.flatMap(({ kind, body }) =>
-    kind === 'when' ? requiredResources(body as Expression) : [],
-  );
-  const [entity] = entitiesIn([resource, required]);
-  const isProgram = entity?.type === RESOURCE_TYPES['shell:run'];
-  return isProgram && programWarning(entity.id) === undefined ? entity.id : undefined;
-}
-
-function requiredResources({ '&&': both, '==': equal }: Expression = {}): unknown[] {
-  if (both) return [...requiredResources(both.left), ...requiredResources(both.right)];
-  return equal?.left?.Var === 'resource' ? [equal.right?.Value] : [];
+/** The first warning, if the literal has one with each of the programs that the rule applies to. */
+function forEachProgram(
+  rule: Rule,
+  warningOf: (program: string | undefined) => string | undefined,
+): string | undefined {
+  const programs = requiredPrograms(rule);
+  const isUsable = programs.length <= PROGRAMS_MAX && !programs.some(programWarning);
+  const [first, ...others] = isUsable ? programs : [];
+  const warning = warningOf(first);
+  return warning !== undefined && others.every(warningOf) ? warning : undefined;
 }

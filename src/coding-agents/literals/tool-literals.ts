@@ -25,7 +25,8 @@ export function toolWarning(id: string, hasHooks: boolean): string | undefined {
   if (stored !== id) return `${never}: ${named(stored)}`;
   if (/^[\w-]+[.:][\w-]+$/.test(id)) return `${never}: ${named(id.replace(/[.:]/, '/'))}`;
   const builtIn = named(`claude-code/${id}`);
-  return `${never}: ${named(`SERVER/${id}`)}, or for an agent’s own tool ${builtIn}`;
+  const others = `for an agent’s own tool ${builtIn}, or for a whole server ${serverAdvice(id)}`;
+  return `${never}: ${named(`SERVER/${id}`)}, ${others}`;
 }
 
 export function serverWarning(id: string): string | undefined {

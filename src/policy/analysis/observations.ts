@@ -6,6 +6,7 @@
  * pattern, looking for literals in it, or testing for its presence.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
+import { fromJson } from '#runtime/json.js';
 
 /**
  * A read of the value at `path`: of the exact value, or only of how it compares with `literal` or
@@ -28,6 +29,12 @@ export function observationsOf({ conditions }: PolicyJson): Observation[] {
     for (const one of observedBy(body)) found.set(JSON.stringify(one), one);
   }
   return [...found.values()];
+}
+
+/** Like `observationsOf`, with each literal of a `containsAll`, which reads its whole set. */
+export function comparisonsOf(policy: PolicyJson): Observation[] {
+  const renamed = JSON.stringify(policy.conditions).replaceAll('"containsAll":', '"containsAny":');
+  return observationsOf({ ...policy, conditions: fromJson(renamed) });
 }
 
 /** Whether the policy may decide two calls of one caller to one resource differently. */

@@ -5,7 +5,7 @@
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { fromJson } from '#runtime/json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
-import { observationsOf } from '../analysis/observations.js';
+import { comparisonsOf, observationsOf } from '../analysis/observations.js';
 import type { RuleAction, RuleActions } from '../analysis/rule-actions.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import { type DeclaredEntity, HALOS_FILE } from '../files/halos-file.js';
@@ -138,7 +138,7 @@ function* contextMistakes(
   { rule, actions, schema, declares }: CheckedRule,
   spelling: RequestSpelling,
 ): Generator<string> {
-  for (const { path, literal, pattern } of observationsOf(rule)) {
+  for (const { path, literal, pattern } of comparisonsOf(rule)) {
     const [root, field = '', ...members] = fromJson(path) as string[];
     const parts = typeof literal === 'string' ? [literal] : pattern;
     if (root !== 'context' || members.length > 0 || parts === undefined) continue;

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import {
   copyFileSync,
   existsSync,
@@ -10,6 +11,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { assign } from '#client/releases/assignment.js';
@@ -297,14 +300,22 @@ async function machineFiles(t: Test, bob: Laptop): Promise<void> {
 }
 
 async function otherGateway(t: Test, bob: Laptop): Promise<void> {
-  // Nothing listens there.
-  const url = 'http://127.0.0.1:9';
+  const paths: string[] = [];
+  const server = createServer(({ url: path = '' }, response) => {
+    paths.push(path);
+    const served = { uuid: 'a', checksum: 'sha256:a', settings: { cleanupPeriodDays: 9 } };
+    response.writeHead(path === '/managed/settings' ? 200 : 400).end(JSON.stringify(served));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => server.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const enterpriseGateway = { url, jwt: 'made-up', expiresAt: Date.now() + 3_600_000 };
   const gatewayTrust = { '127.0.0.1': 'http-loopback' };
   bob.write('.claude/.credentials.json', JSON.stringify({ gatewayTrust, enterpriseGateway }));
   const status = () => bob.spawn(process.execPath, programPath('halod'), 'status');
   matches(t, await status(), { code: 1, out: /signed in to another gateway/ });
   t.match(await bob.run(CLAUDE), /claude auth logout/, 'the client rejects that sign-in');
+  t.notMatch(paths.join(), /messages/, 'no model call reaches that gateway');
   await bob.spawn(CLAUDE.program, 'auth', 'logout');
   t.notMatch((await status()).out, /another gateway/);
   t.strictSame(await bob.runs('graph'), [false, true], 'Halos governs it again');
