@@ -25,7 +25,13 @@ export function serverUseOf(policy: Policy, input: NormalizedDecide): Normalized
 
 /** One verdict for both actions, so that the call has one audit record and one approval. */
 export function withServerUse(ofTool: Verdict, ofUse: Verdict, server: string): Verdict {
-  if (strictness(ofUse) <= strictness(ofTool)) return ofTool;
+  if (strictness(ofUse) < strictness(ofTool) || ofUse.result === 'allow') return ofTool;
+  if (ofUse.result === ofTool.result) {
+    if (ofTool.cause !== undefined || ofUse.cause !== undefined) return ofTool;
+    // An approver must see every rule that the approval satisfies, and an exception must lift all.
+    const rules = [...new Set([...ofTool.rules, ...ofUse.rules])];
+    return { ...ofTool, rules, message: ofTool.message ?? ofUse.message };
+  }
   if (ofUse.cause?.code !== 'no_policy_permits') return ofUse;
   return { ...ofUse, message: `No rule permits ${USE_ACTION} on the MCP server ${server}.` };
 }

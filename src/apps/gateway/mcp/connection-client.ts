@@ -36,11 +36,15 @@ export class ConnectionClient {
     this.calls = new ServerCalls(access, clock);
   }
 
-  /** Never rejects. Retries are safe, because the server refreshes each token only once. */
-  async admit(request: ConnectionRequest): Promise<ConnectionAdmission> {
+  /**
+   * Never rejects. Retries are safe, because the server refreshes each token only once. With
+   * `precedesTool`, the caller must have `tool:call` decided before it uses the token.
+   */
+  async admit(request: ConnectionRequest, precedesTool = false): Promise<ConnectionAdmission> {
     const body = JSON.stringify({ ...request, id: uuidV7(this.random, this.clock.wallMs()) });
     const pausesMs = [...BUSY_PAUSES_MS];
-    const send = () => this.send(body);
+    const path = precedesTool ? `${CONNECTION_PATH}?before=tool` : CONNECTION_PATH;
+    const send = () => this.send(path, body);
     const outcome = await retry(this.clock, send, (last, count) => {
       const result = admissionOf(last);
       if (result.admitted || !result.retryable) return undefined;
@@ -51,8 +55,8 @@ export class ConnectionClient {
     return admissionOf(outcome);
   }
 
-  private send(body: string): Promise<ServerResult | Unavailable> {
-    return this.calls.post(CONNECTION_PATH, {
+  private send(path: string, body: string): Promise<ServerResult | Unavailable> {
+    return this.calls.post(path, {
       body,
       withinMs: ATTEMPT_MS,
       isValidBody: ({ admitted }) => typeof admitted === 'boolean',

@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Decision, Intent } from '#client/admissions/admission-types.js';
 import type { Admissions } from '#client/gateway.js';
 import { cutResponse } from '#http/front/cut-connection.js';
+import { TOOL_ACTION, USE_ACTION } from '#policy/request/tool-actions.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { Admission } from '../admission/admission.js';
@@ -39,7 +40,6 @@ import { type Target, UserServer } from './user-server.js';
 
 /** RFC 9728 puts this before the resource's path. */
 const METADATA_PATH = '/.well-known/oauth-protected-resource';
-const TOOL_ACTION = 'tool:call';
 const MANDATE_HEADER = 'x-halo-mandate';
 /** No client can supply it, because the gateway forwards no `x-halo-` header. */
 const CALLER_HEADER = 'x-halo-caller';
@@ -191,7 +191,7 @@ export class McpRoutes {
     const { server, upstream } = route;
     if (upstream instanceof UserServer) {
       const forward = async (target: Target): Promise<Rejection | undefined> => {
-        // Getting the user's token has already decided `mcp:use`.
+        // For any other message, getting the user's token has already decided `mcp:use`.
         if (call.message?.tool) {
           call.decision = (await admission.admit(pass, { decision: intent })).decision;
         }
@@ -339,7 +339,7 @@ function isListening({ request, message }: Call): boolean {
 function intentOf({ route: { server }, request, message }: Call): Intent {
   const tool = message?.tool;
   if (tool === undefined) {
-    return { action: 'mcp:use', resource: { type: 'Mcp_Server', id: server.name } };
+    return { action: USE_ACTION, resource: { type: 'Mcp_Server', id: server.name } };
   }
   const mandate = (request.headers[MANDATE_HEADER] as string | undefined) || undefined;
   if (mandate !== undefined && !MANDATE_ID.test(mandate)) {

@@ -65,7 +65,7 @@ export class UserServer {
   async serve(call: UserCall): Promise<void> {
     const { message, response } = call;
     const { name } = this.settings;
-    const connection = await this.connectionOf(call.pass);
+    const connection = await this.connectionOf(call);
     if (connection.token === undefined) return this.serveUnconnected(call, connection);
     // Its client would otherwise lose the session while it is still starting.
     if (call.session === rejectedSession(connection.token)) {
@@ -76,7 +76,7 @@ export class UserServer {
       throw new Rejection('session_not_found', `${name} is connected now. Start a new session.`);
     }
     if (await this.tryForward(call, connection.token)) return;
-    const renewed = await this.connectionOf(call.pass, connection.token.revision);
+    const renewed = await this.connectionOf(call, connection.token.revision);
     if (renewed.status === 'rejected') {
       return this.serveRejected(call, renewed.page, connection.token);
     }
@@ -97,14 +97,20 @@ export class UserServer {
     await Promise.all([...this.upstreams.values()].map((upstream) => upstream.close()));
   }
 
-  private async connectionOf(pass: Pass, rejected?: string): Promise<CallerConnection> {
+  private async connectionOf(
+    { pass, message }: UserCall,
+    rejected?: string,
+  ): Promise<CallerConnection> {
     const { admission, connections } = this.parts;
     const server = this.settings.name;
     const decision = { action: 'mcp:use', resource: { type: 'Mcp_Server', id: server } };
+    // The gateway responds to its own tool, which therefore gets no decision later.
+    const precedesTool = message?.tool !== undefined && message.tool.name !== CONNECT_TOOL;
     const grant: ConnectionAdmission = await admission.admit(
       pass,
       { decision },
-      ({ decision: _, ...checks }) => connections.admit({ ...checks, server, rejected }),
+      ({ decision: _, ...checks }) =>
+        connections.admit({ ...checks, server, rejected }, precedesTool),
     );
     return grant.connection as CallerConnection;
   }

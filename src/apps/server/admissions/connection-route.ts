@@ -6,7 +6,9 @@ import { optional, string } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';
 import { serverName } from '#actors/connections/schemas.js';
 import { connectionsFile } from '#actors/connections/settings.js';
+import { decisions } from '#actors/decisions/contract.js';
 import { gateways } from '#actors/gateways/contract.js';
+import type { Admission } from '#client/admissions/admission-types.js';
 import {
   CONNECTION_PATH,
   CONNECTION_STATUSES,
@@ -16,11 +18,14 @@ import {
 import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
 import { fields, name, word, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
+import { USE_ACTION } from '#policy/request/tool-actions.js';
 import { admit } from './admit.js';
 import { admission, admissionRequest } from './schemas.js';
 
 const { id, credential, audience, clientAddress, requireAgent, requirePosture, budgets } =
   admissionRequest.schema;
+
+type Needs = Pick<Parameters<typeof admit>[0], 'decision' | 'list' | 'recheck'>;
 
 const connectionRequest = fields({
   id,
@@ -61,6 +66,17 @@ export const connectionRoute = (kinds: readonly CredentialKind[]): Route =>
     // A refresh can take longer than one check of the gateway's token stays fresh.
     verifiesGatewayToken: true,
     asks: 'mutation',
+    // A server up to 1.6 ignores this route's query, but would reject a new field of the body.
+    query: fields({
+      before: optional(
+        word(
+          ['tool'],
+          'The gateway will ask for `tool:call` before it uses the token. With ' +
+            '`mcp.requireUseForTools`, that decision covers `mcp:use`, so this request records ' +
+            'only a denial.',
+        ),
+      ),
+    }),
     body: {
       struct: connectionRequest,
       example: {
@@ -78,7 +94,7 @@ export const connectionRoute = (kinds: readonly CredentialKind[]): Route =>
         body: fields({ ...admission.schema, connection: optional(connection) }),
       },
     ],
-    handle: async ({ body, caller }, context) => {
+    handle: async ({ body, query, caller }, context) => {
       const digest = caller.kind === 'gateway' ? (caller.tokenDigest ?? '') : '';
       const verifyGateway = () => context.ask(gateways).authenticate(digest);
       const gateway = await verifyGateway();
@@ -87,9 +103,17 @@ export const connectionRoute = (kinds: readonly CredentialKind[]): Route =>
       if (!checks.audience.endsWith(`/mcp/${server}`)) {
         throw fieldProblem('body', '/audience', 'must be the URL of this server at the gateway');
       }
-      const decision = { action: 'mcp:use', resource: { type: 'Mcp_Server', id: server } };
-      const request = statusOnly ? { ...checks, recheck: true } : { ...checks, decision };
-      const result = await admit(request, gateway, context, kinds);
+      const resource = { type: 'Mcp_Server', id: server };
+      const admitWith = (needs: Needs) => admit({ ...checks, ...needs }, gateway, context, kinds);
+      const admitUse = async (): Promise<Admission> => {
+        if (query.before === 'tool' && (await context.ask(decisions).requiresUseForTools())) {
+          // A list records nothing and opens no approval, but still finds a caller who is barred.
+          const listed = await admitWith({ list: { action: USE_ACTION, resources: [resource] } });
+          if (!listed.admitted || listed.denied?.length === 0) return listed;
+        }
+        return admitWith({ decision: { action: USE_ACTION, resource } });
+      };
+      const result = await (statusOnly ? admitWith({ recheck: true }) : admitUse());
       if (!result.admitted) return { status: 200, body: result };
       const access = await accessOf(result.caller.user, body, context);
       await verifyGateway();
