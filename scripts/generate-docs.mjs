@@ -1,9 +1,10 @@
-/** `npm run docs:generate`: writes the reference pages that are derived from the built code. */
+/** `npm run docs:generate`: writes the reference pages and tables that derive from the built code. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { AUDIT_EVENT_KINDS } from '../dist/src/apps/server/modules.js';
 import { commandPages } from './command-pages.mjs';
 import { errorsPage } from './errors-page.mjs';
 import { overviewPage } from './overview-page.mjs';
+import { routeTable } from './route-table.mjs';
 
 /** Replaces the rows of the table of event kinds, and keeps the rest of the page. */
 function auditEventsPage(page) {
@@ -19,6 +20,7 @@ const fileAt = (path) => new URL(`../${path}`, import.meta.url);
 const update = (path, change) =>
   writeFileSync(fileAt(path), change(readFileSync(fileAt(path), 'utf8')));
 
+update('src/client/repeats/route-table.ts', routeTable);
 update('docs/reference/errors.md', errorsPage);
 update('docs/reference/http-api.md', overviewPage);
 update('docs/reference/audit-events.md', auditEventsPage);

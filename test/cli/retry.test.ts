@@ -2,10 +2,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { Api, ApiError } from '#cli/api/api.js';
-import type { Outage } from '#cli/api/api-error.js';
-import { withRetries } from '#cli/api/retry.js';
-import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { Api } from '#cli/api/api.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 type Reply = (response: ServerResponse) => void;
@@ -19,6 +16,8 @@ const CUT: Reply = (response) => response.destroy();
 const SILENT: Reply = () => undefined;
 const PROXY_PAGE: Reply = (response) => response.writeHead(502).end('<!doctype html>');
 const UNKNOWN = /^the outcome is unknown/;
+const KILL = '/api/v1/kill-list/user/bob';
+const CHECKPOINT = '/api/v1/audit/checkpoint';
 
 /** `reply` gets the numbers of the request and of its connection, both from 0. */
 async function serve(t: Test, reply: (request: number, connection: number) => Reply) {
@@ -36,7 +35,9 @@ async function serve(t: Test, reply: (request: number, connection: number) => Re
     server.closeAllConnections();
   });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { keys, api: await Api.open({ url, tokenFile: '', token: 'token' }) };
+  const warnings: string[] = [];
+  const onWarning = (sentence: string) => warnings.push(sentence);
+  return { keys, warnings, api: await Api.open({ url, tokenFile: '', token: 'token', onWarning }) };
 }
 
 const inTurn = (t: Test, ...replies: Reply[]) => serve(t, (request) => replies[request] ?? OK);
@@ -45,9 +46,9 @@ t.test('reads and idempotent writes outlast every kind of outage, with one key',
   const failures = [problem('store_unavailable'), CUT, PROXY_PAGE, problem('outcome_unknown')];
   const calls = [
     (api: Api) => api.get('/'),
-    (api: Api) => api.put('/', {}),
-    (api: Api) => api.delete('/'),
-    (api: Api) => api.postIdempotent('/', {}),
+    (api: Api) => api.put(KILL, {}),
+    (api: Api) => api.delete(KILL),
+    (api: Api) => api.post('/api/v1/api-keys', {}),
   ];
   for (const call of calls) {
     const { api, keys } = await inTurn(t, ...failures);
@@ -58,10 +59,10 @@ t.test('reads and idempotent writes outlast every kind of outage, with one key',
 
 t.test('another write is repeated only if it was not applied', async (t) => {
   const { api } = await inTurn(t, problem('store_unavailable'), problem('overloaded'));
-  t.strictSame(await api.post('/', {}), { ok: true });
+  t.strictSame(await api.post(CHECKPOINT, {}), { ok: true });
   for (const failure of [CUT, PROXY_PAGE, problem('outcome_unknown'), problem('stale')]) {
     const { api, keys } = await inTurn(t, failure);
-    await rejectsWith(t, api.post('/', {}), { message: UNKNOWN });
+    await rejectsWith(t, api.post(CHECKPOINT, {}), { message: UNKNOWN });
     t.equal(keys.length, 1);
   }
 });
@@ -69,11 +70,11 @@ t.test('another write is repeated only if it was not applied', async (t) => {
 t.test('a rejection is final, and leaves an earlier attempt in doubt', async (t) => {
   for (const rejection of [problem('role_missing', 403, false), problem('too_many', 429)]) {
     const { api, keys } = await inTurn(t, rejection);
-    await rejectsWith(t, api.put('/', {}), { message: /^(role_missing|too_many)$/ });
+    await rejectsWith(t, api.put(KILL, {}), { message: /^(role_missing|too_many)$/ });
     t.equal(keys.length, 1);
   }
   const { api } = await inTurn(t, CUT, problem('token_holder_killed', 401, false));
-  await rejectsWith(t, api.put('/', {}), { message: UNKNOWN });
+  await rejectsWith(t, api.put(KILL, {}), { message: UNKNOWN });
 });
 
 t.test('a repetition leaves the connection of a replica that keeps it open', async (t) => {
@@ -88,29 +89,21 @@ t.test('a repetition leaves the connection of a replica that keeps it open', asy
 
 t.test('a write that gets no response in time has an unknown outcome', async (t) => {
   const { api } = await serve(t, () => SILENT);
-  await rejectsWith(t, api.limitedTo(50).put('/', {}), {
+  await rejectsWith(t, api.limitedTo(50).put(KILL, {}), {
     message: /^the outcome is unknown.*timed out/,
   });
 });
 
-t.test('repetitions end after a number of attempts, or at the deadline', async (t) => {
-  async function attemptsWith(outage: Outage, attemptMs: number): Promise<number> {
-    let attempts = 0;
-    const clock: Clock = {
-      ...systemClock,
-      monotonicMs: () => attempts * attemptMs,
-      schedule: (callback) => systemClock.schedule(callback, 0),
-    };
-    const attempt = async (): Promise<never> => {
-      attempts += 1;
-      throw new ApiError('failed', { outage });
-    };
-    await rejectsWith(t, withRetries(attempt, { effect: 'read', withinMs: 20_000, clock }), {
-      message: /^failed$/,
-    });
-    return attempts;
+t.test('a repeated request for a secret warns if the server ignores its number', async (t) => {
+  const ORDERED: Reply = (response) => response.setHeader('x-halo-attempt', '2').end('{}');
+  for (const [replies, count] of [
+    [[CUT, OK], 1],
+    [[CUT, ORDERED], 0],
+    [[problem('store_unavailable'), OK], 0],
+    [[OK], 0],
+  ] as const) {
+    const { api, warnings } = await inTurn(t, ...replies);
+    await api.post('/api/v1/api-keys', {});
+    t.equal(warnings.length, count);
   }
-  t.equal(await attemptsWith('not applied', 1), 12);
-  t.equal(await attemptsWith('refused', 1), 3);
-  t.equal(await attemptsWith('in doubt', 15_000), 2);
 });

@@ -58,6 +58,7 @@ for (const [name, failure] of Object.entries<Reply>({
 t.test('the attempt after a silent one uses a new connection', async (t) => {
   const { attempt, calls, sockets } = await start(t, (at) => (at < POOL ? undefined : HEALTHY));
   const { result } = await attemptServers(calls.transport, systemClock, {
+    withinMs: 30_000,
     send: attempt,
     isFinal: (isAdmitted) => isAdmitted,
     turnMs: (count) => (count === 1 ? 50 : undefined),

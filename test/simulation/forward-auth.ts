@@ -241,7 +241,8 @@ export class ForwardAuth {
       case 'kill': {
         const { target, reason, expiresAtMs } = request;
         const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
-        return kills.kill({ ...target, reason, by: adminParty('root'), ...expiry, ...more });
+        const by = adminParty('root');
+        return kills.kill({ ...target, reason, by, mayShorten: true, ...expiry, ...more });
       }
       case 'lift':
         return kills.lift({ ...request.target, by: adminParty('root'), ...more });

@@ -53,12 +53,13 @@ const IDLE_MAX_MS: Record<Logins, number> = {
 for (const [index, writes] of WRITE_STATES.entries()) {
   for (const logins of LOGIN_STATES) {
     t.test(`the state with writes ${writes} and logins ${logins}`, async (t) => {
-      const state = { writes, logins };
+      const standby = 'present';
+      const state = { writes, logins, standby } as const;
       for (const [event, next] of WRITE_TRANSITIONS) {
-        t.strictSame(nextState(state, event), { writes: next[index], logins }, event);
+        t.strictSame(nextState(state, event), { writes: next[index], logins, standby }, event);
       }
       for (const [event, next] of LOGIN_TRANSITIONS) {
-        t.strictSame(nextState(state, event), { writes, logins: next }, event);
+        t.strictSame(nextState(state, event), { writes, logins: next, standby }, event);
       }
       t.equal(rulesOf(state).idleMaxMs, IDLE_MAX_MS[logins]);
       const active = Object.entries(rulesOf(state)).filter(([, value]) => value === true);
@@ -70,13 +71,27 @@ for (const [index, writes] of WRITE_STATES.entries()) {
   }
 }
 
+t.test('only a ping that commits shows that the standby is back', async (t) => {
+  const current = new CurrentServer();
+  current.dispatch('standby-awaited');
+  for (const [event] of [...WRITE_TRANSITIONS.slice(1), ...LOGIN_TRANSITIONS]) {
+    current.dispatch(event);
+    t.equal(current.rules.awaitsStandby, true, event);
+  }
+  current.dispatch('ping-committed');
+  t.equal(current.rules.awaitsStandby, false);
+});
+
 t.test('threads that share the memory share the state', async (t) => {
   const probe = new CurrentServer();
   const thread = new CurrentServer(probe.memory);
-  t.strictSame(thread.rules, rulesOf({ writes: 'unknown', logins: 'accepted' }));
+  t.strictSame(
+    thread.rules,
+    rulesOf({ writes: 'unknown', logins: 'accepted', standby: 'present' }),
+  );
   probe.dispatch('slots-exhausted');
   probe.dispatch('ping-committed');
-  t.strictSame(thread.rules, rulesOf({ writes: 'working', logins: 'no-slot' }));
+  t.strictSame(thread.rules, rulesOf({ writes: 'working', logins: 'no-slot', standby: 'present' }));
   probe.dispatch('ping-refused');
   t.equal(thread.rules.disconnects, true);
   thread.accept(serverRun(1n, 1, 1));

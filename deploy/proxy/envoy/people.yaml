@@ -143,7 +143,7 @@ static_resources:
       health_checks:
         - timeout: 2s
           interval: 1s
-          unhealthy_threshold: 2
+          unhealthy_threshold: 1
           healthy_threshold: 1
           http_health_check: { path: /readyz }
       typed_extension_protocol_options:

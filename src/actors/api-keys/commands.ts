@@ -226,7 +226,7 @@ const CREATE: CommandSpec = {
       // The user is checked first, because creating the key makes even a mistyped name known.
       const isUnknown = await isUnknownUser(api, user);
       const value = await sendChecked(api, output, body, async () =>
-        readAs(createdApiKey, await api.postIdempotent(PATH, body)),
+        readAs(createdApiKey, await api.post(PATH, body)),
       );
       const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;
       if (!isJson) err(`${printable(note)}\n`);
@@ -262,7 +262,7 @@ const ROTATE: CommandSpec = {
         api,
         output,
         { models: body.models, id, isRotation: true },
-        async () => readAs(createdApiKey, await api.postIdempotent(path, body)),
+        async () => readAs(createdApiKey, await api.post(path, body)),
       );
       const { name, user, oldSecret, expiresAt } = value;
       const old = oldSecret ? `works until ${minuteOf(oldSecret.expiresAt)}` : 'no longer works';
@@ -298,7 +298,7 @@ const CHANGE: CommandSpec = {
     }
     return async (api, output) => {
       const value = await sendChecked(api, output, { models: body.models, id }, async () =>
-        readAs(changedApiKey, await api.postIdempotent(path, body)),
+        readAs(changedApiKey, await api.post(path, body)),
       );
       const { name, user, models, expiresAt } = value;
       const terms = `${models?.join(', ') ?? 'any model'} until ${minuteOf(expiresAt)}`;

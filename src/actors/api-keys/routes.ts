@@ -88,6 +88,7 @@ const createKey = defineRoute({
   method: 'POST',
   path: '/api/v1/api-keys',
   callers: ['session', 'admin'],
+  repeat: 'numbered',
   body: {
     struct: fields({
       user: userName(),
@@ -146,6 +147,7 @@ const rotateKey = defineRoute({
   method: 'POST',
   path: '/api/v1/api-keys/{id}/rotate',
   callers: ['session', 'admin'],
+  repeat: 'numbered',
   pathParameters: byId,
   body: {
     struct: fields({
@@ -207,6 +209,7 @@ const changeKey = defineRoute({
   method: 'POST',
   path: '/api/v1/api-keys/{id}/change',
   callers: ['session', 'admin'],
+  repeat: 'safe',
   pathParameters: byId,
   body: { struct: keyChange, example: { models: ['claude-haiku-*'] } },
   answers: [{ status: 200, description: 'The key. Its secret stays.', body: changedApiKey }],
@@ -256,6 +259,7 @@ const repeatRotation = defineRoute({
   method: 'POST',
   path: '/api/v1/api-keys/{id}/repeat-rotation',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: byId,
   body: {
     struct: lostRotation,
@@ -354,6 +358,7 @@ const revokeKey = defineRoute({
   method: 'DELETE',
   path: '/api/v1/api-keys/{id}',
   callers: ['session', 'admin'],
+  repeat: 'safe',
   pathParameters: byId,
   answers: [{ status: 200, description: 'The revoked key.', body: apiKey }],
   problems: [apiKeyProblems.api_key_not_found],

@@ -61,6 +61,7 @@ const checkBudget = defineRoute({
   method: 'POST',
   path: '/api/v1/budgets/{name}/check',
   callers: ['gateway', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({ name: budget }),
@@ -127,6 +128,7 @@ const makeHold = defineRoute({
   method: 'POST',
   path: '/api/v1/holds',
   callers: ['gateway', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {
@@ -161,6 +163,7 @@ const makeHolds = defineRoute({
   method: 'POST',
   path: '/api/v1/hold-batches',
   callers: ['gateway', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {
@@ -200,6 +203,7 @@ const releaseHold = defineRoute({
   method: 'DELETE',
   path: '/api/v1/holds/{id}',
   callers: ['gateway', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({ id: name('The hold ID.') }),
@@ -232,6 +236,7 @@ const reportUsage = defineRoute({
   method: 'POST',
   path: '/api/v1/usage',
   callers: ['gateway', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {
@@ -280,6 +285,7 @@ const acknowledgeUsage = defineRoute({
   method: 'POST',
   path: '/api/v1/usage/acknowledgments',
   callers: ['gateway', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {

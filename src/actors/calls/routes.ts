@@ -60,6 +60,7 @@ const addCalls = defineRoute({
   method: 'POST',
   path: '/api/v1/calls',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -139,6 +140,7 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
     method: 'GET',
     path: `${scope.path}/spend`,
     callers: scope.callers('viewer'),
+    repeat: 'slow',
     query: fields({
       ...period,
       by: optional(
@@ -292,6 +294,7 @@ const getReach = (scope: Scope): Route =>
     method: 'GET',
     path: `${scope.path}/calls/reach`,
     callers: scope.callers('auditor'),
+    repeat: 'slow',
     answers: [{ status: 200, description: 'Empty if there are no records.', body: callReach }],
     problems: [httpProblems.stale],
     handle: async (_call, { ask }) => {

@@ -24,6 +24,7 @@ const publishCatalog = defineRoute({
   method: 'PUT',
   path: '/api/v1/catalog',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -51,6 +52,7 @@ const reportSettings = defineRoute({
   method: 'PUT',
   path: '/api/v1/catalog/settings',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -95,6 +97,7 @@ const reportStatus = defineRoute({
   method: 'PUT',
   path: '/api/v1/catalog/status',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   isFrequent: true,
   body: { struct: reportedStatus, example: { rejected: [] }, bytesMax: BODY_BYTES_MAX },

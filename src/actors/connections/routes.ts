@@ -135,6 +135,7 @@ const checkConnections = defineRoute({
   method: 'GET',
   path: '/api/v1/connection-checks',
   callers: ['admin'],
+  repeat: 'slow',
   query: fields({ server: optional(serverName) }),
   answers: [{ status: 200, description: 'That server, or each one.', body: connectionChecks }],
   problems: [connectionProblems.connection_server_unknown],

@@ -119,6 +119,8 @@ export interface Decided {
   readonly activity?: HookActivity;
   /** The user can allow the denied call in the console, under `ref`. */
   readonly isConfirmable?: true;
+  /** An earlier attempt of the same hook call got this result, and has recorded it. */
+  readonly isReplay?: true;
   /** Set for a later round of a tool call that was already allowed. */
   readonly isFollowUp?: true;
 }

@@ -73,12 +73,16 @@ export class DecisionsDraft {
     // Only an allow grants access, so only an allow is rechecked before it is replayed.
     const isStillValid = (before: Decided): boolean =>
       before.decision !== 'allow' ||
+      // The earlier attempt has used up the confirmation, and nothing else stops the call.
+      (before.hook?.confirmation !== undefined && input.hookOutcome?.isUnconfirmed === true) ||
       (held ? this.resolution.isRepeated(held, before) : verdict.result === 'allow');
-    return this.unit.once(
-      input.idempotency,
-      () => this.recording.record(input, outcome),
-      isStillValid,
-    );
+    let isReplay = true;
+    const record = (): Decided => {
+      isReplay = false;
+      return this.recording.record(input, outcome);
+    };
+    const decided = this.unit.once(input.idempotency, record, isStillValid);
+    return isReplay && input.hook ? { isReplay, ...decided } : decided;
   }
 
   /** Records nothing, and returns undefined, if the policy denies or requires approval. */

@@ -27,7 +27,10 @@ import { lookUpPosture } from './posture.js';
  */
 const ATTEMPTS_MAX = 10;
 
-/** Callbacks that an admission supplies. They run only if the request needs approval. */
+/**
+ * Callbacks that an admission or a hook's call supplies. They run only if the request needs an
+ * approval or a confirmation.
+ */
 export interface Redemption {
   /** Lazy, because storing an idempotency row for every request would slow down all decisions. */
   readonly idempotency: () => Idempotency;
@@ -35,7 +38,7 @@ export interface Redemption {
    * Holds the budgets, or rejects if one is exhausted. Called at most once, before an approval or
    * mandate is consumed.
    */
-  readonly hold: () => Promise<unknown>;
+  readonly hold?: () => Promise<unknown>;
 }
 
 /** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
@@ -66,7 +69,7 @@ async function untilComplete<Result extends object>(
     const result = await send(input);
     if (!('missing' in result)) return result;
     const { locks, hold } = result.missing;
-    if (hold) await redemption?.hold();
+    if (hold) await redemption?.hold?.();
     input = {
       ...(await withInputs(ask, input, result.missing)),
       ...(hold && { awaitsHold: false }),

@@ -66,8 +66,12 @@ export class Resolution {
 
   /** Whether the approval or mandate that the call's earlier result consumed still applies. */
   isRepeated(held: Held, before: Decided): boolean {
-    if (before.mandate !== undefined) return isAllowed(this.byMandate(held, true));
     const { input } = held;
+    const { mandate } = before;
+    if (mandate !== undefined) {
+      // A hook names no mandate, and the search for one skips those that are used up.
+      return isAllowed(this.byMandate({ ...held, input: { ...input, mandate } }, true));
+    }
     const ref = before.approval ?? input.approval;
     const approval = ref === undefined ? undefined : this.approvals.live(input, ref);
     return approval !== undefined && (before.isFollowUp ?? approval.redeemedBy === before.ref);

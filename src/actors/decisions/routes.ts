@@ -80,6 +80,7 @@ const makeDecision = defineRoute({
   method: 'POST',
   path: '/api/v1/decisions',
   callers: ['gateway', 'device', 'admin'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   returnsRef: true,
   body: {
@@ -183,6 +184,7 @@ function settleRoute(word: keyof typeof SETTLING): Route {
     method: 'POST',
     path: `/api/v1/decisions/{ref}/${word}`,
     callers: ['approver'],
+    repeat: 'safe',
     pathParameters: byRef,
     body: {
       struct: fields({ reason: name('The reason, for the audit log and the requester.') }),
@@ -210,6 +212,7 @@ const revealRequest = defineRoute({
   method: 'POST',
   path: '/api/v1/decisions/{ref}/reveal',
   callers: ['approver'],
+  repeat: 'safe',
   pathParameters: byRef,
   answers: [{ status: 200, description: 'The request as it was sent.', body: exactRequest }],
   problems: [decisionProblems.approval_unknown, decisionProblems.nothing_to_reveal],

@@ -53,7 +53,7 @@ export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
 }
 
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
-  const revoked = await api.postIdempotent(`${devicePath(id)}/revoke`, { reason });
+  const revoked = await api.post(`${devicePath(id)}/revoke`, { reason });
   // This response has no time of last use, even for a device that was in use.
   return deviceOutput(revoked, 'see `halo devices show`');
 }
@@ -65,7 +65,7 @@ export async function rotateDevice(
   overlapSeconds: number | undefined,
 ): Promise<CommandOutput> {
   const body = overlapSeconds === undefined ? {} : { overlapSeconds };
-  const value = await api.postIdempotent(`${devicePath(id)}/rotate`, body);
+  const value = await api.post(`${devicePath(id)}/rotate`, body);
   const { credential } = readAs(rotatedDevice, value);
   return { value, text: `${credential}\n` };
 }
@@ -76,7 +76,7 @@ export async function mintEnrollmentToken(
   ttlSeconds: number | undefined,
 ): Promise<CommandOutput> {
   const body = ttlSeconds === undefined ? { user } : { user, ttlSeconds };
-  const value = await api.postIdempotent('/api/v1/enrollment-tokens', body);
+  const value = await api.post('/api/v1/enrollment-tokens', body);
   const { token, expiresAt } = readAs(enrollmentToken, value);
   return {
     value,

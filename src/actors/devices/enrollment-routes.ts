@@ -39,6 +39,7 @@ const mintToken = defineRoute({
   method: 'POST',
   path: '/api/v1/enrollment-tokens',
   callers: ['admin'],
+  repeat: 'numbered',
   body: {
     struct: fields({
       user: userName(),
@@ -77,6 +78,7 @@ const voidTokens = defineRoute({
   method: 'POST',
   path: '/api/v1/enrollment-tokens/void',
   callers: ['admin'],
+  repeat: 'safe',
   body: { struct: fields({ user: userName() }), example: { user: 'ann' } },
   answers: [
     {
@@ -103,6 +105,7 @@ const enroll = defineRoute({
   method: 'POST',
   path: '/api/v1/enroll',
   callers: ['token-in-body'],
+  repeat: 'numbered',
   body: {
     struct: fields({
       token: opaque(TOKEN_LENGTH_MAX, 'The enrollment token.'),

@@ -123,6 +123,7 @@ const revokeDevice = defineRoute({
   method: 'POST',
   path: '/api/v1/devices/{id}/revoke',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: byId,
   body: {
     struct: fields({ reason: name('Human-readable reason.') }),
@@ -152,6 +153,7 @@ const rotateDevice = defineRoute({
   method: 'POST',
   path: '/api/v1/devices/{id}/rotate',
   callers: ['device', 'admin'],
+  repeat: 'numbered',
   // A killed device may still rotate, and the write checks the credential again under its lock.
   verifiesDeviceCredential: true,
   pathParameters: byId,

@@ -68,7 +68,7 @@ function statusCommand(verb: 'deprovision' | 'reinstate', description: string): 
     prepare: ({ words: [user = ''], given }) => {
       const reason = reasonOf(given);
       return async (api, output) =>
-        userOutput(await api.postIdempotent(`${pathOf(user)}/${verb}`, { reason }), output);
+        userOutput(await api.post(`${pathOf(user)}/${verb}`, { reason }), output);
     },
   };
 }

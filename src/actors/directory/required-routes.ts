@@ -53,6 +53,7 @@ export function requiredRoutes(unprovisioned: ListUsers): readonly Route[] {
     summary: 'Require SCIM provisioning for all users, or stop requiring it',
     method: 'PUT',
     callers: ['admin'],
+    repeat: 'safe',
     body: { struct: fields({ required }), example: { required: false } },
     handle: async (call, { ask }) => {
       const input = { isRequired: call.body.required, ...asAdmin(call) };

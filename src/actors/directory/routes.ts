@@ -52,6 +52,7 @@ function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources): Route
     method: 'POST',
     path: `/api/v1/users/{user}/${verb}`,
     callers: ['admin'],
+    repeat: 'safe',
     problems: verb === 'reinstate' ? [directoryProblems.user_not_in_directory] : [],
     body: { struct: fields({ reason }), example: { reason: 'Requested by her manager.' } },
     handle: async (call, context) => {
@@ -75,6 +76,7 @@ function relinkUser(sources: UserSources): Route {
     method: 'POST',
     path: '/api/v1/users/{user}/relink',
     callers: ['admin'],
+    repeat: 'safe',
     problems: [...RELINK_PROBLEMS, ...Object.values(bindingProblems)],
     body: {
       struct: fields({ reason, to: optional(oidcIdentity) }),
@@ -107,6 +109,7 @@ function relinkAllUsers(sources: UserSources): Route {
     method: 'POST',
     path: '/api/v1/directory/relink',
     callers: ['admin'],
+    repeat: 'slow',
     problems: RELINK_PROBLEMS,
     body: { struct: fields({ reason }), example: { reason: 'We moved to another provider.' } },
     answers: [

@@ -20,6 +20,7 @@ const reportFinding = defineRoute({
   method: 'POST',
   path: PATH,
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   body: {
     struct: findingReport,
@@ -77,6 +78,7 @@ const closeFinding = defineRoute({
   method: 'POST',
   path: `${PATH}/{id}/close`,
   callers: ['session', 'admin'],
+  repeat: 'safe',
   pathParameters: fields({ id: findingId }),
   body: { struct: fields({ resolution }), example: { resolution: 'rotated' } },
   answers: [{ status: 200, description: 'The closed finding.', body: finding }],

@@ -87,7 +87,7 @@ export function forGateway(
 }
 
 export async function createGateway(api: Api, name: string): Promise<CommandOutput> {
-  const value = await api.postIdempotent(PATH, { name });
+  const value = await api.post(PATH, { name });
   const { id, token } = readAs(createdGateway, value);
   return {
     value,
@@ -104,7 +104,7 @@ export async function rotateGateway(
   overlapSeconds: number | undefined,
 ): Promise<CommandOutput> {
   const body = overlapSeconds === undefined ? {} : { overlapSeconds };
-  const value = await api.postIdempotent(`${PATH}/${encodeURIComponent(id)}/rotate`, body);
+  const value = await api.post(`${PATH}/${encodeURIComponent(id)}/rotate`, body);
   const { token } = readAs(rotatedGateway, value);
   return { value, text: `${token}\n` };
 }

@@ -34,6 +34,7 @@ export const reportOutage: Route = defineRoute({
   method: 'POST',
   path: '/api/v1/outage-reports',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   isFrequent: true,
   body: {

@@ -41,6 +41,7 @@ const createGateway = defineRoute({
   method: 'POST',
   path: '/api/v1/gateways',
   callers: ['admin'],
+  repeat: 'numbered',
   body: {
     struct: fields({ name: name('A display name.') }),
     example: { name: 'edge' },
@@ -103,6 +104,7 @@ const rotateGateway = defineRoute({
   method: 'POST',
   path: '/api/v1/gateways/{id}/rotate',
   callers: ['admin'],
+  repeat: 'numbered',
   pathParameters: byId,
   body: {
     struct: fields({
@@ -145,6 +147,7 @@ const removeGateway = defineRoute({
   method: 'DELETE',
   path: '/api/v1/gateways/{id}',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: byId,
   answers: [
     {

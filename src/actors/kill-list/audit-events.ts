@@ -18,6 +18,12 @@ function killOf({ text }: LostEvent): { readonly target: string; readonly path: 
   return { target: words.join('/'), path: ['kill-list', ...words] };
 }
 
+/** Whether the event's kill replaced one that ended later. */
+function hasShortened({ data, text }: LostEvent): boolean {
+  const endMs = (field: string): number => Date.parse(text(field)) || Number.POSITIVE_INFINITY;
+  return Boolean(data['replaced']) && endMs('replaced.expiresAt') > endMs('expiresAt');
+}
+
 const killAgain: RedoEvent = (event) => {
   const { target, path } = killOf(event);
   const reason = event.text('reason');
@@ -27,7 +33,13 @@ const killAgain: RedoEvent = (event) => {
     const calls = [apiCall('put', path, { reason }), apiCall('delete', path)];
     return [{ target, what: `repeat the expired kill of ${target}`, calls, grants: true }];
   }
-  return [{ target, what: `kill ${target}`, calls: [apiCall('put', path, { reason, expiresAt })] }];
+  const call = apiCall('put', path, { reason, expiresAt });
+  if (hasShortened(event)) {
+    return [{ target, what: `shorten the kill of ${target}`, calls: [call], grants: true }];
+  }
+  // The target may have been killed for longer since the restore.
+  const calls = [expiresAt === undefined ? call : { ...call, path: `${call.path}?shorten=false` }];
+  return [{ target, what: `kill ${target}`, calls }];
 };
 
 const liftAgain: RedoEvent = (event) => {
@@ -38,8 +50,9 @@ const liftAgain: RedoEvent = (event) => {
 export const killListAuditEvents = {
   'kill-list.killed': {
     when:
-      'A kill was created, copied to a user’s new name, given another expiration, updated ' +
-      'to its team’s new members, or repeated after the database lost it.',
+      'A kill was created, copied to a user’s new name, given another expiration, requested ' +
+      'again with `shorten`, updated to its team’s new members, or repeated after the database ' +
+      'lost it.',
     by: ['admin', 'user', 'server'],
     data: {
       target: TARGET,

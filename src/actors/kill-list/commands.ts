@@ -26,6 +26,12 @@ import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
 import { storedName } from '#summaries/displayed-names.js';
 import { type AckStatus, isFullyAcknowledged, type ListPosition } from './ack-status.js';
+import {
+  earlierKillSentence,
+  endsLater,
+  ignoredChoiceSentence,
+  UNCHECKED_LIFT,
+} from './earlier-kill.js';
 import { killChecked, storedTarget, type Target } from './kill-target.js';
 import { KILL_KINDS } from './kinds.js';
 import { ownKillWarning } from './own-kill.js';
@@ -33,6 +39,7 @@ import { type killEntry, killListDocument, killResult, liftResult } from './sche
 import { fetchMarks, type Marks } from './unmatched-marks.js';
 import { ackStatusFacts } from './wait-output.js';
 
+const LIST_PATH = '/api/v1/kill-list';
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
 /** A wait lasts up to an hour, far longer than gateways need to reconnect. */
@@ -57,6 +64,7 @@ type Facts = ReadonlyArray<readonly [label: string, text: string]>;
 interface KillRequest extends Target {
   readonly reason: string;
   readonly expiresAt?: string;
+  readonly mayShorten: boolean;
   readonly wait?: Wait;
 }
 
@@ -82,6 +90,7 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
       value: 'TIME',
       help: 'Lift the kill automatically at this time, such as 2026-01-31T12:00Z',
     },
+    { name: 'shorten', help: 'Replace a kill of the same target even if that one ends later' },
     {
       name: 'wait',
       help: 'Wait until every gateway has acknowledged, and list those that have not',
@@ -97,9 +106,14 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
     const reason = reasonOf(given);
     const expiresAt = expiryOf(given);
     const wait = waitOf(given);
+    const mayShorten = given.on('shorten');
+    if (mayShorten && expiresAt === undefined) {
+      throw new UsageError('--shorten requires --expires-in or --expires-at');
+    }
     const request: KillRequest = {
       ...target,
       reason,
+      mayShorten,
       ...(expiresAt === undefined ? {} : { expiresAt }),
       ...(wait === undefined ? {} : { wait }),
     };
@@ -125,6 +139,7 @@ async function killAndWait(
   const killed = await kill(api, request);
   const { value, place, facts } = killed;
   const { wait } = request;
+  warnOfEarlierKill(request, value, output);
   if (wait !== undefined) await announceWait(killed, wait, output);
   const ownKill = await ownKillWarning(api, request);
   if (ownKill !== undefined) output.err(`halo: warning: ${printable(ownKill)}\n`);
@@ -147,6 +162,17 @@ async function killAndWait(
     text: continued([...ackStatusFacts(acks), ...mark]),
     hasFailed: !isFullyAcknowledged(acks, wait.connectedOnly),
   };
+}
+
+/** Writes to standard error, so that a script's log has it even if the script reads the JSON. */
+function warnOfEarlierKill(request: KillRequest, killed: Killed['value'], output: Output): void {
+  const ignored = request.mayShorten ? undefined : ignoredChoiceSentence(killed);
+  if (ignored !== undefined) output.err(`halo: warning: ${ignored}\n`);
+  const earlier = earlierKillSentence(killed);
+  if (earlier === undefined) return;
+  const isLonger = killed.outcome === 'kept' && endsLater(killed.entry, request);
+  const advice = isLonger ? ' To shorten it, repeat the command with --shorten.' : '';
+  output.err(`halo: ${printable(`${request.kind} ${request.id}: ${earlier}`)}${advice}\n`);
 }
 
 /** Reports the kill before the wait, which can be long, fail or be interrupted. */
@@ -182,7 +208,7 @@ const MARK: Column<Entry> = {
 };
 
 async function listKills(api: Api, output: Output): Promise<CommandOutput> {
-  const list = readAs(killListDocument, await api.get('/api/v1/kill-list'));
+  const list = readAs(killListDocument, await api.get(LIST_PATH));
   if (list.entries.length === 0) return { value: list, text: 'No active kills.\n' };
   const marks = await fetchMarks(api);
   warnOfGap(marks, output);
@@ -204,7 +230,11 @@ const LIFT: CommandSpec = {
   prepare: ({ words }) => {
     const { kind, id } = targetOf(words);
     return forKnownUser(kind === 'user' ? storedName(kind, id) : undefined, async (api, output) => {
-      const lift = async (one: string) => readAs(liftResult, await api.delete(pathOf(kind, one)));
+      // A replica can run the lift long after this command has ended. It then spares a newer kill.
+      const { epoch, version } = readAs(killListDocument, await api.get(LIST_PATH));
+      const query = new URLSearchParams({ seen: `${epoch}.${version}` });
+      const lift = async (one: string) =>
+        readAs(liftResult, await api.delete(`${pathOf(kind, one)}?${query}`));
       // An entry may hold a device's name, if the API or an older `halo` created it.
       const literal = await lift(id);
       const isName = kind === 'device' && literal.lifted === false;
@@ -212,6 +242,7 @@ const LIFT: CommandSpec = {
       const stored = literal.lifted === false ? storedName(kind, id) : id;
       const resolved = isName ? await resolveDevice(api, id, output) : stored;
       const value = resolved === id ? literal : await lift(resolved);
+      if (!value.checked) output.err(`halo: warning: ${UNCHECKED_LIFT}\n`);
       const place = ['version', String(value.version)] as const;
       // Report a no-op, or a misspelled name would look lifted while the target stays killed.
       const wasKilled = value.lifted !== false;
@@ -274,9 +305,11 @@ interface Killed {
 }
 
 async function kill(api: Api, request: KillRequest): Promise<Killed> {
-  const { kind, id, reason, expiresAt } = request;
+  const { kind, id, reason, expiresAt, mayShorten } = request;
   const body = expiresAt === undefined ? { reason } : { reason, expiresAt };
-  const value = readAs(killResult, await api.put(pathOf(kind, id), body));
+  // The choice is in the query, because release 1.6 rejects an unknown field of the body.
+  const path = `${pathOf(kind, id)}?shorten=${mayShorten}`;
+  const value = readAs(killResult, await api.put(path, body));
   const { entry, epoch, version } = value;
   const facts: Facts = [
     ['killed', `${entry.kind} ${entry.id}`],
@@ -289,5 +322,5 @@ async function kill(api: Api, request: KillRequest): Promise<Killed> {
 }
 
 function pathOf(kind: string, id: string): string {
-  return `/api/v1/kill-list/${encodeURIComponent(kind)}/${encodeURIComponent(id)}`;
+  return `${LIST_PATH}/${encodeURIComponent(kind)}/${encodeURIComponent(id)}`;
 }

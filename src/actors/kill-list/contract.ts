@@ -22,6 +22,10 @@ export type KillEntry = Info<typeof killEntry>;
 export interface Kill extends KillTarget, ByAdmin {
   readonly reason: string;
   readonly expiresAtMs?: number;
+  /** Whether it replaces an active kill that ends later. By default, that kill stays. */
+  readonly mayShorten?: boolean;
+  /** A kill that stays is stored again, so that no lift which was sent earlier removes it. */
+  readonly confirmsExisting?: boolean;
 }
 
 /** A kill's result. `entry` is the active kill, which may predate this call. */
@@ -29,10 +33,17 @@ export interface Killed {
   readonly epoch: string;
   readonly version: number;
   readonly entry: KillEntry;
+  /** Absent in responses that an older release stored for retries. */
+  readonly outcome?: 'created' | 'replaced' | 'kept';
+  /** The active kill that this call has replaced. */
+  readonly replaced?: KillEntry;
 }
 
 /** Ends a kill. It does nothing if the target is not killed. */
-export interface Lift extends KillTarget, ByAdmin {}
+export interface Lift extends KillTarget, ByAdmin {
+  /** The list that the caller saw. The lift fails if the target has been killed since. */
+  readonly seen?: { readonly epoch: string; readonly version: number };
+}
 
 /** The list's version after a lift. */
 export interface Lifted {
@@ -43,6 +54,8 @@ export interface Lifted {
    * retries.
    */
   readonly lifted?: boolean;
+  /** Set if the lift had `seen`. */
+  readonly checked?: boolean;
 }
 
 /** A kill that this replica saw in an earlier epoch, and that the current one lacks. */

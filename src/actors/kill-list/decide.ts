@@ -47,6 +47,7 @@ const LIFT_BATCH_MAX = 500;
 /** The list, including the batch's uncommitted changes. */
 export class KillListDraft {
   readonly entries;
+  readonly entryVersions;
   version: number;
   /** The kills from before a failover that this batch has repeated, or found no need to repeat. */
   readonly settled: KnownKill[] = [];
@@ -63,6 +64,7 @@ export class KillListDraft {
     readonly canFailOver: boolean,
   ) {
     this.entries = unit.over(state.entries);
+    this.entryVersions = unit.over(state.entryVersions);
     this.version = state.version;
     // A slot is the reusable key of a kill's record. `left` has the time at which each was vacated.
     const { byName, left, next } = state.slots;
@@ -90,6 +92,7 @@ export class KillListDraft {
     if (team !== undefined) this.teams.push(team);
     const members = team === undefined ? knownMembers : membersOf(team);
     const version = this.version + 1;
+    this.entryVersions.set(name, version);
     this.append({ type: 'kill', version, entry, slot, ...(members && { members }) });
   }
 
@@ -201,28 +204,51 @@ function repeatLost(draft: KillListDraft, kills: readonly KnownKill[]): Lifted {
 }
 
 function kill(draft: KillListDraft, input: Kill): Killed {
-  const { entry } = killOne(draft, input);
+  const killed = killOne(draft, input);
   for (const other of draft.state.targetsOf(input).slice(1)) {
     const fits = draft.entries.get(targetKey(other)) || draft.entries.size < KILL_LIST_ENTRIES_MAX;
     if (fits) killOne(draft, { ...input, ...other });
   }
-  return { ...draft.at(), entry };
+  return { ...draft.at(), ...killed };
 }
 
 function lift(draft: KillListDraft, input: Lift): Lifted {
-  const all = draft.state.targetsOf(input).map((one) => liftOne(draft, { ...input, ...one }));
-  return { ...draft.at(), lifted: all.some(({ lifted }) => lifted) };
+  const { seen } = input;
+  const targets = draft.state.targetsOf(input);
+  if (seen !== undefined && targets.some((target) => isKilledSince(draft, target, seen))) {
+    throw problemError(killListProblems.kill_changed);
+  }
+  const all = targets.map((one) => liftOne(draft, { ...input, ...one }));
+  const lifted = all.some((one) => one.lifted);
+  return { ...draft.at(), lifted, ...(seen !== undefined && { checked: true }) };
 }
 
-function killOne(draft: KillListDraft, input: Kill): Killed {
+/** Whether the target has a kill that was stored after that list. Versions need no clock. */
+function isKilledSince(
+  draft: KillListDraft,
+  target: KillTarget,
+  seen: NonNullable<Lift['seen']>,
+): boolean {
+  // The lift of a kill that a failover has lost also keeps that kill from being repeated.
+  if (seen.epoch !== draft.unit.epoch) return true;
+  const entry = entryToLift(draft, target);
+  return entry !== undefined && (draft.entryVersions.get(targetKey(entry)) ?? 0) > seen.version;
+}
+
+function killOne(draft: KillListDraft, input: Kill): Omit<Killed, 'epoch' | 'version'> {
   const { nowMs, evidence } = draft.unit;
   const { kind, id, by, expiresAtMs } = input;
   if (expiresAtMs !== undefined && expiresAtMs <= nowMs) {
     throw problemError(killListProblems.kill_already_expired);
   }
   const before = draft.entries.get(targetKey(input));
-  if (before && isKillActive(before, nowMs) && before.expiresAtMs === expiresAtMs) {
-    return { ...draft.at(), entry: before };
+  const active = before && isKillActive(before, nowMs) ? before : undefined;
+  if (active !== undefined && staysDespite(active, input)) {
+    if (input.confirmsExisting) {
+      evidence.record(killedEvent(draft, { ...active, by, reason: input.reason }, active));
+      draft.kill(active);
+    }
+    return { entry: active, outcome: 'kept' };
   }
   if (!before && draft.entries.size >= KILL_LIST_ENTRIES_MAX) {
     const detail = `The kill list is at its limit of ${KILL_LIST_ENTRIES_MAX}. Lift some kills.`;
@@ -234,11 +260,20 @@ function killOne(draft: KillListDraft, input: Kill): Killed {
   const atMs = draft.timeOfKill(input);
   const entry: KillEntry = { kind, id, reason, by: by.id, atMs, ...expiry };
   draft.kill(entry);
-  return { ...draft.at(), entry };
+  return active ? { entry, outcome: 'replaced', replaced: active } : { entry, outcome: 'created' };
+}
+
+/** Whether an active kill stays as it is when its target is killed again. */
+function staysDespite(active: KillEntry, input: Kill): boolean {
+  return input.mayShorten ? endOf(active) === endOf(input) : endOf(active) >= endOf(input);
+}
+
+function entryToLift(draft: KillListDraft, target: KillTarget): KillEntry | undefined {
+  return draft.entries.get(targetKey(target)) ?? inOtherSpelling(draft, target);
 }
 
 function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
-  const entry = draft.entries.get(targetKey({ kind, id })) ?? inOtherSpelling(draft, { kind, id });
+  const entry = entryToLift(draft, { kind, id });
   if (entry) {
     const data = liftedData(draft, entry, draft.version + 1);
     draft.unit.evidence.record({ kind: 'kill-list.lifted', by, data });

@@ -9,6 +9,17 @@ export const killListProblems = problems({
       'The kill list has reached its maximum size. Nothing was killed. Lift some kills first.',
     usualCause: 'A script that kills and never lifts. Kills without `expiresAt` are permanent.',
   },
+  kill_changed: {
+    status: 409,
+    title: 'The target has been killed again',
+    detail:
+      'Nothing was lifted. Look at the current kill, and lift it again if that is still right.',
+    meaning:
+      'The target’s kill is newer than the list that `seen` names, or storage has been restored ' +
+      'since. Nothing was lifted.',
+    usualCause:
+      'Another administrator killed the target at the same time, or the lift arrived late.',
+  },
   kill_already_expired: {
     status: 422,
     title: 'Kill already expired',

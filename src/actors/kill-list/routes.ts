@@ -5,10 +5,10 @@
 import { optional } from 'superstruct';
 import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
 import { infoOf } from '#http/schema/info.js';
-import { fields, instant, name, userName } from '#http/schema/schema.js';
+import { fields, instant, name, textLike, userName, word } from '#http/schema/schema.js';
 import { validated } from '#http/schema/validation.js';
 import { storedName } from '#summaries/displayed-names.js';
-import { type KillTarget, killList } from './contract.js';
+import { type KillTarget, killList, type Lift } from './contract.js';
 import { killListProblems } from './problems.js';
 import { killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 
@@ -49,7 +49,14 @@ const kill = defineRoute({
   method: 'PUT',
   path: '/api/v1/kill-list/{kind}/{id}',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: byTarget,
+  query: fields({
+    shorten: optional(
+      word(['true', 'false'], 'Whether to replace a kill that ends later. Default: `true`.'),
+    ),
+  }),
+  ignoresUnknown: true,
   body: { struct: killBody, example: { reason: 'Its key leaked.' } },
   answers: [
     {
@@ -60,7 +67,10 @@ const kill = defineRoute({
   ],
   problems: [killListProblems.kill_list_full, killListProblems.kill_already_expired],
   handle: async (call, { ask }) => {
+    const { shorten } = call.query;
     const request = {
+      mayShorten: shorten !== 'false',
+      confirmsExisting: shorten !== undefined,
       ...killable(canonical(call.path)),
       ...infoOf(killBody)(call.body),
       ...asAdmin(call),
@@ -75,7 +85,18 @@ const lift = defineRoute({
   method: 'DELETE',
   path: '/api/v1/kill-list/{kind}/{id}',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: byTarget,
+  query: fields({
+    seen: optional(
+      textLike(
+        /^.{1,256}\.\d{1,15}$/,
+        'EPOCH.VERSION',
+        'The kill list that the caller saw. A kill that is newer than this list stays.',
+      ),
+    ),
+  }),
+  ignoresUnknown: true,
   answers: [
     {
       status: 200,
@@ -83,11 +104,22 @@ const lift = defineRoute({
       body: liftResult,
     },
   ],
-  handle: async (call, { ask }) => ({
-    status: 200,
-    info: await ask(killList).lift({ ...canonical(call.path), ...asAdmin(call) }),
-  }),
+  problems: [killListProblems.kill_changed],
+  handle: async (call, { ask }) => {
+    const { seen } = call.query;
+    const request = {
+      ...canonical(call.path),
+      ...(seen !== undefined && { seen: positionOf(seen) }),
+      ...asAdmin(call),
+    };
+    return { status: 200, info: await ask(killList).lift(request) };
+  },
 });
+
+function positionOf(text: string): NonNullable<Lift['seen']> {
+  const dot = text.lastIndexOf('.');
+  return { epoch: text.slice(0, dot), version: Number(text.slice(dot + 1)) };
+}
 
 /** Normalizes a user name, so that killing `Alice` kills `alice`. */
 function canonical({ kind, id }: { kind: string; id: string }): { kind: string; id: string } {

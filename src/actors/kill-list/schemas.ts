@@ -1,6 +1,6 @@
 /** The response bodies of the kill list's routes, which `halo` also reads. */
 import { array, boolean, optional, string } from 'superstruct';
-import { count, fields, name, textLike, time } from '#http/schema/schema.js';
+import { count, fields, name, textLike, time, word, yesOrNo } from '#http/schema/schema.js';
 
 /** One kill list entry. Killed devices and users also fail authentication. */
 export const killEntry = fields({
@@ -28,9 +28,23 @@ export const killListDocument = fields({
   entries: array(killEntry),
 });
 
-export const killResult = fields({ ...listPosition, entry: killEntry });
+export const killResult = fields({
+  ...listPosition,
+  entry: killEntry,
+  outcome: optional(
+    word(
+      ['created', 'replaced', 'kept'],
+      '`kept`: an earlier kill stays, because it ends at the same time or may not be shortened.',
+    ),
+  ),
+  replaced: optional(killEntry),
+});
 
-export const liftResult = fields({ ...listPosition, lifted: optional(boolean()) });
+export const liftResult = fields({
+  ...listPosition,
+  lifted: optional(boolean()),
+  checked: optional(yesOrNo('True if the server applied `seen`. Release 1.6 ignores it.')),
+});
 
 export const unmatchedKills = fields({
   items: array(fields({ kind: killEntry.schema.kind, id: killEntry.schema.id, detail: string() })),

@@ -128,9 +128,7 @@ export const EXP_COMMANDS: CommandGroup = {
         prepare: ({ words: [name = ''], given }) => {
           const reason = reasonOf(given);
           return async (api) =>
-            output(
-              await api.postIdempotent(`${pathOf(await find(api, name))}/${action}`, { reason }),
-            );
+            output(await api.post(`${pathOf(await find(api, name))}/${action}`, { reason }));
         },
       }),
     ),

@@ -66,7 +66,7 @@ export function runsToKill({ kind, name, run, earlierRuns, sinceMs }: Trial): Ru
   return { kind, runs: [run, ...earlierRuns], reason, expiresAtMs: sinceMs + KILL_FOR_MS };
 }
 
-/** Puts every run on the kill list. Idempotent. */
+/** Puts every run on the kill list, unless its kill there ends later. Idempotent. */
 export async function killRuns(
   ask: Ask,
   { kind, runs, reason, expiresAtMs }: RunsToKill,

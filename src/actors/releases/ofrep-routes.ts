@@ -46,6 +46,7 @@ const flag = fields({
 const shared = {
   method: 'POST',
   callers: ['gateway'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   dialect,

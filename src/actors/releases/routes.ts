@@ -96,6 +96,7 @@ function commandRoutes(kind: TrialKind, title: string): Route[] {
     method: 'POST',
     path: `/api/v1/${kind}s/{name}/approve`,
     callers: ['approver'],
+    repeat: 'safe',
     pathParameters: byName,
     body: {
       struct: fields({
@@ -125,6 +126,7 @@ function commandRoutes(kind: TrialKind, title: string): Route[] {
       method: 'POST',
       path: `/api/v1/${kind}s/{name}/${command}`,
       callers: ['admin'],
+      repeat: 'safe',
       pathParameters: byName,
       body: {
         struct: fields({ reason }),

@@ -45,6 +45,7 @@ const putReport = defineRoute({
   path: '/api/v1/reports/{run}/{reporter}',
   // One forged count could force or block a rollback, so devices cannot report.
   callers: ['gateway'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({
@@ -116,6 +117,7 @@ const addObservations = defineRoute({
   method: 'POST',
   path: '/api/v1/runs/{run}/observations',
   callers: ['gateway'],
+  repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({ run: name('The run ID.') }),

@@ -67,6 +67,7 @@ const createRequest = defineRoute({
   method: 'POST',
   path: '/api/v1/requests',
   callers: ['session', 'device', 'admin'],
+  repeat: 'safe',
   body: {
     struct: fields({
       kind: accessRequest.schema.kind,
@@ -213,6 +214,7 @@ function decideRoute(word: keyof typeof DECIDING): Route {
     method: 'POST',
     path: `/api/v1/requests/{id}/${word}`,
     callers: ['approver'],
+    repeat: 'safe',
     pathParameters: byId,
     body: { ...reasoned, example: { reason: 'She is on call tonight.' } },
     answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
@@ -251,6 +253,7 @@ const grantException = defineRoute({
   method: 'POST',
   path: '/api/v1/exceptions',
   callers: ['admin'],
+  repeat: 'safe',
   body: {
     struct: fields({
       rule: name('The rule’s `@id`.'),
@@ -288,6 +291,7 @@ const endRequest = defineRoute({
   method: 'POST',
   path: '/api/v1/requests/{id}/end',
   callers: ['session', 'device', 'approver'],
+  repeat: 'safe',
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },
   answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],

@@ -48,7 +48,7 @@ export const SESSION_COMMANDS: CommandGroup = {
           throw new UsageError('specify a session ID or --user');
         }
         return forKnownUser(user, async (api) =>
-          revoked(await api.postIdempotent('/api/v1/sessions/revoke', { user, sessionId })),
+          revoked(await api.post('/api/v1/sessions/revoke', { user, sessionId })),
         );
       },
     },

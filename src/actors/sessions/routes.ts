@@ -58,6 +58,7 @@ const revokeSessions = defineRoute({
   method: 'POST',
   path: '/api/v1/sessions/revoke',
   callers: ['session', 'admin'],
+  repeat: 'safe',
   body: {
     struct: fields({
       user: optional(userName()),
@@ -99,6 +100,7 @@ const extendSignIns = defineRoute({
   method: 'POST',
   path: '/api/v1/sessions/extend',
   callers: ['admin'],
+  repeat: 'safe',
   body: {
     struct: fields({
       seconds: integerBetween(

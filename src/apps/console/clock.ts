@@ -1,4 +1,5 @@
 /** The console's only access to the browser's clocks, timers and randomness. */
+import type { Timers } from '#client/repeats/attempts.js';
 
 /** The server's clock minus this computer's; the server's clock decides expiry. */
 let offsetMs = 0;
@@ -41,6 +42,12 @@ export function sleep(delayMs: number): Promise<void> {
 export function deadline(withinMs: number): AbortSignal {
   return AbortSignal.timeout(withinMs);
 }
+
+/** The timers of a request's attempts. */
+export const timers: Timers = {
+  monotonicMs: () => performance.now(),
+  schedule: (run, delayMs) => ({ cancel: after(delayMs, run) }),
+};
 
 /** 128 random bits. `randomUUID` is missing on plain HTTP. */
 export function randomKey(): string {

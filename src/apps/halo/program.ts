@@ -215,7 +215,8 @@ async function callServer(
   options: ApiOptions,
   output: Output,
 ): Promise<CommandOutput | undefined> {
-  const api = await Api.open(options);
+  const onWarning = (sentence: string): void => output.err(`halo: warning: ${sentence}\n`);
+  const api = await Api.open({ ...options, onWarning });
   if (await othersCanRead(options.tokenFile)) {
     output.err(`halo: ${options.tokenFile} is readable by other users: run chmod 600 on it\n`);
   }

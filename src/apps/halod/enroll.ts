@@ -14,7 +14,7 @@ import { secretLines } from '#runtime/text/secret-lines.js';
 import { AUTHENTICATE, Device } from './device.js';
 import { PLATFORM } from './facts.js';
 import type { Host } from './host.js';
-import { isRejected, type ServerClient } from './server-client.js';
+import { isRejected, newWrite, type ServerClient } from './server-client.js';
 import type { Identity, StateDirectory } from './state.js';
 
 const INPUT_BYTES_MAX = 65_536;
@@ -58,7 +58,7 @@ export async function enroll(
       throw new UsageError(`already enrolled as ${saved.id}: use --force to replace that identity`);
     }
   }
-  const { device: issued, credential } = await obtainCredential(enrollment, client, state);
+  const { device: issued, credential } = await obtainCredential(enrollment, client, state, host);
   if (typeof issued?.id !== 'string' || typeof credential !== 'string') {
     throw new Error(`${url} did not return a device: check the URL`);
   }
@@ -92,6 +92,7 @@ async function obtainCredential(
   { token, name }: Enrollment,
   client: ServerClient,
   state: StateDirectory,
+  host: Host,
 ): Promise<Partial<Issued>> {
   if (isWellFormedSecret(token, 'device')) {
     const call = { path: AUTHENTICATE, credential: token };
@@ -105,7 +106,8 @@ async function obtainCredential(
     deviceKey: createPublicKey(key).export({ format: 'jwk' }).x,
     proof: sign(null, Buffer.from(enrollmentProofMessage(token)), key).toString('base64url'),
   };
-  return client.retrying(() => client.call<Issued>({ path: '/enroll', body }));
+  const call = { path: '/enroll', body, identity: newWrite(host) };
+  return client.retrying(() => client.call<Issued>(call));
 }
 
 /** Accepts the bare token, and the text or JSON output of `halo enroll-token`. */

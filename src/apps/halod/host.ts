@@ -29,7 +29,7 @@ export interface Host {
   readonly isCallerGone: () => boolean;
   /** Ends this process immediately, whatever it is waiting for. */
   readonly exit: (code: number) => void;
-  /** Called for each request that gets no response. */
+  /** Called for each request of which no attempt gets a response. */
   readonly onUnreachable?: () => void;
   /** Set in a resident process. Ends it, and lets the hook decide a call that was not sent. */
   readonly handBack?: () => void;

@@ -8,6 +8,14 @@ import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { isLoopback } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { AttemptBudget } from '#client/repeats/attempt-budget.js';
+import { type Outage, outageOfConnection, outageOfResponse } from '#client/repeats/outage.js';
+import {
+  ATTEMPTS_BURST,
+  type RepeatedRequest,
+  repeatRequest,
+  type WriteIdentity,
+} from '#client/repeats/repeat-request.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
 import { parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
@@ -37,6 +45,9 @@ export const TIMED_OUT = 'timed_out';
 
 /** `status` is 0 without a response. `code` is the server's, `certificate`, `timed_out` or ''. */
 export class CallError extends Error {
+  /** Set if another replica may succeed. */
+  outage: Outage | undefined;
+
   constructor(
     message: string,
     readonly status = 0,
@@ -92,11 +103,14 @@ export function serverUrl(origin: string, text: string): string {
 }
 
 /** A `body` makes the call a POST. */
-export interface DeviceRequest {
+export interface DeviceRequest
+  extends Pick<RepeatedRequest<unknown>, 'identity' | 'budget' | 'mustTryAgain'> {
   readonly path: string;
   readonly credential?: string;
   /** `URLSearchParams` are sent as a form, and any other object as JSON. */
   readonly body?: object;
+  /** Creates the body of each further attempt, if a body can be used only once. */
+  readonly renewBody?: () => object;
   readonly headers?: Readonly<Record<string, string>>;
   /** The path is not under `/api/v1`. */
   readonly isAtRoot?: boolean;
@@ -115,9 +129,18 @@ export interface ServerAccess {
   readonly isGateway?: boolean;
 }
 
-/** Follows no redirects. */
+/** Returns what the attempts of a new write share. */
+export function newWrite({ random }: Pick<Host, 'random'>): WriteIdentity {
+  return { key: Buffer.from(random.bytes(16)).toString('hex'), attempts: 0 };
+}
+
+/**
+ * Follows no redirects. A call is repeated within its timeout, as far as its route allows, so that
+ * one bad replica does not fail it.
+ */
 export class ServerClient {
   private readonly url: string;
+  private readonly budget = new AttemptBudget(ATTEMPTS_BURST);
 
   constructor(
     private readonly access: ServerAccess,
@@ -154,23 +177,60 @@ export class ServerClient {
     timeoutMs: number,
     read: (response: IncomingMessage) => Promise<T>,
   ): Promise<T> {
+    const { host, access } = this;
+    const isWrite = call.body !== undefined;
+    const identity = isWrite ? (call.identity ?? newWrite(host)) : undefined;
+    const headers = { ...call.headers, ...(identity && { 'idempotency-key': identity.key }) };
+    const outcome = await repeatRequest({
+      method: isWrite ? 'POST' : 'GET',
+      url: this.pathOf(call),
+      identity,
+      withinMs: timeoutMs,
+      timers: host.clock,
+      budget: call.budget ?? this.budget,
+      mustTryAgain: call.mustTryAgain,
+      isRenewed: call.renewBody !== undefined,
+      send: ({ url, isRepetition, leftMs, signal }) => {
+        const renewed = isRepetition && call.renewBody && { body: call.renewBody() };
+        const sent = { ...call, ...renewed, headers, path: url, isAtRoot: true };
+        return this.attempt(sent, leftMs, signal, read);
+      },
+      outageOf: (error) => {
+        const mayRepeat = error instanceof CallError && !access.isGateway && !access.stop?.aborted;
+        return mayRepeat ? error.outage : undefined;
+      },
+    });
+    if ('value' in outcome) return outcome.value;
+    if (outcome.error instanceof CallError && outcome.error.status === 0) host.onUnreachable?.();
+    throw outcome.error;
+  }
+
+  private async attempt<T>(
+    call: DeviceRequest,
+    timeoutMs: number,
+    overtaken: AbortSignal,
+    read: (response: IncomingMessage) => Promise<T>,
+  ): Promise<T> {
     const { proxy } = this;
     const { stop } = this.access;
     const cancel = new AbortController();
     const abort = (): void => cancel.abort();
     const timer = this.host.clock.schedule(abort, timeoutMs);
     stop?.addEventListener('abort', abort);
+    overtaken.addEventListener('abort', abort);
     try {
       stop?.throwIfAborted();
       return await read(await this.sendTrustingSystem(call, cancel.signal));
     } catch (error) {
       if (error instanceof CallError) throw error;
-      this.host.onUnreachable?.();
       const via = proxy === undefined ? '' : ` through the proxy ${proxy.host}`;
       const start = `cannot reach ${this.url}${via}`;
-      if (cancel.signal.aborted) throw new CallError(`${start}: no response in time`, 0, TIMED_OUT);
       const code = BAD_CERTIFICATE.test(codeOf(error)) ? 'certificate' : '';
-      throw new CallError(`${start}: ${reasonOf(error)}`, 0, code);
+      const failure = cancel.signal.aborted
+        ? new CallError(`${start}: no response in time`, 0, TIMED_OUT)
+        : new CallError(`${start}: ${reasonOf(error)}`, 0, code);
+      failure.outage = cancel.signal.aborted ? 'in doubt' : outageOfConnection(codeOf(error));
+      throw failure;
     } finally {
       timer.cancel();
       stop?.removeEventListener('abort', abort);
@@ -206,8 +266,8 @@ export class ServerClient {
   }
 
   /**
-   * Repeats `work` a few times after transient failures, unless `withinMs` have passed. It must be
-   * safe to repeat.
+   * Waits out a restart or a failover: repeats `work` a few times after transient failures, unless
+   * `withinMs` have passed. It must be safe to repeat, so its writes need a lasting `identity`.
    */
   async retrying<T>(work: () => Promise<T>, withinMs = Infinity): Promise<T> {
     const endMs = this.host.clock.monotonicMs() + withinMs;
@@ -224,8 +284,12 @@ export class ServerClient {
     return work();
   }
 
-  private urlOf({ path, isAtRoot }: DeviceRequest): string {
-    return `${this.url}${this.access.isGateway || isAtRoot ? '' : '/api/v1'}${path}`;
+  private pathOf({ path, isAtRoot }: DeviceRequest): string {
+    return `${this.access.isGateway || isAtRoot ? '' : '/api/v1'}${path}`;
+  }
+
+  private urlOf(call: DeviceRequest): string {
+    return this.url + this.pathOf(call);
   }
 
   /**
@@ -306,6 +370,18 @@ export class ServerClient {
   }
 
   private failureOf(
+    call: DeviceRequest,
+    response: IncomingMessage,
+    body: object | undefined,
+  ): CallError {
+    const failure = this.errorOf(call, response, body);
+    const outage = outageOfResponse(failure.status, { ...body });
+    // Quick repetitions would only add to an overload, so it gets as few as a refused connection.
+    failure.outage = failure.code === 'overloaded' ? 'refused' : outage;
+    return failure;
+  }
+
+  private errorOf(
     call: DeviceRequest,
     { statusCode: status = 0, headers }: IncomingMessage,
     body: object | undefined,

@@ -95,11 +95,22 @@ interface Exchange extends TokenRequest {
 }
 
 async function exchange(request: Exchange, client: ServerClient, host: Host): Promise<Exchanged> {
-  const { subject, audiences, scope, timeoutMs } = request;
-  const key = createPrivateKey(request.key);
+  const { timeoutMs } = request;
   // The public URL, which may differ from the address that this client uses.
   const metadata = { path: METADATA_PATH, isAtRoot: true };
   const { issuer } = await client.call<{ issuer: string }>(metadata, timeoutMs);
+  const renewBody = () => formOf(request, issuer, host);
+  const call = { path: TOKEN_PATH, isAtRoot: true, body: renewBody(), renewBody };
+  const response = await client.call<{ access_token: string; expires_in: number }>(call, timeoutMs);
+  const { access_token: token, expires_in: seconds = 0 } = response;
+  if (typeof token !== 'string') throw new Error('the server returned no token');
+  return { token: printable(token), ttlMs: seconds * 1_000 };
+}
+
+/** The form of an exchange. Its proof of the holder's key can be used only once. */
+function formOf(request: Exchange, issuer: string | undefined, host: Host): URLSearchParams {
+  const { subject, audiences, scope } = request;
+  const key = createPrivateKey(request.key);
   const nowMs = host.clock.wallMs();
   const claims = {
     aud: issuer,
@@ -120,11 +131,7 @@ async function exchange(request: Exchange, client: ServerClient, host: Host): Pr
   });
   for (const audience of audiences) body.append('audience', audience);
   if (scope !== undefined) body.set('scope', scope);
-  const call = { path: TOKEN_PATH, isAtRoot: true, body };
-  const response = await client.call<{ access_token: string; expires_in: number }>(call, timeoutMs);
-  const { access_token: token, expires_in: seconds = 0 } = response;
-  if (typeof token !== 'string') throw new Error('the server returned no token');
-  return { token: printable(token), ttlMs: seconds * 1_000 };
+  return body;
 }
 
 /** GitHub gives each job its own credential for ID tokens. */

@@ -20,6 +20,7 @@ export const halodRoute: Route = defineRoute({
   method: 'GET',
   path: '/api/v1/halod',
   callers: ['anyone'],
+  repeat: 'slow',
   caching: 'entity-tag',
   answers: [
     { status: 200, description: 'The file.', mediaType: 'text/javascript', body: string() },

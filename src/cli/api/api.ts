@@ -1,12 +1,21 @@
+import { AttemptBudget } from '#client/repeats/attempt-budget.js';
+import { outageOfConnection, outageOfResponse } from '#client/repeats/outage.js';
+import {
+  ATTEMPTS_BURST,
+  type Attempt,
+  repeatRequest,
+  type WriteIdentity,
+} from '#client/repeats/repeat-request.js';
+import { ATTEMPT_HEADER } from '#client/repeats/route-repeats.js';
 import { OutboundError } from '#http/outbound/outbound-error.js';
 import { isRecord, parseJson } from '#runtime/json.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { firstToken } from '#runtime/text/secret-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { readText, whyUnreadable } from '../files/private-file.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
-import { ApiError, outageOfConnection, outageOfResponse } from './api-error.js';
-import { type RetryOptions, withRetries } from './retry.js';
+import { ApiError } from './api-error.js';
 import { outboundTo } from './server-route.js';
 
 export { ApiError };
@@ -22,35 +31,38 @@ export interface ApiOptions {
   readonly tokenOption?: string;
   /** A hint about an ignored proxy variable, appended to connection errors. */
   readonly ignoredProxyNote?: string;
+  /** Gets a sentence about a request that succeeded, but whose result may not last. */
+  readonly onWarning?: (sentence: string) => void;
 }
 
-interface TimeLimits {
-  /** How long one attempt waits for its response. */
-  readonly responseMs: number;
-  /** How long after its first attempt a request can still be repeated. */
-  readonly retriesMs: number;
-}
-
-/**
- * The wait for a response is longer than the server's own deadlines, so the response must be lost
- * by then. A request that a frozen replica has swallowed still gets a second attempt.
- */
-const DEFAULT_LIMITS: TimeLimits = { responseMs: 15_000, retriesMs: 20_000 };
+/** Longer than the server's own deadlines, so an attempt's response must be lost by then. */
+const ATTEMPT_MS_MAX = 15_000;
+/** A slow request that a frozen replica has swallowed still gets a second attempt. */
+const REQUEST_MS_MAX = 2 * ATTEMPT_MS_MAX;
+const UNORDERED_SECRET =
+  'this request was repeated, and the server is too old to ignore the earlier attempt, which can ' +
+  'still replace the secret. If the secret is rejected, issue another.';
 
 type Body = Readonly<Record<string, unknown>>;
 
 interface ApiRequest {
   readonly method: string;
   readonly path: string;
-  readonly effect: RetryOptions['effect'];
   readonly body?: string;
   readonly headers?: Readonly<Record<string, string>>;
+  readonly identity?: WriteIdentity;
+}
+
+/** What the clients that are derived from one another share. */
+interface Shared {
+  readonly budget: AttemptBudget;
+  readonly onWarning: ApiOptions['onWarning'];
 }
 
 /**
  * A command's client of the HTTP API. Its methods reject with `ApiError`. They repeat a request
- * that an unready replica has failed, as far as that is safe (`retry.ts`). Each write has a new
- * `Idempotency-Key`, which its repetitions share.
+ * that a bad replica has failed or swallowed, as far as its route allows. Each write has a new
+ * `Idempotency-Key`, which its attempts share.
  */
 export class Api {
   private constructor(
@@ -62,7 +74,8 @@ export class Api {
     private readonly ignoredProxyNote: string,
     /** The option that selects another token file, for messages. */
     readonly tokenOption: string,
-    private readonly limits = DEFAULT_LIMITS,
+    private readonly shared: Shared,
+    private readonly withinMs = REQUEST_MS_MAX,
   ) {}
 
   static async open(options: ApiOptions): Promise<Api> {
@@ -80,56 +93,59 @@ export class Api {
     }
     // Checked here because `fetch` reports an invalid header value with a confusing message.
     if (!/^[\x21-\x7e]+$/.test(token)) throw new ApiError(`${tokenFile} contains no token`);
-    return new Api(url.replace(/\/+$/, ''), token, tokenFile, ignoredProxyNote, tokenOption);
+    const shared = { budget: new AttemptBudget(ATTEMPTS_BURST), onWarning: options.onWarning };
+    return new Api(
+      url.replace(/\/+$/, ''),
+      token,
+      tokenFile,
+      ignoredProxyNote,
+      tokenOption,
+      shared,
+    );
   }
 
   static anonymous(url: string): Api {
-    return new Api(url.replace(/\/+$/, ''), '', '', '', '');
+    const shared = { budget: new AttemptBudget(ATTEMPTS_BURST), onWarning: undefined };
+    return new Api(url.replace(/\/+$/, ''), '', '', '', '', shared);
   }
 
   /** Reads the token file again, for commands that outlive a credential rotation. */
-  reopened(): Promise<Api> {
-    const { url, tokenFile, ignoredProxyNote, tokenOption } = this;
-    return Api.open({ url, tokenFile, ignoredProxyNote, tokenOption });
+  async reopened(): Promise<Api> {
+    const { url, tokenFile, ignoredProxyNote, tokenOption, shared } = this;
+    const { token } = await Api.open({ url, tokenFile, tokenOption });
+    return new Api(url, token, tokenFile, ignoredProxyNote, tokenOption, shared);
   }
 
   /** The same client with a shorter timeout, for a caller that has a deadline of its own. */
   limitedTo(ms: number): Api {
-    const { url, token, tokenFile, ignoredProxyNote, tokenOption } = this;
-    const limits = { responseMs: ms, retriesMs: ms };
-    return new Api(url, token, tokenFile, ignoredProxyNote, tokenOption, limits);
+    const { url, token, tokenFile, ignoredProxyNote, tokenOption, shared } = this;
+    return new Api(url, token, tokenFile, ignoredProxyNote, tokenOption, shared, ms);
   }
 
   postForm(path: string, form: URLSearchParams): Promise<unknown> {
     const headers = { 'content-type': 'application/x-www-form-urlencoded' };
-    return this.call({ method: 'POST', path, effect: 'write', body: form.toString(), headers });
+    return this.call({ method: 'POST', path, body: form.toString(), headers });
   }
 
   get(path: string): Promise<unknown> {
-    return this.call({ method: 'GET', path, effect: 'read' });
+    return this.call({ method: 'GET', path });
   }
 
-  /** The request is repeated only if the server is known not to have applied it. */
   post(path: string, body: Body): Promise<unknown> {
-    return this.mutate('POST', path, 'write', body);
-  }
-
-  /** For a route that honors the `Idempotency-Key`, so that a lost response is requested again. */
-  postIdempotent(path: string, body: Body): Promise<unknown> {
-    return this.mutate('POST', path, 'idempotent write', body);
+    return this.mutate('POST', path, body);
   }
 
   put(path: string, body: Body): Promise<unknown> {
-    return this.mutate('PUT', path, 'idempotent write', body);
+    return this.mutate('PUT', path, body);
   }
 
   delete(path: string): Promise<unknown> {
-    return this.mutate('DELETE', path, 'idempotent write');
+    return this.mutate('DELETE', path);
   }
 
   /** Yields a large response in chunks. Throws `ApiError`, also partway through. */
   async *stream(path: string): AsyncGenerator<Buffer> {
-    const response = await this.send({ method: 'GET', path, effect: 'read' }, async (response) => {
+    const response = await this.send({ method: 'GET', path }, async (response) => {
       if (!response.ok) parseResponse(response, await response.text(), this);
       return response;
     });
@@ -143,16 +159,11 @@ export class Api {
     }
   }
 
-  private mutate(
-    method: string,
-    path: string,
-    effect: ApiRequest['effect'],
-    body?: Body,
-  ): Promise<unknown> {
-    const key = { 'idempotency-key': uuidV7(systemRandom, systemClock.wallMs()) };
-    if (body === undefined) return this.call({ method, path, effect, headers: key });
-    const headers = { ...key, 'content-type': 'application/json' };
-    return this.call({ method, path, effect, headers, body: JSON.stringify(body) });
+  private mutate(method: string, path: string, body?: Body): Promise<unknown> {
+    const identity = { key: uuidV7(systemRandom, systemClock.wallMs()), attempts: 0 };
+    if (body === undefined) return this.call({ method, path, identity });
+    const headers = { 'content-type': 'application/json' };
+    return this.call({ method, path, identity, headers, body: JSON.stringify(body) });
   }
 
   private call(request: ApiRequest): Promise<unknown> {
@@ -161,39 +172,63 @@ export class Api {
     );
   }
 
-  private send<T>(request: ApiRequest, read: (response: Response) => Promise<T>): Promise<T> {
-    // Each repetition closes its connection, so that no pooled one leads back to the same replica.
-    const repetition = { ...request, headers: { ...request.headers, connection: 'close' } };
-    return withRetries((isRepetition) => this.sendOnce(isRepetition ? repetition : request, read), {
-      effect: request.effect,
-      withinMs: this.limits.retriesMs,
-      clock: systemClock,
+  private async send<T>(request: ApiRequest, read: (response: Response) => Promise<T>): Promise<T> {
+    const { budget, onWarning } = this.shared;
+    const allowExit = keepProcessAlive();
+    const outcome = await repeatRequest({
+      method: request.method,
+      url: request.path,
+      identity: request.identity,
+      withinMs: this.withinMs,
+      timers: systemClock,
+      budget,
+      send: (attempt) =>
+        this.sendOnce(request, attempt, async (response) => ({
+          result: await read(response),
+          isOrdered: response.headers.has(ATTEMPT_HEADER),
+        })),
+      outageOf: (error) => (error instanceof ApiError ? error.problem.outage : undefined),
     });
+    allowExit();
+    const { repeat, isInDoubt } = outcome;
+    if ('error' in outcome) throw isInDoubt ? unknownOutcome(outcome.error) : outcome.error;
+    const { result, isOrdered } = outcome.value;
+    if (repeat === 'numbered' && isInDoubt && !isOrdered) onWarning?.(UNORDERED_SECRET);
+    return result;
   }
 
   /** The timeout covers both the request and `read`. */
   private async sendOnce<T>(
-    { method, path, headers, body }: ApiRequest,
+    { method, headers, body, identity }: ApiRequest,
+    { url, isRepetition, leftMs, signal }: Attempt,
     read: (response: Response) => Promise<T>,
   ): Promise<T> {
     const outbound = await outboundTo(this.url);
     const send = outbound ? (await import('#http/outbound/fetch.js')).fetchWith(outbound) : fetch;
-    const { responseMs } = this.limits;
+    const timeoutMs = Math.min(ATTEMPT_MS_MAX, leftMs);
     const abort = new AbortController();
-    const timer = systemClock.schedule(() => abort.abort(), responseMs);
+    const timer = systemClock.schedule(() => abort.abort(), timeoutMs);
+    signal.addEventListener('abort', () => abort.abort());
     try {
+      signal.throwIfAborted();
       const options = {
         method,
         redirect: 'error',
         signal: abort.signal,
-        headers: { ...headers, ...(this.token && { authorization: `Bearer ${this.token}` }) },
+        headers: {
+          ...headers,
+          ...(identity && { 'idempotency-key': identity.key }),
+          // A repetition closes its connection, so that no pooled one leads to the same replica.
+          ...(isRepetition && { connection: 'close' }),
+          ...(this.token && { authorization: `Bearer ${this.token}` }),
+        },
         ...(body === undefined ? {} : { body }),
       } as const;
-      return await read(await send(this.url + path, options));
+      return await read(await send(this.url + url, options));
     } catch (error) {
       if (error instanceof ApiError) throw error;
       const reason = abort.signal.aborted
-        ? `timed out after ${responseMs / 1000} s`
+        ? `timed out after ${Math.min(ATTEMPT_MS_MAX, this.withinMs) / 1000} s`
         : reasonOf(error);
       const isUnused = this.ignoredProxyNote !== '' && outbound === undefined;
       const proxy = isUnused ? `; ${this.ignoredProxyNote} unless HALO_OUTBOUND_PROXY is set` : '';
@@ -205,6 +240,12 @@ export class Api {
       timer.cancel();
     }
   }
+}
+
+function unknownOutcome(error: unknown): unknown {
+  if (!(error instanceof ApiError)) return error;
+  const lead = 'the outcome is unknown, because the server may have applied the request';
+  return new ApiError(`${lead}: ${error.message}`, error.problem);
 }
 
 function parseResponse(response: Response, text: string, from: Api): unknown {

@@ -6,20 +6,27 @@ import { delay, systemClock } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { BudgetClient, type Budgets, type BudgetsOptions } from '../budgets/budget-client.js';
 import type { CallCounts, CallRecord } from '../calls/call-record.js';
+import { usualTurnMs } from '../repeats/attempts.js';
 import { attemptServers } from '../transport/attempts.js';
+import { ATTEMPT_MS_MIN } from '../transport/server-calls.js';
 import { AdmissionRequests, type Attempt, notAdmitted } from './admission-requests.js';
 import type { Admission, AdmissionRequest, Identified } from './admission-types.js';
 import { planHold } from './hold-plan.js';
 
-/** For each server. Allows for one that is briefly overloaded. */
+/** An admission's time for each server. Allows for one that is briefly overloaded. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
-/** One URL often leads to several replicas, and two turns cover a server's deadline for a write. */
-const TURNS_MIN = 2;
+/** One URL often leads to several replicas, and twice that time covers a server's deadline. */
+const SERVERS_MIN = 2;
 /**
  * Attempts in addition to one per server, which may have closed an idle connection or just
  * restarted.
  */
 const EXTRA_ATTEMPTS = 2;
+/**
+ * The same if a replica reports an outage. A balancer that picks one of two replicas at random then
+ * misses the healthy one in only one of 4,096 admissions. The budget pays for these.
+ */
+const BALANCED_EXTRA_ATTEMPTS = 11;
 /** The request fields that servers reject: up to release 1.4, up to 1.2, and in 1.0. */
 const NEWER_FIELDS = [
   ['appliesModelLists'],
@@ -137,32 +144,35 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   /** Retries are safe: a repeated ID creates no second hold and redeems nothing twice. */
   private async attempts(text: string): Promise<Attempt> {
     const { clock } = this;
-    const { addresses, transport } = this.calls;
-    const turns = Math.max(addresses, TURNS_MIN);
-    const endMs = clock.monotonicMs() + turns * ATTEMPT_TIMEOUT_MS;
+    const { addresses, transport, budget } = this.calls;
+    const withinMs = Math.max(addresses, SERVERS_MIN) * ATTEMPT_TIMEOUT_MS;
+    const endMs = clock.monotonicMs() + withinMs;
     const leftMs = (): number => endMs - clock.monotonicMs();
     let isInDoubt = false;
     const { result: last, isRunning } = await attemptServers<Attempt>(transport, clock, {
+      withinMs: withinMs - ATTEMPT_MS_MIN,
+      budget,
       send: async () => {
         const attempt = await this.requests.send(text, leftMs());
         isInDoubt ||= attempt.isInDoubt;
         return attempt;
       },
       isFinal: ({ result }) => result.admitted || !result.retryable,
-      turnMs: (count) => (count < turns ? ATTEMPT_TIMEOUT_MS : undefined),
-      pauseMs: (failure, count) => {
-        const pauseMs = count < addresses ? 0 : pauseBeforeExtra(count - addresses + 1, failure);
-        return pauseMs < leftMs() ? pauseMs : undefined;
-      },
+      turnMs: usualTurnMs,
+      pauseMs: (failure, count) =>
+        count < addresses ? 0 : pauseBeforeExtra(count - addresses + 1, failure),
+      isNextFree: (count, hasFailed) => hasFailed && count < addresses + EXTRA_ATTEMPTS,
     });
     return { result: last.result, isInDoubt: isInDoubt || isRunning };
   }
 }
 
-/** Infinity if there is no such attempt. Quick retries would only add to an overload. */
-function pauseBeforeExtra(extra: number, { isOverloaded }: Attempt): number {
-  if (isOverloaded) return extra === 1 ? OVERLOAD_PAUSE_MS : Infinity;
-  return extra <= EXTRA_ATTEMPTS ? backoffMs(extra, BACKOFF) : Infinity;
+/** Undefined if there is no such attempt. Quick retries would only add to an overload. */
+function pauseBeforeExtra(extra: number, failure: Attempt): number | undefined {
+  if (failure.isOverloaded) return extra === 1 ? OVERLOAD_PAUSE_MS : undefined;
+  if (extra <= EXTRA_ATTEMPTS) return backoffMs(extra, BACKOFF);
+  const mayReachAnother = failure.isReplicaDown && extra <= BALANCED_EXTRA_ATTEMPTS;
+  return mayReachAnother ? BACKOFF.backoffMinMs : undefined;
 }
 
 function suggestsChangedBudgets(result: Admission): boolean {

@@ -17,6 +17,8 @@ export interface Attempt {
   readonly result: Admission;
   readonly isInDoubt: boolean;
   readonly isOverloaded?: boolean | undefined;
+  /** A replica or its proxy reported an outage, which need not concern the other replicas. */
+  readonly isReplicaDown?: boolean;
 }
 
 interface Waiting {
@@ -64,7 +66,7 @@ export class AdmissionRequests {
   }
 
   private async post(batch: readonly Waiting[]): Promise<void> {
-    const outcome = await this.calls.post(PATH, {
+    const outcome = await this.calls.attempt('POST', PATH, {
       body: `{"admissions":[${batch.map(({ text }) => text).join()}]}`,
       withinMs: Math.min(...batch.map(({ withinMs }) => withinMs)),
       isValidBody: ({ admissions }) =>
@@ -76,7 +78,7 @@ export class AdmissionRequests {
       for (const [at, result] of (outcome.body['admissions'] as Admission[]).entries()) {
         const isInDoubt = !result.admitted && result.retryable;
         const isOverloaded = !result.admitted && result.code === 'overloaded';
-        batch[at]?.resolve({ result, isInDoubt, isOverloaded });
+        batch[at]?.resolve({ result, isInDoubt, isOverloaded, isReplicaDown: isOutage(result) });
       }
     } else if (!outcome.isAway && BATCH_ERRORS.has(outcome.status) && batch.length > 1) {
       for (const one of batch) void this.post([one]);
@@ -96,7 +98,8 @@ function failed(outcome: ServerResult | Unavailable): Attempt {
       outcome.status === 404
         ? notAdmitted('server_outdated', `The server lacks ${PATH}. Upgrade it first.`, true)
         : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
-    return { result, isInDoubt: outcome.isInDoubt, isOverloaded: outcome.isOverloaded };
+    const { isInDoubt, isOverloaded, isStoreFull, status } = outcome;
+    return { result, isInDoubt, isOverloaded, isReplicaDown: status >= 502 && !isStoreFull };
   }
   const { code, detail, title, errors } = outcome.body;
   const [field] = Array.isArray(errors) ? errors : [];

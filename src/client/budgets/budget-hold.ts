@@ -1,12 +1,15 @@
 /** Retries a hold request with the same ID until it gets a response or times out. */
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock } from '../../runtime/time/clock.js';
+import { usualTurnMs } from '../repeats/attempts.js';
 import { attemptServers } from '../transport/attempts.js';
 import type { ServerResult, Unavailable } from '../transport/server-calls.js';
 import type { HoldRequests } from './hold-requests.js';
 import type { HoldRequest } from './hold-types.js';
 
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: Number.POSITIVE_INFINITY };
+/** As many attempts as the backoff fits into the default timeout. */
+const BALANCED_ATTEMPTS = 6;
 
 /** `isInDoubt`: an attempt got no response, so it may have created the hold or may still do so. */
 export interface HoldOutcome {
@@ -21,26 +24,33 @@ export async function requestHold(
   hold: HoldRequest,
   withinMs: number,
 ): Promise<HoldOutcome> {
-  const { transport } = requests;
+  const { transport, budget } = requests.calls;
   const text = JSON.stringify(hold);
   const endMs = clock.monotonicMs() + withinMs;
   let isInDoubt = false;
   const untriedAfter = (count: number): number => Math.max(0, transport.addresses - count);
   const leftMs = (): number => endMs - clock.monotonicMs();
   const { result: outcome, isRunning } = await attemptServers(transport, clock, {
+    withinMs,
+    budget,
     send: async (count) => {
       const outcome = await requests[count === 1 ? 'sendBatched' : 'sendSingle'](text, leftMs());
       isInDoubt ||= outcome.isAway && outcome.isInDoubt;
       return outcome;
     },
     isFinal: ({ isAway }) => !isAway,
-    // An unresponsive server must leave time to try the others.
-    turnMs: (count) => (untriedAfter(count) > 0 ? leftMs() / (1 + untriedAfter(count)) : undefined),
-    pauseMs: (last, count) => {
-      const retryAfterMs = last.isAway && untriedAfter(count) === 0 ? last.retryAfterMs : 0;
-      const pauseMs = Math.max(backoffMs(count, BACKOFF), retryAfterMs ?? 0);
-      return pauseMs < leftMs() ? pauseMs : undefined;
+    turnMs: (count) => {
+      // A silent server must leave time to try the others. One URL can lead to two replicas.
+      const others = Math.max(untriedAfter(count), count === 1 ? 1 : 0);
+      return Math.min(usualTurnMs(count), leftMs() / (1 + others));
     },
+    pauseMs: (last, count) => {
+      // `Retry-After` speaks for one replica, unless that is overloaded or others have failed too.
+      const isShared = last.isAway && (last.isOverloaded || count >= BALANCED_ATTEMPTS);
+      const retryAfterMs = isShared && untriedAfter(count) === 0 ? last.retryAfterMs : 0;
+      return Math.max(backoffMs(count, BACKOFF), retryAfterMs ?? 0);
+    },
+    isNextFree: (_count, hasFailed) => hasFailed,
   });
   // The ID belongs to a different hold, which must not be released.
   const isOther = !outcome.isAway && outcome.body['code'] === 'hold_mismatch';

@@ -8,7 +8,6 @@ import type {
   ServerResult,
   Unavailable,
 } from '../transport/server-calls.js';
-import type { ServerTransport } from '../transport/server-transport.js';
 
 /** The server's limit per batch. */
 const HOLDS_MAX = 100;
@@ -32,13 +31,9 @@ export class HoldRequests {
   private unbatchedUntilMs = 0;
 
   constructor(
-    private readonly calls: ServerCalls,
+    readonly calls: ServerCalls,
     private readonly clock: Clock,
   ) {}
-
-  get transport(): ServerTransport {
-    return this.calls.transport;
-  }
 
   sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
     return new Promise((answered) => {
@@ -54,12 +49,16 @@ export class HoldRequests {
   /** An older replica rejects `unit` or `metered`, so it gets the request again without them. */
   private async post(path: string, options: PostOptions): Promise<ServerResult | Unavailable> {
     const endMs = this.clock.monotonicMs() + options.withinMs;
-    const outcome = await this.calls.post(path, options);
+    const outcome = await this.calls.attempt('POST', path, options);
     if (outcome.isAway || !isFieldUnknown(outcome)) return outcome;
     const body = JSON.stringify(fromJson(options.body), (key, value: unknown) =>
       key === 'unit' || key === 'metered' ? undefined : value,
     );
-    return this.calls.post(path, { ...options, body, withinMs: endMs - this.clock.monotonicMs() });
+    return this.calls.attempt('POST', path, {
+      ...options,
+      body,
+      withinMs: endMs - this.clock.monotonicMs(),
+    });
   }
 
   private send(): void {

@@ -4,10 +4,11 @@ import { type Random, systemRandom, uuidV7 } from '../../runtime/random.js';
 import { type Clock, repeat, systemClock, type Timer } from '../../runtime/time/clock.js';
 import { attemptServers } from '../transport/attempts.js';
 import type { ServerAccess } from '../transport/server-access.js';
-import { ServerCalls } from '../transport/server-calls.js';
+import { type CallOptions, ServerCalls } from '../transport/server-calls.js';
 import { ProcessFiles } from '../usage/process-files.js';
 import { PROCESS_HEADER, type ProcessLimits, processHeader } from './process-header.js';
 
+const PATH = '/api/v1/process-reports';
 /** How soon a neighbor's exit or a change of the limits is reported, and a failure retried. */
 const CHECK_MS = 5_000;
 /** Keeps a process known that reaches a server, but cannot follow the kill list. */
@@ -92,14 +93,15 @@ export class ProcessClient implements GatewayProcess {
     const leftMs = (): number => endMs - clock.monotonicMs();
     const done = new AbortController();
     const { result } = await attemptServers(calls.transport, clock, {
+      withinMs: timeoutMs,
       send: (count) => {
         // Every open connection may lead to a replica without the route.
         if (count > 1) calls.transport.renewConnections(calls.transport.current);
-        return this.send(ended, leftMs(), done.signal);
+        return calls.attempt('POST', PATH, this.reportOf(ended, leftMs(), done.signal));
       },
       isFinal: ({ isAway }) => !isAway,
       turnMs: (count) => (count < attempts ? timeoutMs / attempts : undefined),
-      pauseMs: (_failure, count) => (count < attempts && leftMs() > 0 ? 0 : undefined),
+      pauseMs: (_failure, count) => (count < attempts ? 0 : undefined),
     });
     done.abort();
     return !result.isAway && result.status === 200;
@@ -111,21 +113,22 @@ export class ProcessClient implements GatewayProcess {
     const ended = [...(files?.ended ?? [])];
     const report = JSON.stringify([this.limits, ended]);
     if (report === this.reported && clock.monotonicMs() < this.dueMs) return;
-    const { isAway, status } = await this.send(ended, CALL_MS, this.leaving.signal);
+    const options = this.reportOf(ended, CALL_MS, this.leaving.signal);
+    const { isAway, status } = await this.calls.post(PATH, options);
     if (isAway) return;
     this.reported = report;
     this.dueMs = clock.monotonicMs() + (status === 200 ? REFRESH_MS : REJECTED_PAUSE_MS);
     if (status === 200) files?.prune(ended);
   }
 
-  private send(ended: readonly string[], withinMs: number, signal: AbortSignal) {
-    return this.calls.post('/api/v1/process-reports', {
+  private reportOf(ended: readonly string[], withinMs: number, signal: AbortSignal): CallOptions {
+    return {
       body: JSON.stringify({ ended }),
       headers: this.headers(),
       withinMs,
       isValidBody: ({ awaited }) => typeof awaited === 'boolean',
       needsRoute: true,
       signal,
-    });
+    };
   }
 }

@@ -4,6 +4,10 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { parseObject } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
+import { AttemptBudget } from '../repeats/attempt-budget.js';
+import { usualTurnMs } from '../repeats/attempts.js';
+import { repeatOf } from '../repeats/route-repeats.js';
+import { attemptServers } from './attempts.js';
 import { GatewayToken } from './gateway-token.js';
 import { type ServerAccess, tokenReader } from './server-access.js';
 import { type ServerResponse, ServerTransport, type Unavailable } from './server-transport.js';
@@ -43,6 +47,14 @@ const NO_EFFECT_CODES = new Set([
   'store_full',
 ]);
 
+/**
+ * The extra attempts that a client without debt can make. When a replica hangs, the calls of the
+ * last two seconds all need one, and each is refunded within milliseconds.
+ */
+const ATTEMPTS_BURST = 200;
+/** An attempt with less time than this is unlikely to succeed. */
+export const ATTEMPT_MS_MIN = 400;
+
 /** 429 is included because repeated attempts with an invalid token are rate limited. */
 export function mayBlameToken(status: number): boolean {
   return status === 401 || status === 403 || status === 429;
@@ -53,6 +65,7 @@ export class ServerCalls {
   /** For requests that carry another credential, such as forward authentication. */
   readonly transport: ServerTransport;
   readonly token: GatewayToken;
+  readonly budget = new AttemptBudget(ATTEMPTS_BURST);
 
   constructor(
     access: ServerAccess,
@@ -70,8 +83,40 @@ export class ServerCalls {
     return this.call('POST', path, options);
   }
 
-  /** A rejected token is read again, and the call is repeated once if it has changed. */
+  /**
+   * If the route allows it, further attempts overlap a silent one. Any failure ends the call,
+   * because each caller has its own pace of retries.
+   */
   async call(
+    method: string,
+    path: string,
+    options: CallOptions,
+  ): Promise<ServerResult | Unavailable> {
+    if (repeatOf(method, path) !== 'safe') return this.attempt(method, path, options);
+    const { clock } = this;
+    const endMs = clock.monotonicMs() + options.withinMs;
+    let isInDoubt = false;
+    const { result } = await attemptServers(this.transport, clock, {
+      withinMs: options.withinMs - ATTEMPT_MS_MIN,
+      budget: this.budget,
+      send: async () => {
+        const withinMs = endMs - clock.monotonicMs();
+        const outcome = await this.attempt(method, path, { ...options, withinMs });
+        isInDoubt ||= outcome.isAway && outcome.isInDoubt;
+        return outcome;
+      },
+      isFinal: ({ isAway }) => !isAway,
+      turnMs: usualTurnMs,
+      pauseMs: () => undefined,
+    });
+    return result.isAway ? { ...result, isInDoubt } : result;
+  }
+
+  /**
+   * One attempt, for a caller that schedules its own. A rejected token is read again, and the
+   * request is repeated once if it has changed.
+   */
+  async attempt(
     method: string,
     path: string,
     options: CallOptions,

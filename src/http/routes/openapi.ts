@@ -1,12 +1,13 @@
 /** Generates the OpenAPI 3.1 document from the route table and its errors. */
 
 import type { Struct } from 'superstruct';
+import { ATTEMPT_HEADER, ATTEMPT_PARAMETER } from '#client/repeats/route-repeats.js';
 import type { Problem } from '#runtime/problem.js';
 import { type CallerKind, isRole } from '../callers/caller-kinds.js';
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../callers/user-callers.js';
 import { catalogOf } from '../problems/catalog.js';
 import { PROBLEM_MEDIA_TYPE, problemDetails } from '../problems/problem-details.js';
-import { IDEMPOTENCY_KEY_LENGTH_MAX } from '../request/idempotency-key.js';
+import { ATTEMPT_MAX, IDEMPOTENCY_KEY_LENGTH_MAX } from '../request/idempotency-key.js';
 import { isOptional, jsonSchemaOf } from '../schema/json-schema.js';
 import { AUDIT_REF_HEADER, reportsAuditRef } from './audit-ref.js';
 import { acceptsBackground } from './background.js';
@@ -73,15 +74,17 @@ function operation(route: Route): Json {
     ...parametersOf('query', route.query),
     ...(acceptsBackground(route) ? [BACKGROUND] : []),
     ...(route.method === 'GET' ? [] : [IDEMPOTENCY_KEY]),
+    ...(route.repeat === 'numbered' ? [ATTEMPT] : []),
   ];
   const audited = reportsAuditRef(route) ? AUDIT_REF : undefined;
+  const numbered = route.repeat === 'numbered' ? STORED_ATTEMPT : undefined;
   const answers = route.answers.map(({ status, body, ...answer }): [string, Json] => [
     String(status),
     {
       description: answer.description,
-      ...(answer.headers === undefined && audited === undefined
+      ...(answer.headers === undefined && audited === undefined && numbered === undefined
         ? {}
-        : { headers: headersOf({ ...answer.headers, ...audited }) }),
+        : { headers: headersOf({ ...answer.headers, ...audited, ...numbered }) }),
       ...(body === undefined
         ? {}
         : {
@@ -93,6 +96,7 @@ function operation(route: Route): Json {
     operationId: route.operationId,
     summary: route.summary,
     security: route.callers.flatMap(securityOf),
+    'x-halo-repeat': route.repeat,
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(route.body === undefined
       ? {}
@@ -139,6 +143,20 @@ function securityOf(kind: CallerKind): readonly Json[] {
 }
 
 const AUDIT_REF = { [AUDIT_REF_HEADER]: 'The ref of the audit event, if one was recorded.' };
+
+const STORED_ATTEMPT = {
+  [ATTEMPT_HEADER]: 'The number in `attempt`, if the server has stored it.',
+};
+
+const ATTEMPT: Json = {
+  name: ATTEMPT_PARAMETER,
+  in: 'query',
+  required: false,
+  description:
+    'Numbers the attempts that share an `Idempotency-Key`, so that a late one cannot replace the ' +
+    'secret of a later one.',
+  schema: { type: 'integer', minimum: 1, maximum: ATTEMPT_MAX },
+};
 
 const BACKGROUND: Json = {
   name: 'background',

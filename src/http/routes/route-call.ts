@@ -1,12 +1,17 @@
 /** The validated request that a handler receives, and the serialization of its result. */
 
+import { ATTEMPT_HEADER } from '#client/repeats/route-repeats.js';
 import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { decodedBody } from '../request/content-encoding.js';
 import { cookiesIn } from '../request/cookies.js';
 import type { RequestHeader } from '../request/header-names.js';
-import { checkedIdempotencyKey, idempotencyOf } from '../request/idempotency-key.js';
+import {
+  checkedAttempt,
+  checkedIdempotencyKey,
+  idempotencyOf,
+} from '../request/idempotency-key.js';
 import { parseJsonBody } from '../request/json-body.js';
 import { decodedQuery, decodedSegment, parseFormBody } from '../request/url.js';
 import { entityTag, matchesEntityTag } from '../response/entity-tag.js';
@@ -40,6 +45,7 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   /** The audit ref of the first write that the handler made. */
   auditRef: string | undefined;
   private readonly key: string | undefined;
+  private readonly attempt: number | undefined;
   /** The body before validation normalized it; idempotency compares this form. */
   private received: unknown;
 
@@ -64,6 +70,8 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
       this.query = validated('query', values, route.query);
     }
     if (route.method !== 'GET') this.key = checkedIdempotencyKey(this.header('idempotency-key'));
+    const isNumbered = route.repeat === 'numbered' && this.key !== undefined;
+    if (isNumbered) this.attempt = checkedAttempt(query);
   }
 
   /** Parses and validates the body; keeps no reference to `received`. */
@@ -110,10 +118,10 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   }
 
   idempotency(principal: string): Idempotency | undefined {
-    const { route, key } = this;
+    const { route, key, attempt } = this;
     if (key === undefined) return undefined;
     const path = canonicalPath(route.path, this.path);
-    const keyed = { method: route.method, path, key, body: this.received };
+    const keyed = { method: route.method, path, key, attempt, body: this.received };
     return idempotencyOf(keyed, principal, this.hmacKey);
   }
 
@@ -131,11 +139,10 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
     const text = body === undefined ? '' : Buffer.isBuffer(body) ? body : JSON.stringify(body);
     if (route.caching === undefined) {
       const hasRef = ref !== undefined && route.isFrequent !== true;
-      exchange.answer(
-        status,
-        hasRef ? { ...answer.headers, [AUDIT_REF_HEADER]: ref } : answer.headers,
-        text,
-      );
+      let { headers } = answer;
+      if (hasRef) headers = { ...headers, [AUDIT_REF_HEADER]: ref };
+      if (this.attempt !== undefined) headers = { ...headers, [ATTEMPT_HEADER]: `${this.attempt}` };
+      exchange.answer(status, headers, text);
       return;
     }
     const etag =

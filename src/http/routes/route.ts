@@ -5,6 +5,7 @@
 
 import type { Struct } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
+import { defaultRepeat, type Repeat } from '#client/repeats/route-repeats.js';
 import type { Job } from '#identity/job.js';
 import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
 import type { ActorContract, Ask } from '#runtime/actors/contract.js';
@@ -159,6 +160,11 @@ export interface Route {
   readonly path: string;
   /** Who may call the route; any one kind is enough. */
   readonly callers: readonly [CallerKind, ...CallerKind[]];
+  /**
+   * Whether clients may repeat a request. Default: `safe` for a read, and `never` for a write.
+   * After a change, `npm run docs:generate` updates the table that the clients use.
+   */
+  readonly repeat: Repeat;
   /** The audience that the token of an `agent` caller must have. */
   readonly agentAudience?: string;
   /** The format of errors and the media type. Default: problem details (RFC 9457) and JSON. */
@@ -264,8 +270,16 @@ type AnswerOf<Shape extends TypedShape> =
 interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
   extends Omit<
     Route,
-    'pathParameters' | 'query' | 'body' | 'answers' | 'problems' | 'readsAhead' | 'handle'
+    | 'repeat'
+    | 'pathParameters'
+    | 'query'
+    | 'body'
+    | 'answers'
+    | 'problems'
+    | 'readsAhead'
+    | 'handle'
   > {
+  readonly repeat?: Repeat;
   readonly pathParameters?: Struct<Path, unknown> | Struct<Path, never>;
   readonly query?: Struct<Query, unknown> | Struct<Query, never>;
   readonly body?: {
@@ -301,7 +315,8 @@ export function defineRoute<
   const { callers, method } = route;
   const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
   const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];
-  return { ...route, problems: all } as unknown as Route;
+  const { repeat = route.writes ? 'never' : defaultRepeat(method) } = route;
+  return { ...route, repeat, problems: all } as unknown as Route;
 }
 
 /** The caller as audit records name it. Throws unless it is an admin token or a user. */

@@ -117,7 +117,7 @@ export class ConditionalCommit {
   }
 
   commitIf(assumed: Assumed, changes: Changes): Promise<boolean> {
-    return this.connections.use((session) => this.attempt(session, assumed, changes));
+    return this.connections.useToWrite((session) => this.attempt(session, assumed, changes));
   }
 
   private async attempt(session: Session, assumed: Assumed, changes: Changes): Promise<boolean> {

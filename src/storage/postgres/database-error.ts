@@ -166,6 +166,7 @@ const ROWS_HIDDEN = 'row-level security would hide rows from the role in the URL
 
 /** The error for a write that was sent and may have been applied. */
 export function outcomeUnknown(error: unknown): StoreError {
+  if (error instanceof StoreError && error.code === 'outcome_unknown') return error;
   const reported = serverError(error) && toStoreError(error);
   const message = reported?.message ?? 'The connection was lost before the database responded.';
   return new StoreError('outcome_unknown', message, { condition: reported?.condition });

@@ -108,7 +108,7 @@ export class UnitOfWorkRunner {
       absent: all.filter((key) => key.isNew),
     };
     for (let attempt = 1; ; attempt += 1) {
-      const outcome = await this.connections.use((session) =>
+      const outcome = await this.connections.useToWrite((session) =>
         this.attempt(session, work, rows, decide),
       );
       if (outcome.kind === 'committed') {

@@ -45,7 +45,8 @@ export class BatchValues {
   storeResponse(idempotency: Idempotency | undefined, answer: unknown, ref?: string): void {
     if (!idempotency) return;
     const key = idempotencyKvKey(idempotency);
-    const row = { bodyHmac: idempotency.bodyHmac, answer, ...(ref === undefined ? {} : { ref }) };
+    const { bodyHmac, attempt } = idempotency;
+    const row = { bodyHmac, answer, ...(ref && { ref }), ...(attempt && { attempt }) };
     const change = idempotencyChange(key, row, this.locked.storeTimeMs);
     // A missing row cannot be locked. With `add`, one of two concurrent calls retries and finds it.
     this.change(this.get(key) === undefined ? { ...change, op: 'add' } : change);

@@ -24,6 +24,6 @@ export const idempotencyProblems = problems({
     meaning:
       'The request was already processed, and the secret it returned was later replaced or ' +
       'revoked, so it is not returned again.',
-    usualCause: 'A very late retry.',
+    usualCause: 'A very late retry, or an attempt that arrived after one with a higher number.',
   },
 });

@@ -27,6 +27,11 @@ export interface Idempotency {
    * A hexadecimal fingerprint of the input. For an HTTP request: the HMAC of its canonical body.
    */
   readonly bodyHmac: string;
+  /**
+   * The attempt's number, from 1, if the client counts them. A repeated call that issues a secret
+   * replaces the earlier one, so an attempt that arrives after a later one must change nothing.
+   */
+  readonly attempt?: number;
 }
 
 export interface ByAdmin {
@@ -45,6 +50,8 @@ export interface IdempotencyRow<Answer> {
   /** The ref of the call's audit event. */
   readonly ref?: string;
   readonly superseded?: true;
+  /** The number of the attempt that stored the row. A row without one counts as the first's. */
+  readonly attempt?: number;
 }
 
 /** Hashes the principal and the call, so that their length and characters do not matter. */
@@ -80,7 +87,7 @@ function idempotencyIn(call: ActorCall): Idempotency | undefined {
 
 /**
  * The stored response, or undefined for a new call. Throws `idempotency_mismatch` if the body
- * differs, and `replay_superseded` if the response is no longer valid.
+ * differs, and `replay_superseded` if the response is no longer valid, or is a later attempt's.
  */
 export function storedResponse<Answer>(
   idempotency: Idempotency,
@@ -91,7 +98,8 @@ export function storedResponse<Answer>(
   if (row.bodyHmac !== idempotency.bodyHmac) {
     throw problemError(idempotencyProblems.idempotency_mismatch);
   }
-  if (row.superseded) throw superseded();
+  const isLate = idempotency.attempt !== undefined && idempotency.attempt <= (row.attempt ?? 1);
+  if (row.superseded || isLate) throw superseded();
   return row.answer;
 }
 

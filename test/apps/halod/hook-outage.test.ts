@@ -46,7 +46,7 @@ async function laptop(t: Test, onOutage = 'allow') {
     expire: (): void => undefined,
   };
   const url = await serve(t, (request, response) => {
-    const ofCall = request.url?.endsWith('/calls') ? state.calls : undefined;
+    const ofCall = request.url?.includes('/calls?') ? state.calls : undefined;
     request.resume().on('end', () => (ofCall ?? state.all ?? reply(200, healthy))(response));
   });
   const startMs = Date.now();

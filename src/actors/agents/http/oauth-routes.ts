@@ -24,6 +24,8 @@ const exchangeToken = defineRoute({
   method: 'POST',
   path: TOKEN_PATH,
   callers: ['token-in-body'],
+  // A workload's token and its holder's proof can be used only once.
+  repeat: 'never',
   dialect: oauthDialect,
   ignoresUnknown: true,
   isFrequent: true,
@@ -73,6 +75,7 @@ const introspectToken = defineRoute({
   method: 'POST',
   path: INTROSPECTION_PATH,
   callers: ['gateway'],
+  repeat: 'safe',
   dialect: oauthDialect,
   ignoresUnknown: true,
   isFrequent: true,

@@ -23,6 +23,7 @@ const issueCredential = defineRoute({
   method: 'POST',
   path: '/api/v1/agent-credentials',
   callers: ['session', 'device'],
+  repeat: 'safe',
   showsKillReason: true,
   body: {
     struct: fields({
@@ -67,6 +68,7 @@ const revokeToken = defineRoute({
   method: 'PUT',
   path: '/api/v1/revocations/{jti}',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: fields({ jti: revocation.schema.jti }),
   body: { struct: fields({ reason: revocation.schema.reason }), example: { reason: 'Leaked.' } },
   answers: [{ status: 200, description: 'The revocation.', body: revocation }],
@@ -132,6 +134,7 @@ const explainToken = defineRoute({
   method: 'POST',
   path: '/api/v1/tokens/explain',
   callers: ['viewer'],
+  repeat: 'safe',
   asks: 'read',
   body: {
     struct: fields({ token: opaque(PRESENTED_LENGTH_MAX, 'The access token.') }),

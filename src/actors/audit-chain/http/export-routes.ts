@@ -47,6 +47,7 @@ const planExport = defineRoute({
   method: 'GET',
   path: '/api/v1/audit/export-plan',
   callers: ['auditor'],
+  repeat: 'slow',
   query: periodQuery,
   answers: [{ status: 200, description: 'The export as it would be now.', body: exportPlan }],
   problems: [auditProblems.archive_unavailable],
@@ -72,6 +73,7 @@ const exportAudit = defineRoute({
   method: 'GET',
   path: '/api/v1/audit/export',
   callers: ['auditor'],
+  repeat: 'slow',
   writes: true,
   query: periodQuery,
   // Unknown parameters are ignored, as in the releases in which this route had none.

@@ -65,6 +65,7 @@ const releaseAnyHold = defineRoute({
   method: 'POST',
   path: '/api/v1/holds/{id}/release',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: fields({ id: openHold.schema.id }),
   body: {
     struct: fields({ gateway: openHold.schema.gateway, reason }),
@@ -86,6 +87,7 @@ const purgeBudget = defineRoute({
   method: 'POST',
   path: '/api/v1/budgets/{name}/purge',
   callers: ['admin'],
+  repeat: 'slow',
   pathParameters: fields({ name: budget.schema.name }),
   body: {
     struct: fields({

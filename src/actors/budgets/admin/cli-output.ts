@@ -136,7 +136,7 @@ export async function adjustBudget(
   { budget, unit }: Target,
   body: Readonly<Record<string, unknown>>,
 ): Promise<CommandOutput> {
-  const value = await api.postIdempotent(`${budgetPath(budget)}/adjust`, body);
+  const value = await api.post(`${budgetPath(budget)}/adjust`, body);
   const { applied, used } = readAs(adjustedUsage, value);
   const facts = [
     ['applied', amountText(applied, unit)],

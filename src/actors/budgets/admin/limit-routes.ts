@@ -176,6 +176,7 @@ const setBudgetLimit = (writerOf: FindWriter) =>
     method: 'PUT',
     path: '/api/v1/budgets/{name}/limits/{subject}',
     callers: ['admin'],
+    repeat: 'safe',
     pathParameters: bySubject,
     body: {
       struct: limitBody,
@@ -202,6 +203,7 @@ const removeBudgetLimit = (writerOf: FindWriter) =>
     method: 'DELETE',
     path: '/api/v1/budgets/{name}/limits/{subject}',
     callers: ['admin'],
+    repeat: 'safe',
     pathParameters: bySubject,
     answers: [
       {
@@ -228,6 +230,7 @@ const adjustBudget = defineRoute({
   method: 'POST',
   path: '/api/v1/budgets/{name}/adjust',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: byName,
   body: {
     struct: fields({

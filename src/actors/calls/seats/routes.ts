@@ -26,6 +26,7 @@ function getSeatUsage(scope: Scope, requireLead?: RequireLead): Route {
     method: 'GET',
     path: `${scope.path}/seat-usage`,
     callers: scope.callers('viewer'),
+    repeat: 'slow',
     query: fields({
       ...period,
       by: optional(

@@ -112,7 +112,7 @@ const revokeCommand = (withDecisions: WithDecisions): CommandSpec => ({
     const place = oneShotLocation(given);
     if (place === undefined) {
       const path = `${PATH}/${encodeURIComponent(id)}/revoke`;
-      return async (api) => shownMandate(await api.postIdempotent(path, { reason }));
+      return async (api) => shownMandate(await api.post(path, { reason }));
     }
     return new Offline((output) =>
       withDecisions(place, output, async (ask, by) => {

@@ -40,6 +40,7 @@ const registerMandate = defineRoute({
   method: 'POST',
   path: '/api/v1/mandates',
   callers: ['approver', 'device'],
+  repeat: 'safe',
   body: {
     struct: fields({ jws: opaque(MANDATE_BYTES_MAX, 'A compact JWS of type `halo-mandate+jwt`.') }),
     example: { jws: 'eyJhbGciOiJFZERTQSIsInR5cCI6ImhhbG8tbWFuZGF0ZStqd3QifQ.e30.c2lnbmF0dXJl' },
@@ -104,6 +105,7 @@ const revokeMandate = defineRoute({
   method: 'POST',
   path: '/api/v1/mandates/{id}/revoke',
   callers: ['session', 'device', 'approver'],
+  repeat: 'safe',
   pathParameters: byId,
   body: {
     struct: fields({ reason: name('The reason, recorded in the audit log.') }),

@@ -18,6 +18,7 @@ const reportProcess = defineRoute({
   method: 'POST',
   path: '/api/v1/process-reports',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -51,6 +52,7 @@ const forgetProcess = defineRoute({
   method: 'DELETE',
   path: '/api/v1/gateways/{id}/processes/{process}',
   callers: ['admin'],
+  repeat: 'safe',
   pathParameters: fields({ id: name('The gateway ID.'), process: name('The process ID.') }),
   answers: [
     {

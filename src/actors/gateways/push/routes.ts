@@ -19,6 +19,7 @@ const followKillList = defineRoute({
   method: 'GET',
   path: STREAM_PATH,
   callers: ['websocket-gateway'],
+  repeat: 'slow',
   query: fields({
     since: optional(
       opaque(

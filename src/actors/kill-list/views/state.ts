@@ -48,6 +48,8 @@ export class KillListState {
   /** Changes since the last broadcast. Replayed records are not broadcast. */
   readonly pendingBroadcast: KillListRecord[] = [];
   readonly entries = new Map<string, KillEntry>();
+  /** For each entry, the version at which it was last stored. */
+  readonly entryVersions = new Map<string, number>();
   readonly slots = new KillSlots();
   /** Maps each killed team's name to an index of only that team, with its last known members. */
   readonly killedTeams = new Map<string, Teams>();
@@ -101,7 +103,7 @@ export function isKillActive(entry: KillEntry, storeTimeMs: number): boolean {
   return entry.expiresAtMs === undefined || storeTimeMs < entry.expiresAtMs;
 }
 
-export function endOf({ expiresAtMs }: KillEntry): number {
+export function endOf({ expiresAtMs }: Pick<KillEntry, 'expiresAtMs'>): number {
   return expiresAtMs ?? Number.POSITIVE_INFINITY;
 }
 
@@ -125,15 +127,17 @@ export function applyKillRecord(state: KillListState, stored: StoredRecord): Kil
   }
   const { entry, members } = record;
   state.entries.set(name, entry);
+  state.entryVersions.set(name, record.version);
   if (members) state.killedTeams.set(entry.id, indexTeams([{ ...members, name: entry.id }]));
   else if (entry.kind === 'team') state.killedTeams.delete(entry.id);
   return record;
 }
 
-function removeKill({ entries, killedTeams }: KillListState, key: string): void {
+function removeKill({ entries, entryVersions, killedTeams }: KillListState, key: string): void {
   const entry = entries.get(key);
   if (entry?.kind === 'team') killedTeams.delete(entry.id);
   entries.delete(key);
+  entryVersions.delete(key);
 }
 
 export function toKillAppend(record: KillListRecord, format: Format): Append {

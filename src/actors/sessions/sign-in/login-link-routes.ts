@@ -46,6 +46,7 @@ const createLink = defineRoute({
   method: 'POST',
   path: '/api/v1/login-links',
   callers: ['admin'],
+  repeat: 'safe',
   body: {
     struct: fields({
       user: userName(),

@@ -1,5 +1,13 @@
 /** Calls to the public API, with the session cookie or an admin token. */
-import { deadline, followServerClock, sleep } from '../clock.js';
+import { AttemptBudget } from '#client/repeats/attempt-budget.js';
+import { type Outage, outageOfResponse } from '#client/repeats/outage.js';
+import {
+  ATTEMPTS_BURST,
+  type Attempt,
+  repeatRequest,
+  type WriteIdentity,
+} from '#client/repeats/repeat-request.js';
+import { followServerClock, randomKey, timers } from '../clock.js';
 import { Store } from '../store.js';
 
 /** A pasted admin token. It is never written to storage, so it ends with the tab. */
@@ -10,7 +18,9 @@ export const revision = new Store(0);
 /** Longer than the server's own deadlines, so that its error arrives first. */
 const TIMEOUT_MS = 12_000;
 const SLOW_TIMEOUT_MS = 130_000;
-const RETRY_DELAYS_MS = [500, 1_500];
+
+/** A screen sends several requests at once. */
+const budget = new AttemptBudget(3 * ATTEMPTS_BURST);
 
 interface Problem {
   readonly code?: string;
@@ -22,9 +32,14 @@ interface Problem {
 
 /** A failed call. Status 0 means that no response arrived. */
 export class ApiError extends Error {
+  /** Whether the request can be sent again without being applied twice. */
+  isRepeatable = true;
+
   constructor(
     readonly status: number,
     readonly problem: Problem,
+    /** Set if another replica may succeed. */
+    readonly outage?: Outage,
   ) {
     super(problem.title ?? `The server returned status ${status}`);
   }
@@ -67,6 +82,7 @@ interface Options {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
+  readonly identity?: WriteIdentity;
   readonly timeoutMs?: number;
   /** Disables the timeout, for downloads of any size. */
   readonly isUnbounded?: boolean;
@@ -74,26 +90,55 @@ interface Options {
   readonly signal?: AbortSignal;
 }
 
-/** `url` is relative to `/api/v1`. Resolves for 2xx and 304, and rejects with `ApiError`. */
+/**
+ * `url` is relative to `/api/v1`. Resolves for 2xx and 304, and rejects with `ApiError`. The request
+ * is repeated as far as its route allows, so that one bad replica does not fail it.
+ */
 export async function request(url: string, options: Options = {}): Promise<Response> {
   if (/\/\.\.?(\/|\?|$)/.test(url.split('?')[0] ?? '')) {
     // A browser resolves these segments, and the request would reach another route.
     throw new ApiError(400, { title: 'A browser cannot send “.” or “..” as a name' });
   }
+  const outcome = await repeatRequest({
+    method: options.method ?? 'GET',
+    url: `/api/v1${url}`,
+    identity: options.identity,
+    withinMs: options.timeoutMs ?? TIMEOUT_MS,
+    timers,
+    budget,
+    send: (attempt) => sendOnce(attempt, options),
+    outageOf: (error) => (options.signal?.aborted ? undefined : asApiError(error).outage),
+  });
+  if ('value' in outcome) return outcome.value;
+  const error = asApiError(outcome.error);
+  error.isRepeatable = outcome.repeat !== 'never' || !outcome.isInDoubt;
+  throw error;
+}
+
+async function sendOnce({ url, leftMs, signal }: Attempt, options: Options): Promise<Response> {
+  const { method = 'GET', headers, body = null, identity, isUnbounded } = options;
   const token = adminToken.value;
-  const response = await fetch(`/api/v1${url}`, {
-    ...options,
-    headers: { ...options.headers, ...(token && { authorization: `Bearer ${token}` }) },
+  const abort = new AbortController();
+  signal.addEventListener('abort', () => abort.abort());
+  // The timer stays, so that it also ends a response whose body never arrives.
+  if (!isUnbounded) timers.schedule(() => abort.abort(), leftMs);
+  const response = await fetch(url, {
+    method,
+    body,
+    headers: {
+      ...headers,
+      ...(identity && { 'idempotency-key': identity.key }),
+      ...(token && { authorization: `Bearer ${token}` }),
+    },
     cache: 'no-store',
-    signal: options.isUnbounded
-      ? (options.signal ?? null)
-      : deadline(options.timeoutMs ?? TIMEOUT_MS),
+    signal: options.signal ?? abort.signal,
   }).catch(() => {
-    throw new ApiError(0, { title: 'Halos is not reachable' });
+    throw new ApiError(0, { title: 'Halos is not reachable' }, 'in doubt');
   });
   followServerClock(response.headers.get('date'));
   if (response.ok || response.status === 304) return response;
-  throw new ApiError(response.status, await response.json().catch(() => ({})));
+  const problem = await response.json().catch(() => ({}));
+  throw new ApiError(response.status, problem, outageOfResponse(response.status, { ...problem }));
 }
 
 /** Reads once, without polling. */
@@ -115,28 +160,23 @@ export interface Outcome<T> {
   readonly auditRef: string | undefined;
 }
 
-/** Retries an unknown outcome twice; the key makes the server apply the change once. */
-export async function mutate<T>(mutation: Mutation, key: string): Promise<Outcome<T>> {
+/** Returns what the attempts of a new change share. */
+export function newWrite(): WriteIdentity {
+  return { key: randomKey(), attempts: 0 };
+}
+
+/** With the same `identity`, a user can send a change again, and the server applies it once. */
+export async function mutate<T>(mutation: Mutation, identity = newWrite()): Promise<Outcome<T>> {
   const { method, url, body, isSlow } = mutation;
-  const headers = { 'idempotency-key': key, ...(body && { 'content-type': 'application/json' }) };
-  const options = { method, headers, ...(body && { body: JSON.stringify(body) }) };
   try {
-    for (let attempt = 0; ; attempt += 1) {
-      try {
-        const response = await request(url, {
-          ...options,
-          ...(isSlow && { timeoutMs: SLOW_TIMEOUT_MS }),
-        });
-        const auditRef = response.headers.get('x-halo-evidence')?.split(',')[0];
-        return { data: await response.json(), auditRef };
-      } catch (error) {
-        const { isOutage, problem } = asApiError(error);
-        const delayMs = RETRY_DELAYS_MS[attempt];
-        const mayRetry = isOutage || problem.code === 'idempotency_in_progress';
-        if (!mayRetry || delayMs === undefined) throw error;
-        await sleep(delayMs);
-      }
-    }
+    const response = await request(url, {
+      method,
+      identity,
+      ...(body && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
+      ...(isSlow && { timeoutMs: SLOW_TIMEOUT_MS }),
+    });
+    const auditRef = response.headers.get('x-halo-evidence')?.split(',')[0];
+    return { data: await response.json(), auditRef };
   } finally {
     revision.set(revision.value + 1);
   }

@@ -7,6 +7,7 @@ import {
   asApiError,
   type Mutation,
   mutate,
+  newWrite,
   type Outcome,
   path,
 } from '../api/client.js';
@@ -160,18 +161,18 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError>();
   const [sent, setSent] = useState<Outcome<T> & { readonly values: Values }>();
-  const attempt = useRef({ input: '', key: '', startMs: 0 });
+  const attempt = useRef({ input: '', identity: newWrite(), startMs: 0 });
   const submit = async (typed: Values): Promise<void> => {
     const input = JSON.stringify(typed);
     if (attempt.current.input !== input) {
-      attempt.current = { input, key: randomKey(), startMs: nowMs() };
+      attempt.current = { input, identity: newWrite(), startMs: nowMs() };
     }
-    const { key, startMs } = attempt.current;
+    const { identity, startMs } = attempt.current;
     setBusy(true);
     setError(undefined);
     try {
       const values = { ...typed, ...(await action.resolve?.(typed)) };
-      const outcome = await mutate<T>(action.request(values, startMs), key);
+      const outcome = await mutate<T>(action.request(values, startMs), identity);
       if (action.next) action.next(outcome.data, values);
       else setSent({ values, ...outcome });
     } catch (cause) {

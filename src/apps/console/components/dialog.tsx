@@ -72,7 +72,12 @@ export function DialogFoot({ error, isChange, children }: FootProps): VNode {
         <div role="alert">
           <Notice tone="danger" title={error.message}>
             {isChange && error.isOutage && (
-              <p>The change is not confirmed. Retrying cannot apply it twice.</p>
+              <p>
+                The change is not confirmed.{' '}
+                {error.isRepeatable
+                  ? 'Retrying cannot apply it twice.'
+                  : 'Check whether it took effect before you retry.'}
+              </p>
             )}
             <ErrorDetail error={error} />
           </Notice>

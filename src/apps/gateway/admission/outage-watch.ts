@@ -2,6 +2,7 @@
  * Probes the servers when the gateway starts, and after a failed request. While the probes after a
  * failed request fail too, calls skip the server.
  */
+import { attemptServers } from '#client/transport/attempts.js';
 import { ServerTransport } from '#client/transport/server-transport.js';
 import { DISK_FULL } from '#runtime/files/disk-full.js';
 import { parseObject } from '#runtime/json.js';
@@ -12,8 +13,13 @@ const PROBE = { method: 'GET', path: '/readyz', headers: {}, withinMs: 3_000 };
 const PROBE_PERIOD_MS = 1_000;
 /** Shorter than during an outage, because a server often starts together with its gateway. */
 const STARTING_PERIOD_MS = 250;
-/** One URL can lead to several replicas, so one that is unready does not yet prove an outage. */
-const EXTRA_PROBES = 3;
+/**
+ * One URL can lead to several replicas, so a probe that is rejected or lost does not yet prove an
+ * outage. A balancer that picks one of two at random misses the ready one in one of 1,024 rounds.
+ */
+const EXTRA_PROBES = 9;
+/** The probes of one round start within this time, so that the last still has a second to end. */
+const ROUND_STARTS_MS = 2_000;
 /** A server of release 1.2 sends no `condition`, only these words. */
 const DISK_FULL_REASONS = [DISK_FULL, 'its disk is full'];
 
@@ -85,24 +91,28 @@ export class OutageWatch {
     if (!isUp) this.timer = this.clock.schedule(() => void this.probe(), PROBE_PERIOD_MS);
   }
 
+  /** One round of probes. They overlap, and share the deadline of the first. */
   private async isAnyReady(): Promise<boolean> {
-    const probe = { ...PROBE, signal: this.closing.signal };
-    let isReady = false;
+    const { transport, clock } = this;
+    const { signal } = this.closing;
+    const probes = transport.addresses + (this.isUp ? EXTRA_PROBES : 0);
+    const endMs = clock.monotonicMs() + PROBE.withinMs;
     let isDiskFull = false;
-    let extra = this.isUp ? EXTRA_PROBES : 0;
-    for (let left = this.transport.addresses; left > 0 && !isReady; left -= 1) {
-      const { isAway, status } = await this.transport.send(probe, ({ status, text }) => {
-        isDiskFull ||= reportsFullDisk(text);
-        return { isAway: status !== 200, status, isStoreFull: isDiskFull };
-      });
-      isReady = !isAway;
-      if (status === 503 && extra > 0) {
-        extra -= 1;
-        left += 1;
-      }
-    }
-    this.isDiskFull = isDiskFull && !isReady;
-    return isReady;
+    const { result } = await attemptServers<{ readonly isAway: boolean }>(transport, clock, {
+      withinMs: PROBE.withinMs,
+      send: () => {
+        const probe = { ...PROBE, withinMs: endMs - clock.monotonicMs(), signal };
+        return transport.send(probe, ({ status, text }) => {
+          isDiskFull ||= reportsFullDisk(text);
+          return { isAway: status !== 200, status, isStoreFull: isDiskFull };
+        });
+      },
+      isFinal: ({ isAway }) => !isAway || signal.aborted,
+      turnMs: (count) => (count < probes ? ROUND_STARTS_MS / probes : undefined),
+      pauseMs: (_failure, count) => (count < probes ? 0 : undefined),
+    });
+    this.isDiskFull = isDiskFull && result.isAway;
+    return !result.isAway;
   }
 }
 

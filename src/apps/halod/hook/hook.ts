@@ -19,6 +19,7 @@ import {
   ForeignResponse,
   isOutage,
   isRejected,
+  newWrite,
   SIGN_IN_REQUIRED,
 } from '../server-client.js';
 import { decideOnce } from '../shared-decision.js';
@@ -37,8 +38,6 @@ import { SeenKills } from './seen-kills.js';
 
 /** Clients write the whole event immediately. */
 const INPUT_MS_MAX = 10_000;
-/** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
-const ALLOWED_OUTAGE_MS = 200;
 /** No attempt follows a failure after this long, which leaves three that time out. */
 const RETRIES_MS = 20_000;
 /**
@@ -217,7 +216,7 @@ class Hook {
     const allowsOutage = mayRunUnchecked(this.body, this.state, this.host);
     let result: Partial<HookResult>;
     try {
-      result = await this.send(allowsOutage ? startMs + ALLOWED_OUTAGE_MS : Infinity);
+      result = await this.send(allowsOutage);
     } catch (error) {
       const isDown = error instanceof AllowedOutage || isOutage(error);
       if (isDown && allowsOutage) return { decision: 'allow' };
@@ -231,22 +230,22 @@ class Hook {
     return wait.run(result, () => this.send());
   }
 
-  /** An outage that allows the call is retried until `retryUntilMs`, on the monotonic clock. */
-  private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
+  /** If an outage allows the call, it gets only its own quick attempts, and waits for no restart. */
+  private async send(allowsOutage = false): Promise<Partial<HookResult>> {
     const { caller, state } = this;
     const requests = new HookRequests(caller, state, this.host);
+    // All attempts share the ID, so that they use one approval. Older proxies would drop a header.
+    const path = `/hooks/calls?id=${newWrite(this.host).key}`;
     const post = async ({ sender, ...body }: HookBody) => {
       const headers = sender === undefined ? {} : { [SENDER_HEADER]: sender };
-      const call = { path: '/hooks/calls', body, headers };
-      const result = await requests.call<HookResult>(call, retryUntilMs !== Infinity);
+      const result = await requests.call<HookResult>({ path, body, headers }, allowsOutage);
       if (DECISIONS.includes(result.decision)) return result;
       throw new ForeignResponse('the server returned no decision', 200);
     };
     const attempt = () =>
       withFallback(this.body, post).catch(async (error: CallError) => {
         if (await requests.isIntercepted(error)) throw new InterceptedCall(error);
-        const isLate = this.host.clock.monotonicMs() >= retryUntilMs;
-        throw isLate && isOutage(error) ? new AllowedOutage() : error;
+        throw allowsOutage && isOutage(error) ? new AllowedOutage() : error;
       });
     try {
       const result = await caller.client.retrying(attempt, RETRIES_MS);

@@ -1,7 +1,8 @@
 /** Tells an outage from a rejection of one call, and limits how long an outage delays each call. */
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { AttemptBudget } from '#client/repeats/attempt-budget.js';
+import { ATTEMPTS_BURST } from '#client/repeats/repeat-request.js';
 import { AUTHENTICATE } from '../device.js';
 import type { Host } from '../host.js';
 import {
@@ -14,20 +15,25 @@ import {
 } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
+import { SharedNumber } from './shared-number.js';
 
 /**
- * One attempt of a call that an outage would block. It outlasts the server's own deadline for a
- * write, so that a slow decision, which may have used up an approval, is not requested again.
+ * A call that an outage would block. It outlasts the server's own deadline for a write, so that the
+ * server's error arrives first.
  */
 const BLOCKING_CALL_MS_MAX = 7_000;
-/** The only attempt of a call that an outage would allow. */
+/** A call that an outage would allow, with all its attempts. */
 const CALL_MS_MAX = 5_000;
+/** An outage that takes this long to show, such as with two slow errors, counts as a timeout. */
+const SLOW_OUTAGE_MS = 3_000;
 /** Enough for a server that is back, on most links, so that its kills arrive. */
 const SHORT_CALL_MS_MAX = 1_000;
 /** Then one call waits in full again, so that a slow link does not stay unchecked. */
 const SHORT_CALLS_MS = 60_000;
-/** Holds the time of the last full timeout. Concurrent hooks write it without the lock. */
+/** Holds the time of the last full timeout. */
 const TIMED_OUT_FILE = 'hook-timed-out';
+/** Holds the debt of extra attempts, because each hook is a process of its own. */
+const DEBT_FILE = 'hook-extra-attempts';
 
 /** Halos responds, but something on the way rejects this call. That is never an outage. */
 export class InterceptedCall extends CallError {
@@ -42,14 +48,16 @@ export class InterceptedCall extends CallError {
 
 /** The hook's requests to the server. */
 export class HookRequests {
-  private readonly file: string;
+  private readonly timedOutAtMs: SharedNumber;
+  private readonly budget: AttemptBudget;
 
   constructor(
     private readonly caller: HookCaller,
     state: StateDirectory,
     private readonly host: Host,
   ) {
-    this.file = join(state.path, TIMED_OUT_FILE);
+    this.timedOutAtMs = new SharedNumber(join(state.path, TIMED_OUT_FILE));
+    this.budget = new AttemptBudget(ATTEMPTS_BURST, new SharedNumber(join(state.path, DEBT_FILE)));
   }
 
   /** Only a call that an outage would allow anyway may be cut short. */
@@ -57,16 +65,21 @@ export class HookRequests {
     call: Omit<DeviceRequest, 'credential'>,
     allowsOutage: boolean,
   ): Promise<Partial<T>> {
-    const timedOutAtMs = this.timedOutAtMs();
-    const ageMs = Math.abs(this.host.clock.wallMs() - (timedOutAtMs ?? Number.NaN));
-    const isShort = allowsOutage && ageMs < SHORT_CALLS_MS;
+    const { clock } = this.host;
+    const timedOutAtMs = this.timedOutAtMs.value;
+    const isRecent = timedOutAtMs > 0 && Math.abs(clock.wallMs() - timedOutAtMs) < SHORT_CALLS_MS;
+    const isShort = allowsOutage && isRecent;
     const fullMs = allowsOutage ? CALL_MS_MAX : BLOCKING_CALL_MS_MAX;
+    const repeated = { budget: this.budget, mustTryAgain: allowsOutage, ...call };
+    const startMs = clock.monotonicMs();
     try {
-      const result = await this.caller.call<T>(call, isShort ? SHORT_CALL_MS_MAX : fullMs);
-      if (timedOutAtMs !== undefined) this.noteTimeout(false);
+      const result = await this.caller.call<T>(repeated, isShort ? SHORT_CALL_MS_MAX : fullMs);
+      if (timedOutAtMs > 0) this.timedOutAtMs.value = 0;
       return result;
     } catch (error) {
-      if (isRejected(error, TIMED_OUT) && !isShort) this.noteTimeout(true);
+      const isSlow = isOutage(error) && clock.monotonicMs() - startMs >= SLOW_OUTAGE_MS;
+      const hasTimedOut = isSlow || isRejected(error, TIMED_OUT);
+      if (hasTimedOut && !isShort) this.timedOutAtMs.value = clock.wallMs();
       throw error;
     }
   }
@@ -87,23 +100,6 @@ export class HookRequests {
     } catch (failure) {
       if (isOutage(failure)) return false;
       throw failure;
-    }
-  }
-
-  private timedOutAtMs(): number | undefined {
-    try {
-      return Number(readFileSync(this.file, 'utf8'));
-    } catch {
-      return undefined;
-    }
-  }
-
-  private noteTimeout(hasTimedOut: boolean): void {
-    try {
-      if (hasTimedOut) writeFileSync(this.file, `${this.host.clock.wallMs()}`, { mode: 0o600 });
-      else rmSync(this.file, { force: true });
-    } catch {
-      // On a full disk, every call waits in full.
     }
   }
 }

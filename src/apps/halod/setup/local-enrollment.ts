@@ -12,7 +12,7 @@ import { firstToken } from '#runtime/text/secret-lines.js';
 import { Daemon } from '../daemon.js';
 import { Device } from '../device.js';
 import { enroll } from '../enroll.js';
-import { ServerClient } from '../server-client.js';
+import { newWrite, ServerClient } from '../server-client.js';
 import type { Setup } from './setup.js';
 
 interface EnrollOptions {
@@ -58,7 +58,8 @@ async function enrollWith(
   { state, console, host }: Setup,
 ): Promise<void> {
   const credential = firstToken(await readText(adminTokenFile));
-  const call = { path: '/enrollment-tokens', credential, body: { user: user ?? administrator } };
+  const body = { user: user ?? administrator };
+  const call = { path: '/enrollment-tokens', credential, body, identity: newWrite(host) };
   await state.locked(async () => {
     // Another setup may have enrolled while this one waited for the lock.
     if (state.identity()?.id !== replaces) return;

@@ -62,6 +62,7 @@ export const connectionRoute = (kinds: readonly CredentialKind[]): Route =>
     method: 'POST',
     path: CONNECTION_PATH,
     callers: ['gateway'],
+    repeat: 'safe',
     isFrequent: true,
     // A refresh can take longer than one check of the gateway's token stays fresh.
     verifiesGatewayToken: true,

@@ -21,6 +21,7 @@ export const admissionRoute = (kinds: readonly CredentialKind[]): Route =>
     method: 'POST',
     path: '/api/v1/admissions',
     callers: ['gateway'],
+    repeat: 'safe',
     isFrequent: true,
     asks: 'read',
     body: {

@@ -60,6 +60,7 @@ const previewEdit = defineRoute({
   method: 'POST',
   path: `${PATH}/preview`,
   callers: ['admin'],
+  repeat: 'slow',
   asks: 'read',
   body: { struct: fields({ change: policyChange }), example: { change: EXAMPLE } },
   answers: [
@@ -88,6 +89,7 @@ const applyEdit = defineRoute({
   method: 'POST',
   path: PATH,
   callers: ['admin'],
+  repeat: 'slow',
   // The change may have removed the caller's own role.
   isReceipt: true,
   body: {

@@ -17,6 +17,7 @@ const verifyCommand = defineRoute({
   method: 'POST',
   path: '/api/v1/commands/{ref}/verify',
   callers: ['auditor'],
+  repeat: 'safe',
   pathParameters: fields({ ref: name('The decision’s ref.') }),
   body: {
     struct: fields({
@@ -47,6 +48,7 @@ const eraseCommands = defineRoute({
   method: 'POST',
   path: '/api/v1/commands/erase',
   callers: ['admin'],
+  repeat: 'safe',
   body: {
     struct: fields({
       decision: optional(name('The decision’s ref, which is also the call’s request ID.')),

@@ -3,6 +3,7 @@
  * principal, and acts for the device's user. In a job, the principal is the workload's agent.
  */
 
+import { hash } from 'node:crypto';
 import type { Infer } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
@@ -10,7 +11,7 @@ import { recordCall } from '#actors/calls/records/record-call.js';
 import { killMessage } from '#actors/catalog/kill-reasons.js';
 import { jobCaller } from '#actors/decisions/callers.js';
 import { type Decide, type Decided, decisions } from '#actors/decisions/contract.js';
-import { decide } from '#actors/decisions/decision-flow.js';
+import { decide, type Redemption } from '#actors/decisions/decision-flow.js';
 import { messageWithLink } from '#actors/decisions/exceptions.js';
 import type { JobCall } from '#actors/decisions/hooks/contract.js';
 import type { Requester } from '#actors/devices/requester.js';
@@ -20,7 +21,7 @@ import { rulesOf } from '#client/calls/call-rules.js';
 import { confirmationAdvice, WAITING_PATH } from '#coding-agents/hooks/links.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { httpProblems } from '#http/problems/problems.js';
-import type { RouteContext } from '#http/routes/route.js';
+import { principalOf, type RouteContext } from '#http/routes/route.js';
 import type { Job } from '#identity/job.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { problemError } from '#runtime/problem.js';
@@ -29,7 +30,11 @@ import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
 
 type Result = Infer<typeof hookResult>;
-type SentCall = Infer<typeof hookCall> & { readonly sender?: string };
+type SentCall = Infer<typeof hookCall> & {
+  readonly sender?: string;
+  /** Shared by the attempts of one call. */
+  readonly id?: string | undefined;
+};
 type Device = Extract<Requester, { type: 'device' }>;
 /** What the hook reported, apart from who it is. */
 type Reported = Omit<JobCall, 'workload' | 'agent' | 'run'>;
@@ -73,11 +78,12 @@ export async function decideHookCall(
   }
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const reported = { session, tool, sender: senderOf(shown), directory, repository, ...readings };
-  const decided = await decide(context.ask, {
+  const input = {
     request,
     arguments: checkedArguments(call.arguments as JsonObject),
     ...(isJob ? inJob(caller, reported) : await onDevice(caller, call, reported, context)),
-  });
+  };
+  const decided = await decide(context.ask, input, redemptionOf(call, input.caller));
   const { ref, approval, mandate, message, exceptable, hook } = decided;
   const result: Result = {
     decision: decided.decision === 'allow' && hook?.confirm ? 'confirm' : decided.decision,
@@ -93,11 +99,13 @@ export async function decideHookCall(
   };
   const { names = [], command } = decided.activity ?? {};
   const facts = { ...shown, requestId: ref, decision: ref, ...(hook?.team && { team: hook.team }) };
-  recordCall(context, {
-    ...facts,
-    ...activityOf(tool, names, result, hook?.kill),
-    ...(command && { command }),
-  });
+  if (!decided.isReplay) {
+    recordCall(context, {
+      ...facts,
+      ...activityOf(tool, names, result, hook?.kill),
+      ...(command && { command }),
+    });
+  }
   if (exceptable !== undefined) {
     result.message = messageWithLink(message, exceptable, context.signIn.settings.origin);
   }
@@ -105,6 +113,20 @@ export async function decideHookCall(
   // The links lead to a user's own pages, and a job has no user.
   if (isJob) return result;
   return { ...result, ...(await nextStep(decided, call, caller.user, context)) };
+}
+
+/** Lets the attempts of a call share one approval, confirmation or use of a mandate. */
+function redemptionOf(call: SentCall, caller: Decide['caller']): Redemption | undefined {
+  if (call.id === undefined) return undefined;
+  return {
+    // The body is part of the key, because the hook sends a call again with fewer facts, under the
+    // same ID, after an older replica has rejected it.
+    idempotency: () => ({
+      principal: principalOf(caller),
+      call: `hook ${hash('sha256', JSON.stringify(call))}`,
+      bodyHmac: '',
+    }),
+  };
 }
 
 async function onDevice(

@@ -14,7 +14,15 @@ import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { CODING_AGENTS, isCodingAgent } from '#coding-agents/names.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
-import { fields, integerBetween, name, userName, word, yesOrNo } from '#http/schema/schema.js';
+import {
+  fields,
+  integerBetween,
+  name,
+  opaque,
+  userName,
+  word,
+  yesOrNo,
+} from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
@@ -37,9 +45,16 @@ const decideCall = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/calls',
   callers: ['device', 'agent'],
+  repeat: 'safe',
   agentAudience: HOOKS_AUDIENCE,
   showsKillReason: true,
   isFrequent: true,
+  query: fields({
+    id: optional(
+      opaque(64, 'A random ID that the attempts of one call share, so that they use one approval.'),
+    ),
+  }),
+  ignoresUnknown: true,
   body: {
     struct: hookCall,
     example: {
@@ -64,9 +79,9 @@ const decideCall = defineRoute({
   problems: [httpProblems.evidence_too_large, httpProblems.evidence_invalid],
   readsAhead: ({ actions }) => (actions.length > 0 ? [agents] : []),
   handle: async (request, context) => {
-    const { body, caller } = request;
+    const { body, query, caller } = request;
     const sender = request.header(SENDER_HEADER);
-    const call = isSender(sender) ? { ...body, sender } : body;
+    const call = { id: query.id, ...(isSender(sender) && { sender }), ...body };
     return { status: 200, body: await decideHookCall(call, hookCallerOf(caller), context) };
   },
 });
@@ -77,6 +92,7 @@ const cancelCall = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/calls/{ref}/cancel',
   callers: ['device', 'agent'],
+  repeat: 'safe',
   agentAudience: HOOKS_AUDIENCE,
   pathParameters: fields({ ref: name('The approval’s ref.') }),
   answers: [
@@ -124,6 +140,7 @@ const checkSession = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/checks',
   callers: ['gateway'],
+  repeat: 'safe',
   isReceipt: true,
   body: {
     struct: fields({

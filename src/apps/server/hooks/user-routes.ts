@@ -36,6 +36,7 @@ const confirmCall = defineRoute({
   method: 'POST',
   path: '/api/v1/me/confirmations/{ref}/confirm',
   callers: ['session'],
+  repeat: 'safe',
   pathParameters: byRef,
   answers: [{ status: 200, description: 'The call and its status.', body: confirmation }],
   problems: [decisionProblems.confirmation_unknown],

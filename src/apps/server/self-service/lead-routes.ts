@@ -64,6 +64,7 @@ const decideAsLead = (word: 'approve' | 'deny'): Route =>
     method: 'POST',
     path: `/api/v1/me/teams/{team}/requests/{id}/${word}`,
     callers: ['session'],
+    repeat: 'safe',
     pathParameters: fields({ team, id: accessRequest.schema.id }),
     body: {
       struct: fields({ reason: nameWithText('Human-readable reason.') }),

@@ -125,6 +125,7 @@ const revokeOwnDevice = defineRoute({
   method: 'POST',
   path: '/api/v1/me/devices/{id}/revoke',
   callers: ['session'],
+  repeat: 'safe',
   pathParameters: fields({ id: name('The device ID.') }),
   body: {
     struct: fields({ reason: optional(name('The reason; it is recorded in the audit log.')) }),
@@ -146,6 +147,7 @@ const mintOwnToken = defineRoute({
   method: 'POST',
   path: '/api/v1/me/enrollment-tokens',
   callers: ['session'],
+  repeat: 'numbered',
   body: { struct: fields({}), example: {}, optional: true },
   answers: [
     {

@@ -97,6 +97,7 @@ const requestMore = defineRoute({
   method: 'POST',
   path: '/api/v1/me/budgets/{name}/requests',
   callers: ['session', 'device'],
+  repeat: 'safe',
   pathParameters: byName,
   body: {
     struct: fields({
@@ -132,6 +133,7 @@ const setOwnCap = defineRoute({
   method: 'POST',
   path: '/api/v1/me/budgets/{name}/cap',
   callers: ['session', 'device'],
+  repeat: 'safe',
   pathParameters: byName,
   body: {
     struct: fields({

@@ -16,6 +16,7 @@ export const promptRoute: Route = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/prompts',
   callers: ['device'],
+  repeat: 'safe',
   asks: 'read',
   body: {
     struct: fields({

@@ -159,8 +159,8 @@ export function evidenceStore(
   const linked = new PrelinkedBatch(linker);
   return {
     mode: 'deferred',
-    drain: (limit) => connections.use((session) => drain(session, limit, linked)),
-    append: (statement) => connections.use((session) => append(session, statement, linker)),
+    drain: (limit) => connections.useToWrite((session) => drain(session, limit, linked)),
+    append: (statement) => connections.useToWrite((session) => append(session, statement, linker)),
     ...evidencePages(connections),
     ...evidenceIndex(connections),
     removal: chainRemoval(connections),

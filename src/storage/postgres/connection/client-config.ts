@@ -85,13 +85,15 @@ interface Target {
 /**
  * Planner and safety settings for the store's statements. Each has one correct plan, using the
  * index that its comment names, regardless of table statistics. With `row_security=off`, a
- * statement fails instead of skipping hidden rows, which would look absent.
+ * statement fails instead of skipping hidden rows, which would look absent. Warnings must arrive,
+ * because one reports a commit that the synchronous standby has not confirmed.
  */
 const STATEMENT_SETTINGS = [
   'plan_cache_mode=force_generic_plan',
   'enable_seqscan=off',
   'jit=off',
   'row_security=off',
+  'client_min_messages=warning',
 ];
 /** The server disconnects a client that stalls in a transaction, which releases its locks. */
 const IDLE_IN_TRANSACTION_MS = 2_000;
@@ -100,6 +102,7 @@ export const LOCK_MS = 3_000;
 export const STATEMENT_MS = 5_000;
 /**
  * The server times out before the client. Otherwise an abandoned statement would keep a connection.
+ * Only a commit that waits for a synchronous standby ignores these (`standby.ts`).
  */
 const BOUNDS = [
   `idle_in_transaction_session_timeout=${IDLE_IN_TRANSACTION_MS}`,

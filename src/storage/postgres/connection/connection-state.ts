@@ -3,8 +3,8 @@
  * Pure. The probe sends the events, `CurrentServer` shares the state between threads, and every
  * owner of a connection follows `rulesOf`.
  *
- * The state has two parts, because a server can commit on open connections while it rejects new
- * ones, and because a failed ping reveals nothing about logins.
+ * The state has three parts, because a server can commit on open connections while it rejects new
+ * ones, and because a failed ping reveals nothing about logins or the standby.
  *
  * `writes` is the result of the last ping:
  * - unknown: there was no ping yet, or the process has no probe.
@@ -19,16 +19,23 @@
  * - no-slot: the server is full. Unused connections close early, so that other clients can log in.
  *   Each thread keeps its reader and one writer.
  *
+ * `standby` concerns synchronous replication (`standby.ts`):
+ * - present: commits complete, or the database has no synchronous standby.
+ * - missing: commits wait for it. Only a ping that commits ends this, since that proves that the
+ *   standby has every earlier commit too.
+ *
  * In every state, a connection to a replaced server is closed (`current-server.ts`). A brief DNS
  * failure causes no event, because new connections still open (`host-resolver.ts`).
  */
 
 export const WRITE_STATES = ['unknown', 'working', 'failing', 'shutting-down'] as const;
 export const LOGIN_STATES = ['accepted', 'wrong-password', 'no-slot'] as const;
+export const STANDBY_STATES = ['present', 'missing'] as const;
 
 export interface ConnectionState {
   readonly writes: (typeof WRITE_STATES)[number];
   readonly logins: (typeof LOGIN_STATES)[number];
+  readonly standby: (typeof STANDBY_STATES)[number];
 }
 
 export type ConnectionEvent =
@@ -36,6 +43,7 @@ export type ConnectionEvent =
   | 'ping-failed'
   /** The ping failed with an error that suggests a shutdown. */
   | 'ping-refused'
+  | 'standby-awaited'
   | 'login-accepted'
   | 'password-rejected'
   | 'slots-exhausted'
@@ -43,22 +51,23 @@ export type ConnectionEvent =
   | 'connected';
 
 export function nextState(state: ConnectionState, event: ConnectionEvent): ConnectionState {
-  const { writes, logins } = state;
   switch (event) {
     case 'ping-committed':
-      return { writes: 'working', logins };
+      return { ...state, writes: 'working', standby: 'present' };
     case 'ping-failed':
-      return { writes: 'failing', logins };
+      return { ...state, writes: 'failing' };
     case 'ping-refused':
-      return { writes: 'shutting-down', logins };
+      return { ...state, writes: 'shutting-down' };
     case 'connected':
-      return writes === 'shutting-down' ? { writes: 'failing', logins } : state;
+      return state.writes === 'shutting-down' ? { ...state, writes: 'failing' } : state;
+    case 'standby-awaited':
+      return { ...state, standby: 'missing' };
     case 'login-accepted':
-      return { writes, logins: 'accepted' };
+      return { ...state, logins: 'accepted' };
     case 'password-rejected':
-      return { writes, logins: 'wrong-password' };
+      return { ...state, logins: 'wrong-password' };
     case 'slots-exhausted':
-      return { writes, logins: 'no-slot' };
+      return { ...state, logins: 'no-slot' };
   }
 }
 
@@ -79,6 +88,11 @@ export interface ConnectionRules {
   readonly idleMaxMs: number;
   /** Direct connections close, so that they do not delay a shutdown. */
   readonly disconnects: boolean;
+  /**
+   * No write is sent. A pool keeps a connection whose statement has timed out, because its session
+   * would outlast it, and must still count toward the pool's limit.
+   */
+  readonly awaitsStandby: boolean;
 }
 
 const IDLE_MAX_MS: Readonly<Record<ConnectionState['logins'], number>> = {
@@ -89,12 +103,13 @@ const IDLE_MAX_MS: Readonly<Record<ConnectionState['logins'], number>> = {
   'no-slot': 5_000,
 };
 
-export function rulesOf({ writes, logins }: ConnectionState): ConnectionRules {
+export function rulesOf({ writes, logins, standby }: ConnectionState): ConnectionRules {
   const isWritable = writes === 'working';
   return {
     isWritable,
     isIrreplaceable: isWritable && logins !== 'accepted',
     idleMaxMs: IDLE_MAX_MS[logins],
     disconnects: writes === 'shutting-down',
+    awaitsStandby: standby === 'missing',
   };
 }

@@ -16,6 +16,7 @@ import {
   LOGIN_STATES,
   nextState,
   rulesOf,
+  STANDBY_STATES,
   WRITE_STATES,
 } from './connection-state.js';
 import { KNOWN_ADDRESSES_BYTES, KnownAddresses } from './known-addresses.js';
@@ -40,7 +41,7 @@ const WORDS_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT;
 
 /** Every state, numbered for shared memory. The first is the initial one. */
 const STATES: readonly ConnectionState[] = WRITE_STATES.flatMap((writes) =>
-  LOGIN_STATES.map((logins) => ({ writes, logins })),
+  LOGIN_STATES.flatMap((logins) => STANDBY_STATES.map((standby) => ({ writes, logins, standby }))),
 );
 /** Computed once, because every catch-up read consults them. */
 const RULES = STATES.map(rulesOf);
@@ -78,8 +79,10 @@ export class CurrentServer {
   dispatch(event: ConnectionEvent): void {
     for (;;) {
       const word = Atomics.load(this.words, STATE);
-      const { writes, logins } = nextState(STATES[Number(word)] as ConnectionState, event);
-      const next = STATES.findIndex((one) => one.writes === writes && one.logins === logins);
+      const { writes, logins, standby } = nextState(STATES[Number(word)] as ConnectionState, event);
+      const next = STATES.findIndex(
+        (one) => one.writes === writes && one.logins === logins && one.standby === standby,
+      );
       if (Atomics.compareExchange(this.words, STATE, word, BigInt(next)) === word) return;
     }
   }

@@ -22,6 +22,7 @@ import { ClientPool } from './client-pool.js';
 import { type CurrentServer, type ServerRun, serverMovedError } from './current-server.js';
 import { handshake, type QueryRow } from './handshake.js';
 import type { QueryTimeout } from './query-timeout.js';
+import { requireStandby, unconfirmedError } from './standby.js';
 import { END_READ_ONLY_SESSION, runStandalone, type Transactor } from './transaction.js';
 
 export type { Write } from './transaction.js';
@@ -58,6 +59,8 @@ export class Connections {
   private readonly lastUsed = new WeakMap<pg.PoolClient, { atMs: number; server: ServerRun }>();
   /** Reads that are waiting for a connection, by statement and values. */
   private readonly queuedReads = new Map<string, Promise<Row[]>>();
+  /** Sessions whose callers have given up, while their commits wait for the standby. */
+  private readonly parked = new Set<Session>();
   private closing: Promise<void> | undefined;
   /** Counts outages and unknown outcomes, but not rejected statements. */
   errors = 0;
@@ -94,10 +97,22 @@ export class Connections {
         const retries = mayBeOld && current.rules.isWritable && attempt < READ_ONLY_ATTEMPTS_MAX;
         if (!retries) throw this.failed(error);
       } finally {
-        session.release();
+        if (session.isParked) this.parked.add(session);
+        else session.release();
         this.lastUsed.set(session.client, { atMs: watch.nowMs(), server: session.server });
       }
     }
+  }
+
+  /** As `use`, for work that commits. Rejects with `store_unavailable` while that would not end. */
+  async useToWrite<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    const { current } = this.options;
+    // Checked before and after the wait for a connection, since waiting commits can hold them all.
+    requireStandby(current);
+    return this.use((session) => {
+      requireStandby(current);
+      return work(session);
+    });
   }
 
   /** Opens a connection unless one is open. */
@@ -108,6 +123,7 @@ export class Connections {
   /** Replaces the pool if its server was replaced, or is waiting for its clients to leave. */
   closeIfObsolete(): void {
     const { current, pooled } = this.options;
+    if (!current.rules.awaitsStandby || current.rules.disconnects) this.closeParked();
     const delaysShutdown = !pooled && current.rules.disconnects && this.isIdentified;
     if (delaysShutdown || !current.is(this.server)) {
       this.rejectWaiting(delaysShutdown ? shuttingDownError() : serverMovedError());
@@ -147,7 +163,7 @@ export class Connections {
 
   /** Runs one statement that writes. Rejects with `outcome_unknown` if its response is lost. */
   write(statement: Statement, values: readonly unknown[]): Promise<Row[]> {
-    return this.use(async (session) => {
+    return this.useToWrite(async (session) => {
       const sent = !session.isBroken;
       try {
         return await single(session, statement, values);
@@ -170,9 +186,19 @@ export class Connections {
 
   /** Idempotent. Rejects callers that are waiting for a connection. */
   close(): Promise<void> {
+    this.closeParked();
     this.closing ??= this.pool.end();
     this.rejectWaiting(storeClosedError());
     return this.closing;
+  }
+
+  private closeParked(): void {
+    for (const session of this.parked) {
+      session.isParked = false;
+      session.abandon();
+      session.release();
+    }
+    this.parked.clear();
   }
 
   private newPool(): ClientPool {
@@ -266,6 +292,8 @@ export class Session implements Transactor {
     this.failure ??= error;
   };
 
+  /** A statement timed out while the standby was missing. The socket stays open, but unused. */
+  isParked = false;
   readonly isPooled: boolean;
   readonly current: CurrentServer;
   private readonly watch: QueryTimeout;
@@ -284,7 +312,7 @@ export class Session implements Transactor {
 
   /** Nothing sent on a broken connection reaches the server. */
   get isBroken(): boolean {
-    return this.failure !== undefined || this.stream.destroyed;
+    return this.failure !== undefined || this.isParked || this.stream.destroyed;
   }
 
   /** Returns rows as text. Rejects with pg's errors. */
@@ -318,8 +346,9 @@ export class Session implements Transactor {
     }
   }
 
-  /** Closes the socket immediately. The server rolls back any open transaction. */
+  /** Closes the socket immediately, unless it is parked. The server rolls back any open transaction. */
   abandon(): void {
+    if (this.isParked) return;
     this.failure ??= new Error('The connection was abandoned.');
     this.stream.destroy();
   }
@@ -346,19 +375,32 @@ export class Session implements Transactor {
     return this.client.connection.stream;
   }
 
-  private async bounded<T>(boundMs: number, query: () => Promise<T>): Promise<T> {
-    const entry = this.watch.begin(boundMs, () => this.abandon());
-    this.unfinished += 1;
-    try {
-      return await query();
-    } catch (error) {
-      queryErrors.add(error as object);
-      if (losesStatements(error)) this.abandon();
-      throw error;
-    } finally {
-      this.unfinished -= 1;
-      this.watch.end(entry);
-    }
+  private bounded<T>(boundMs: number, query: () => Promise<T>): Promise<T> {
+    if (this.isParked) return Promise.reject(unconfirmedError());
+    return new Promise((resolve, reject) => {
+      const entry = this.watch.begin(boundMs, () => {
+        this.isParked ||= this.current.rules.awaitsStandby && !this.isBroken;
+        if (this.isParked) reject(unconfirmedError());
+        else this.abandon();
+      });
+      this.unfinished += 1;
+      const finish = (): void => {
+        this.unfinished -= 1;
+        this.watch.end(entry);
+      };
+      query().then(
+        (result) => {
+          finish();
+          resolve(result);
+        },
+        (error: unknown) => {
+          finish();
+          queryErrors.add(error as object);
+          if (losesStatements(error)) this.abandon();
+          reject(error);
+        },
+      );
+    });
   }
 }
 

@@ -28,6 +28,7 @@ import { CurrentServer, isNewer, isSame } from './current-server.js';
 import { DedicatedConnection, type DedicatedConnectionOptions } from './dedicated-connection.js';
 import type { ServerIdentity } from './handshake.js';
 import { HostResolver, type LookupAll } from './host-resolver.js';
+import { FIND_WAITING_COMMIT, standbyMissingError } from './standby.js';
 
 /** With at most a second between pings, readiness reports a fault within three seconds. */
 export const PING_MAX_MS = 2_000;
@@ -251,6 +252,7 @@ export class PostgresProbe {
     const sinceMs = this.options.clock.monotonicMs();
     const previous = this.kept?.connection;
     const connection = await this.connectToCurrent().catch((error) => this.keptDespite(error));
+    if (!this.current.rules.isWritable) await this.requireNoWaitingCommit(connection);
     await connection.query(END_SILENT);
     await connection.query(CHECK_DISK).catch((error: unknown) => {
       if (serverError(error)?.code !== TEMP_FILE_LIMIT) throw error;
@@ -258,6 +260,15 @@ export class PostgresProbe {
     if (connection !== previous) this.retire(previous);
     this.kept = { connection, sinceMs };
     return connection;
+  }
+
+  /** Runs before the first ping and after a failed one, so that no further ping waits as well. */
+  private async requireNoWaitingCommit(connection: DedicatedConnection): Promise<void> {
+    if ((await connection.query(FIND_WAITING_COMMIT)).length === 0) return;
+    this.current.dispatch('standby-awaited');
+    // The session of an earlier ping may be the one that waits, and it takes this connection's slot.
+    this.kept?.connection.destroy();
+    throw standbyMissingError();
   }
 
   private retire(previous: DedicatedConnection | undefined): void {

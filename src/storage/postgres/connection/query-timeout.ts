@@ -14,7 +14,7 @@ export interface InFlight {
    * its response may be waiting unread.
    */
   late: boolean;
-  /** Destroys the connection, which fails its queries. */
+  /** Fails the query, usually by destroying its connection. */
   readonly abandon: () => void;
 }
 

@@ -26,6 +26,7 @@ import { DedicatedConnection } from '../connection/dedicated-connection.js';
 import { HostResolver } from '../connection/host-resolver.js';
 import { LEASES_CHANGED, LEASES_CHANNEL, NOTIFY } from '../connection/listener.js';
 import type { Connections, Statement } from '../connection/pool.js';
+import { requireStandby } from '../connection/standby.js';
 import { toStoreError } from '../database-error.js';
 
 /**
@@ -183,6 +184,7 @@ export class PostgresLeases implements LeaseStore {
 
   private async run(query: string, values: readonly unknown[], boundMs: number): Promise<Row[]> {
     if (this.closed) throw new StoreError('store_unavailable', 'Storage is closed.');
+    requireStandby(this.current);
     const connection = this.usable();
     let isLate = false;
     const timer = this.options.clock.schedule(() => {

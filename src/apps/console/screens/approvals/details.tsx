@@ -6,7 +6,6 @@ import { commandOf, type Inputs, linesOf } from '#actors/decisions/approval-line
 import { visibleText } from '#runtime/text/invisible.js';
 import { asApiError, mutate, path } from '../../api/client.js';
 import type { PendingDecision } from '../../api/types.js';
-import { randomKey } from '../../clock.js';
 import { Code, Facts, Json, Named, Notice } from '../../components/layout.js';
 import { Summary } from '../call-summary.js';
 import { callerFacts } from './caller.js';
@@ -43,7 +42,7 @@ export function ApprovalDetails({ of }: { readonly of: ApprovalRequest }): VNode
   const [exact, setExact] = useState<Inputs>();
   const [problem, setProblem] = useState('');
   const reveal = (): void => {
-    mutate<Inputs>({ method: 'POST', url: path`/decisions/${of.ref}/reveal` }, randomKey()).then(
+    mutate<Inputs>({ method: 'POST', url: path`/decisions/${of.ref}/reveal` }).then(
       ({ data }) => setExact(data),
       (error: unknown) => setProblem(asApiError(error).message),
     );

@@ -1,9 +1,12 @@
+import { type KillOutcome, UNCHECKED_LIFT } from '#actors/kill-list/earlier-kill.js';
 import { path } from '../../api/client.js';
 import type { ListVersion } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
+import { Notice } from '../../components/layout.js';
 import { sentenceCase } from '../../text/format.js';
 import { resolveDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
+import { EarlierKillNotice } from './earlier-kill.js';
 import { KillPreview, SUGGESTIONS, type Target } from './preview.js';
 import { KillHeadline } from './unmatched.js';
 
@@ -46,7 +49,7 @@ const DURATION: Field = {
   ],
 };
 
-type Killed = ListVersion & { readonly entry: Target };
+type Killed = ListVersion & KillOutcome & { readonly entry: Target };
 
 function killAction(
   targetOf: (values: Values) => Target,
@@ -55,18 +58,24 @@ function killAction(
   return {
     verb: 'Kill',
     isDestructive: true,
-    preview: (values) => <KillPreview {...targetOf(values)} />,
+    preview: (values) => <KillPreview {...targetOf(values)} seconds={Number(values.seconds)} />,
     request: (values, startMs) => {
       const { kind, id } = targetOf(values);
       const seconds = Number(values.seconds);
       const expiresAt = seconds ? new Date(startMs + seconds * 1000).toISOString() : undefined;
       const body = { reason: values.reason, expiresAt };
-      return { method: 'PUT', url: path`/kill-list/${kind}/${id}`, body };
+      const shorten = String(values.shorten !== undefined);
+      return { method: 'PUT', url: path`/kill-list/${kind}/${id}?shorten=${shorten}`, body };
     },
     done: (values) =>
       `Killed ${targetOf(values).kind} ${name ?? values.label ?? targetOf(values).id}`,
     headline: ({ entry }, message) => <KillHeadline target={entry} message={message} />,
-    result: (version) => <Acknowledgments of={version} />,
+    result: (killed, { shorten }) => (
+      <>
+        <EarlierKillNotice killed={killed} mayShorten={shorten !== undefined} />
+        <Acknowledgments of={killed} />
+      </>
+    ),
   };
 }
 
@@ -98,14 +107,25 @@ export function killOfUnknownKind(id: string): Action<Killed> {
   };
 }
 
-export function lift({ kind, id }: Target, name = id): Action<ListVersion> {
+type Lifted = ListVersion & { readonly checked?: boolean };
+
+/** `seen` is the list that shows the kill. If the target is killed again meanwhile, the lift fails. */
+export function lift({ kind, id }: Target, seen: ListVersion, name = id): Action<Lifted> {
   return {
     title: 'Lift this kill',
     verb: 'Lift',
     target: [name, kindLabel(kind)],
     effect: 'Gateways allow its requests again as soon as they receive the change.',
-    request: () => ({ method: 'DELETE', url: path`/kill-list/${kind}/${id}` }),
+    request: () => ({
+      method: 'DELETE',
+      url: path`/kill-list/${kind}/${id}?seen=${seen.epoch}.${seen.version}`,
+    }),
     done: `Lifted the kill of ${kind} ${name}`,
-    result: (version) => <Acknowledgments of={version} />,
+    result: (lifted) => (
+      <>
+        {!lifted.checked && <Notice tone="warning">{UNCHECKED_LIFT}</Notice>}
+        <Acknowledgments of={lifted} />
+      </>
+    ),
   };
 }

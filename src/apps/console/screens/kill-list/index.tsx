@@ -18,10 +18,10 @@ import { SubjectSpend } from '../budgets/spend.js';
 import { ByDeviceName, useSearchedNames } from '../devices/name-in-url.js';
 import { useDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
-import { KIND_CHOICES, kill, kindLabel, lift } from './actions.js';
+import { KIND_CHOICES, kill, kindLabel } from './actions.js';
 import { hrefOf } from './feature.js';
 import { EFFECTS, type KillList, type Target, useKillEntry } from './preview.js';
-import { KillToggle } from './toggle.js';
+import { KillToggle, LiftButton } from './toggle.js';
 import { UnmatchedMark, UnmatchedNotice } from './unmatched.js';
 
 function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNode {
@@ -49,7 +49,7 @@ const COLUMNS: readonly Column<KillEntry>[] = [
   ],
   ['Killed', ({ at }) => <Time at={at} />],
   ['Expires', ({ expiresAt }) => <Time at={expiresAt} absent="When lifted" />],
-  ['Actions', (entry) => <ActionButton needs="admin" action={lift(entry)} />, 'actions'],
+  ['Actions', ({ kind, id }) => <LiftButton kind={kind} id={id} />, 'actions'],
 ];
 
 /** The API returns the whole list, which gateways need. Newest first. */

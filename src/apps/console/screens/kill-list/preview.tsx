@@ -9,6 +9,7 @@ import type {
   AuditRecord,
   KillEntry,
   ListedUser,
+  ListVersion,
   Overview,
   SearchResult,
   Team,
@@ -20,6 +21,7 @@ import { Time } from '../../components/time.js';
 import { amount, counted } from '../../text/format.js';
 import { subjectKind } from '../budgets/subject-kind.js';
 import { deviceNameUrl, type NamedDevices, SameNamedDevices } from '../devices/names.js';
+import { AlreadyKilled } from './earlier-kill.js';
 
 export interface Target {
   readonly kind: string;
@@ -27,7 +29,7 @@ export interface Target {
 }
 
 /** `GET /kill-list`. */
-export interface KillList {
+export interface KillList extends ListVersion {
   readonly entries: readonly KillEntry[];
 }
 
@@ -167,7 +169,11 @@ function OwnUserWarning({ user }: { readonly user: string }): VNode | null {
 }
 
 /** Describes the target, warns if Halos has never seen it, and suggests names. */
-export function KillPreview({ kind, id: typed }: Target): VNode {
+export function KillPreview({
+  kind,
+  id: typed,
+  seconds,
+}: Target & { readonly seconds: number }): VNode {
   const label = useDebounced(typed);
   const id = storedName(kind, label);
   const found = useResource<Listed<SearchResult>>(
@@ -223,11 +229,7 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
         </Notice>
       )}
       {kind === 'device' && <SameNamedDevices name={id} />}
-      {entry && (
-        <Notice tone="info" title={`Already killed by ${entry.by}`}>
-          {entry.reason}
-        </Notice>
-      )}
+      {entry && <AlreadyKilled entry={entry} seconds={seconds} />}
       {checked?.status === 'known' &&
         checked.warnings.map((warning) => (
           <Notice key={warning} tone="warning" title="Check this team’s groups">

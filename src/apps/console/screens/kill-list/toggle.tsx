@@ -1,15 +1,30 @@
 import type { VNode } from 'preact';
+import { useResource } from '../../api/resource.js';
 import { ActionButton } from '../../components/action.js';
+import type { Parent } from '../../components/layout.js';
 import { kill, lift } from './actions.js';
-import { type Target, useKillEntry } from './preview.js';
+import { type KillList, type Target, useKillEntry } from './preview.js';
+
+type NamedTarget = Target & { readonly name?: string | undefined };
+
+/** Lifts the kill that the page shows, and no later one. */
+export function LiftButton({ kind, id, name, children }: NamedTarget & Parent): VNode | null {
+  const list = useResource<KillList>('/kill-list').data;
+  if (list === undefined) return null;
+  return (
+    <ActionButton needs="admin" action={lift({ kind, id }, list, name)}>
+      {children}
+    </ActionButton>
+  );
+}
 
 /** Offers to kill the target, or to lift its kill. */
-export function KillToggle({ kind, id, name }: Target & { readonly name?: string }): VNode {
+export function KillToggle({ kind, id, name }: NamedTarget): VNode {
   const target = { kind, id };
   return useKillEntry(target) ? (
-    <ActionButton needs="admin" action={lift(target, name)}>
+    <LiftButton {...target} name={name}>
       Lift kill
-    </ActionButton>
+    </LiftButton>
   ) : (
     <ActionButton needs="admin" action={kill(target, name)}>
       Kill {kind}

@@ -6,7 +6,6 @@ import { type ApiError, asApiError, mutate, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Connection } from '../../api/types.js';
-import { randomKey } from '../../clock.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Notice, Page, type Tone } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
@@ -49,7 +48,7 @@ function List({ user, items }: ListProps): VNode {
     setError(undefined);
     try {
       const request = { method: 'POST', url: path`/me/connections/${server}` } as const;
-      location.assign((await mutate<{ url: string }>(request, randomKey())).data.url);
+      location.assign((await mutate<{ url: string }>(request)).data.url);
     } catch (cause) {
       setError(asApiError(cause));
     }

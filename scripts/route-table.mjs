@@ -1,0 +1,25 @@
+/** Writes the table from which clients learn whether they may repeat a request. */
+import { ROUTES } from '../dist/src/apps/server/routes.js';
+import { defaultRepeat } from '../dist/src/client/repeats/route-repeats.js';
+
+const HEAD = `/**
+ * The routes whose \`repeat\` differs from their method's default. \`*\` stands for a parameter.
+ * Generated from the route definitions by \`npm run docs:generate\`.
+ */
+export const ROUTE_TABLE: Readonly<Record<string, readonly string[]>> = {
+`;
+
+export function routeTable() {
+  const listed = ROUTES.filter(({ method, repeat }) => repeat !== defaultRepeat(method));
+  const groups = [...new Set(listed.map(({ repeat }) => repeat))].sort().map((repeat) => {
+    const routes = listed
+      .filter((route) => route.repeat === repeat)
+      .map(({ method, path }) => `'${method} ${path.replaceAll(/\{\w+\}/g, '*')}'`)
+      .sort();
+    // The formatter keeps a short list on one line.
+    const line = `  ${repeat}: [${routes.join(', ')}],`;
+    if (line.length <= 100) return `${line}\n`;
+    return `  ${repeat}: [\n${routes.map((route) => `    ${route},\n`).join('')}  ],\n`;
+  });
+  return `${HEAD}${groups.join('')}};\n`;
+}

@@ -1,0 +1,53 @@
+/**
+ * Says what a kill did to its target's earlier kill. `halo kill` and the console both use this
+ * file, so it imports nothing.
+ */
+
+/** The fields of an entry that describe a kill to an administrator. */
+export interface DescribedKill {
+  readonly by: string;
+  readonly reason: string;
+  readonly expiresAt?: string | undefined;
+}
+
+/** The fields of a kill's response that concern the earlier kill. */
+export interface KillOutcome {
+  readonly entry: DescribedKill;
+  /** Release 1.6 does not send it, and always replaces the earlier kill. */
+  readonly outcome?: string | undefined;
+  readonly replaced?: DescribedKill | undefined;
+}
+
+/** Whether the first kill ends after the second. */
+export function endsLater(
+  one: Pick<DescribedKill, 'expiresAt'>,
+  other: Pick<DescribedKill, 'expiresAt'>,
+): boolean {
+  if (other.expiresAt === undefined) return false;
+  return one.expiresAt === undefined || Date.parse(one.expiresAt) > Date.parse(other.expiresAt);
+}
+
+/** Undefined if the target had no kill, or if the server does not say. */
+export function earlierKillSentence({ entry, outcome, replaced }: KillOutcome): string | undefined {
+  if (outcome === 'kept') return `It was already killed ${described(entry)}, and that kill stays.`;
+  if (replaced === undefined) return undefined;
+  const verb = endsLater(replaced, entry) ? 'shortens' : 'extends';
+  return `This ${verb} an earlier kill, ${described(replaced)}.`;
+}
+
+/** For a kill that was not meant to shorten another. Undefined unless it may have done so. */
+export function ignoredChoiceSentence({ entry, outcome }: KillOutcome): string | undefined {
+  if (outcome !== undefined || entry.expiresAt === undefined) return undefined;
+  return (
+    'The server is too old to keep an earlier kill that ends later, so this kill has replaced ' +
+    'any such kill. Its audit record shows what it replaced.'
+  );
+}
+
+/** For a lift whose response lacks `checked`. */
+export const UNCHECKED_LIFT =
+  'The server is too old to check that the target was not killed again just before the lift.';
+
+function described({ by, reason, expiresAt }: DescribedKill): string {
+  return `${expiresAt === undefined ? 'permanently' : `until ${expiresAt}`} by ${by} (${reason})`;
+}

@@ -1,0 +1,68 @@
+/** What the kill dialog says about a target that is killed already. */
+import type { VNode } from 'preact';
+import {
+  endsLater,
+  ignoredChoiceSentence,
+  type KillOutcome,
+} from '#actors/kill-list/earlier-kill.js';
+import type { KillEntry } from '../../api/types.js';
+import { nowMs } from '../../clock.js';
+import { Notice } from '../../components/layout.js';
+import { Time } from '../../components/time.js';
+
+function End({ expiresAt }: { readonly expiresAt?: string | undefined }): VNode {
+  if (expiresAt === undefined) return <>It lasts until it is lifted.</>;
+  return (
+    <>
+      It ends <Time at={expiresAt} />.
+    </>
+  );
+}
+
+interface AlreadyKilledProps {
+  readonly entry: KillEntry;
+  /** The duration of the new kill; 0 if it lasts until it is lifted. */
+  readonly seconds: number;
+}
+
+/** Before the kill. If the earlier kill ends later, it adds the form's field `shorten`. */
+export function AlreadyKilled({ entry, seconds }: AlreadyKilledProps): VNode {
+  const expiresAt = seconds ? new Date(nowMs() + seconds * 1000).toISOString() : undefined;
+  const isLonger = endsLater(entry, { expiresAt });
+  return (
+    <Notice tone={isLonger ? 'warning' : 'info'} title={`Already killed by ${entry.by}`}>
+      <p>{entry.reason}</p>
+      <p>
+        <End expiresAt={entry.expiresAt} /> {isLonger && 'That stays, unless you shorten it.'}
+      </p>
+      {isLonger && (
+        <div class="choices">
+          <label>
+            <input type="checkbox" name="shorten" /> Shorten it to the duration above
+          </label>
+        </div>
+      )}
+    </Notice>
+  );
+}
+
+interface ResultProps {
+  readonly killed: KillOutcome;
+  readonly mayShorten: boolean;
+}
+
+/** After the kill. */
+export function EarlierKillNotice({ killed, mayShorten }: ResultProps): VNode | null {
+  const ignored = mayShorten ? undefined : ignoredChoiceSentence(killed);
+  if (ignored !== undefined) return <Notice tone="warning">{ignored}</Notice>;
+  const { entry, outcome, replaced } = killed;
+  const earlier = outcome === 'kept' ? entry : replaced;
+  if (earlier === undefined) return null;
+  const change = endsLater(earlier, entry) ? 'was shortened' : 'was extended';
+  const title = `The earlier kill by ${earlier.by} ${outcome === 'kept' ? 'stays' : change}`;
+  return (
+    <Notice tone="info" title={title}>
+      <End expiresAt={entry.expiresAt} />
+    </Notice>
+  );
+}

@@ -1,0 +1,138 @@
+/** How `halo`, `halod` and the console repeat a request, as far as its route allows. */
+import { AttemptBudget } from './attempt-budget.js';
+import { FIRST_TURN_MS, runAttempts, type Timers, usualTurnMs } from './attempts.js';
+import type { Outage } from './outage.js';
+import { ATTEMPT_PARAMETER, type Repeat, repeatOf } from './route-repeats.js';
+
+/**
+ * The attempts of one request. A balancer that picks one of two replicas at random then misses the
+ * ready one in only one of 4,096 requests.
+ */
+const ATTEMPTS_MAX = 12;
+/** A refused connection usually means that no server runs there, which users should hear quickly. */
+const REFUSED_ATTEMPTS_MAX = 3;
+/** The pauses after the first failures. The last one applies from then on: 2 s in all. */
+const PAUSES_MS = [0, 50, 100, 200];
+/** An attempt with less time than this would only leave its outcome in doubt. */
+const ATTEMPT_MS_MIN = 400;
+/** With `mustTryAgain`, the second attempt starts this long before the deadline at the latest. */
+const LAST_CHANCE_MS = 1_000;
+
+/** Lets one request use all its attempts. The first attempt and the first retry are free. */
+export const ATTEMPTS_BURST = ATTEMPTS_MAX - 2;
+
+/** What the attempts of a write share. A caller that repeats it by itself passes the same again. */
+export interface WriteIdentity {
+  /** The `Idempotency-Key`. */
+  readonly key: string;
+  /** The number of attempts so far. */
+  attempts: number;
+}
+
+export interface Attempt {
+  /** The request's URL, with the attempt's number if the route needs it. */
+  readonly url: string;
+  readonly isRepetition: boolean;
+  /** The time until the request's deadline. */
+  readonly leftMs: number;
+  /** Aborts if another attempt ends the request first. */
+  readonly signal: AbortSignal;
+}
+
+export interface RepeatedRequest<Value> {
+  readonly method: string;
+  /** The path from the server's root, and the query. */
+  readonly url: string;
+  readonly identity?: WriteIdentity | undefined;
+  /** Each attempt is a request of its own, such as with a new proof, so that none is a repetition. */
+  readonly isRenewed?: boolean;
+  /** The deadline of all attempts. */
+  readonly withinMs: number;
+  readonly timers: Timers;
+  /** Default: a budget for this request alone. */
+  readonly budget?: AttemptBudget | undefined;
+  /** A silent first attempt gets a second one, even if the budget is used up. */
+  readonly mustTryAgain?: boolean | undefined;
+  send(attempt: Attempt): Promise<Value>;
+  /** Undefined for an error that another attempt would get too. */
+  outageOf(error: unknown): Outage | undefined;
+}
+
+type Ended<Value> = { readonly value: Value } | { readonly error: unknown };
+
+export type RepeatOutcome<Value> = Ended<Value> & {
+  readonly repeat: Repeat;
+  /** An attempt without a usable response has changed something, or may still do so. */
+  readonly isInDoubt: boolean;
+};
+
+/** Resolves with the result that ends the request, or else with the last error. Never rejects. */
+export async function repeatRequest<Value>(
+  request: RepeatedRequest<Value>,
+): Promise<RepeatOutcome<Value>> {
+  const { method, timers, withinMs, identity = { attempts: 0 } } = request;
+  const repeat = request.isRenewed ? 'safe' : repeatOf(method, request.url);
+  const endMs = timers.monotonicMs() + withinMs;
+  const leftMs = (): number => endMs - timers.monotonicMs();
+  const outageOf = (ended: Ended<Value>) =>
+    'error' in ended ? request.outageOf(ended.error) : undefined;
+  const open = new Set<AbortController>();
+  let newest = 0;
+  let isInDoubt = false;
+  /** The time of the slowest success whose secret a newer attempt has replaced. */
+  let outdatedMs = 0;
+
+  async function send(count: number): Promise<Ended<Value>> {
+    newest = count;
+    identity.attempts += 1;
+    const url = repeat === 'numbered' ? numbered(request.url, identity.attempts) : request.url;
+    const startMs = timers.monotonicMs();
+    const abort = new AbortController();
+    open.add(abort);
+    const attempt = { url, isRepetition: count > 1, leftMs: leftMs(), signal: abort.signal };
+    const ended = await request.send(attempt).then(
+      (value) => ({ value }),
+      (error: unknown) => ({ error }),
+    );
+    open.delete(abort);
+    const isOutdatedSecret = 'value' in ended && isOutdated(count);
+    if (isOutdatedSecret) outdatedMs = Math.max(outdatedMs, timers.monotonicMs() - startMs);
+    isInDoubt ||= isOutdatedSecret || outageOf(ended) === 'in doubt';
+    return ended;
+  }
+
+  function isOutdated(count: number): boolean {
+    return repeat === 'numbered' && count < newest;
+  }
+
+  function turnMs(count: number): number | undefined {
+    if (repeat === 'never' || repeat === 'slow' || count >= ATTEMPTS_MAX) return undefined;
+    // Only the newest attempt counts, so it needs more time than a slow server has just taken.
+    if (repeat === 'numbered') return Math.max(FIRST_TURN_MS, 2 * outdatedMs);
+    return Math.min(usualTurnMs(count), withinMs / 2);
+  }
+
+  function pauseMs(failure: Ended<Value>, count: number): number | undefined {
+    if (repeat === 'never' && isInDoubt) return undefined;
+    const attemptsMax = outageOf(failure) === 'refused' ? REFUSED_ATTEMPTS_MAX : ATTEMPTS_MAX;
+    return count < attemptsMax ? PAUSES_MS[Math.min(count, PAUSES_MS.length) - 1] : undefined;
+  }
+
+  const { result, isRunning } = await runAttempts<Ended<Value>>(timers, {
+    withinMs: withinMs - ATTEMPT_MS_MIN,
+    budget: request.budget ?? new AttemptBudget(ATTEMPTS_BURST),
+    send,
+    isFinal: (ended, count) => !isOutdated(count) && outageOf(ended) === undefined,
+    turnMs,
+    pauseMs,
+    isNextFree: (count, hasFailed) =>
+      count === 1 && (hasFailed || (request.mustTryAgain === true && leftMs() <= LAST_CHANCE_MS)),
+  });
+  const outcome = { repeat, isInDoubt: method !== 'GET' && (isInDoubt || isRunning), ...result };
+  for (const abort of open) abort.abort();
+  return outcome;
+}
+
+function numbered(url: string, attempt: number): string {
+  return `${url}${url.includes('?') ? '&' : '?'}${ATTEMPT_PARAMETER}=${attempt}`;
+}

@@ -1,0 +1,38 @@
+/** Tells a client whether it may repeat a request, as the request's route declares. */
+import { ROUTE_TABLE } from './route-table.js';
+
+/**
+ * Whether a request may be sent again, although an earlier attempt may have taken effect. All
+ * attempts of a write share its `Idempotency-Key`, or an ID in its body or query.
+ * - `safe`: yes, also while an earlier attempt is open.
+ * - `slow`: yes, but only after the earlier attempt has failed, because this one can take long.
+ * - `numbered`: as `safe`, but each attempt replaces the secret that an earlier one issued. The
+ *   client numbers its attempts, and uses only the response to the newest.
+ * - `never`: no.
+ */
+export type Repeat = 'safe' | 'slow' | 'numbered' | 'never';
+
+/** The query parameter with the number of an attempt, from 1. */
+export const ATTEMPT_PARAMETER = 'attempt';
+/** A response has this header if the server has stored that number. Release 1.6 does not. */
+export const ATTEMPT_HEADER = 'x-halo-attempt';
+
+const ROUTES = Object.entries(ROUTE_TABLE).flatMap(([repeat, routes]) =>
+  routes.map((route) => ({ segments: route.split('/'), repeat: repeat as Repeat })),
+);
+
+/** What holds for a route that declares nothing, and for a request that matches no route. */
+export function defaultRepeat(method: string): Repeat {
+  return method === 'GET' ? 'safe' : 'never';
+}
+
+/** `url` is a path from the server's root, with or without a query. */
+export function repeatOf(method: string, url: string): Repeat {
+  const sent = `${method} ${url.split('?', 1)[0]}`.split('/');
+  const route = ROUTES.find(
+    ({ segments }) =>
+      segments.length === sent.length &&
+      segments.every((segment, at) => segment === '*' || segment === sent[at]),
+  );
+  return route?.repeat ?? defaultRepeat(method);
+}
