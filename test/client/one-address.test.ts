@@ -91,6 +91,16 @@ t.test(
   },
 );
 
+t.test('one lost probe is not an outage', async (t) => {
+  const seen: boolean[] = [];
+  const { url } = await start(t, () => (seen.push(watch.isUp) === 1 ? undefined : HEALTHY));
+  const watch: OutageWatch = new OutageWatch([url], systemClock, silentLog);
+  t.teardown(() => watch.close());
+  watch.suspect();
+  await until(() => seen.length >= 2);
+  t.strictSame(seen.slice(0, 2), [true, true]);
+});
+
 t.test('one unready replica is not an outage', async (t) => {
   const seen: boolean[] = [];
   const { url } = await start(t, (connection) => {

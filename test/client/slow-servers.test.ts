@@ -170,6 +170,22 @@ t.test('a late failure does not lead back to a server that was left', async (t) 
   await next;
 });
 
+t.test('servers that are merely slow get a bounded share of extra admissions', async (t) => {
+  const { client, pass, received } = await start(t, 1);
+  const sent = (): number => received.flatMap(({ body }) => body.admissions).length;
+  for (let count = 0; count < 1_000; count += 1) void client.admit(REQUEST);
+  await until(() => sent() === 1_000);
+  pass(2_000);
+  await until(() => sent() >= 1_200);
+  // A round trip that starts later shows that no further attempt was sent before it.
+  const before = received.length;
+  pass(1_000);
+  void client.admit(REQUEST);
+  await until(() => received.length > before);
+  t.equal(sent(), 1_201);
+  pass(6_000);
+});
+
 t.test('overloaded servers get one more attempt, after a second', async (t) => {
   const { client, pass, due, request, received } = await start(t, 2);
   const admitting = client.admit(REQUEST);
@@ -187,15 +203,14 @@ t.test('a retry with little time left does not shorten the wait of a new admissi
   const { client, pass, due, request } = await start(t, 1);
   const retried = client.admit(REQUEST);
   await request(1);
-  pass(3_000);
+  pass(5_400);
   const second = await request(2);
-  pass(2_800);
   second.respond(503, { code: 'stale' });
   await due(100);
   pass(100);
   const fresh = client.admit({ ...REQUEST, credential: 'halo_key_new' });
   const both = [await request(3), await request(4)];
-  pass(100);
+  pass(500);
   matches(t, await retried, { code: 'unavailable' });
   both.find(({ body }) => body.admissions[0].credential === 'halo_key_new')!.respond(200, ADMITTED);
   matches(t, await fresh, { admitted: true });

@@ -42,6 +42,7 @@ export const ALONE = [
   'apps/halo/halo-chaos',
   'deploy/proxy-nginx-limiter',
   'deploy/proxy-nginx-servers',
+  'faults/bad-replica',
   'faults/short-run',
   'faults/slow-database',
   'policy/watch',

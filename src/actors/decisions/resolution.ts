@@ -8,6 +8,7 @@ import type { CallRound, CallRounds } from './call-rounds.js';
 import type { Decided, NormalizedDecide } from './contract.js';
 import type { Evaluated } from './evaluation.js';
 import type { MandatesDraft, MandateUse } from './mandates/draft.js';
+import { mandateKey } from './mandates/state.js';
 import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { type Approval, type DecisionsState, requestersOf, settlementText } from './state.js';
 
@@ -41,8 +42,12 @@ export class Resolution {
     // Two integers that round to the same number would share an approval.
     requireExactIntegers(input.arguments);
     const locked = new Set(input.locks?.map(documentName));
-    const replayed = this.unit.values.answered<Decided>(input.idempotency)?.approval;
-    const others = [this.followUpKey(input) ?? [], replayed ? keyOf(input, replayed) : []];
+    const { approval, mandate } = this.unit.values.answered<Decided>(input.idempotency) ?? {};
+    const others = [
+      this.followUpKey(input) ?? [],
+      approval ? keyOf(input, approval) : [],
+      mandate ? mandateKey(mandate) : [],
+    ];
     return [...this.approvals.documentsOfCall(input), ...others.flat()].filter(
       (key) => !locked.has(documentName(key)),
     );

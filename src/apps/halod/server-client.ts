@@ -181,6 +181,11 @@ export class ServerClient {
     const isWrite = call.body !== undefined;
     const identity = isWrite ? (call.identity ?? newWrite(host)) : undefined;
     const headers = { ...call.headers, ...(identity && { 'idempotency-key': identity.key }) };
+    const deadline = new AbortController();
+    const end = (): void => deadline.abort();
+    const timer = host.clock.schedule(end, timeoutMs);
+    if (access.stop?.aborted) end();
+    access.stop?.addEventListener('abort', end);
     const outcome = await repeatRequest({
       method: isWrite ? 'POST' : 'GET',
       url: this.pathOf(call),
@@ -190,50 +195,46 @@ export class ServerClient {
       budget: call.budget ?? this.budget,
       mustTryAgain: call.mustTryAgain,
       isRenewed: call.renewBody !== undefined,
-      send: ({ url, isRepetition, leftMs, signal }) => {
+      send: ({ url, isRepetition, signal }) => {
         const renewed = isRepetition && call.renewBody && { body: call.renewBody() };
         const sent = { ...call, ...renewed, headers, path: url, isAtRoot: true };
-        return this.attempt(sent, leftMs, signal, read);
+        return this.attempt(sent, [deadline.signal, signal], read);
       },
-      outageOf: (error) => {
-        const mayRepeat = error instanceof CallError && !access.isGateway && !access.stop?.aborted;
-        return mayRepeat ? error.outage : undefined;
-      },
+      outageOf: (error) =>
+        error instanceof CallError && !access.isGateway ? error.outage : undefined,
     });
+    timer.cancel();
+    access.stop?.removeEventListener('abort', end);
     if ('value' in outcome) return outcome.value;
     if (outcome.error instanceof CallError && outcome.error.status === 0) host.onUnreachable?.();
     throw outcome.error;
   }
 
+  /** Any of the signals ends the attempt. */
   private async attempt<T>(
     call: DeviceRequest,
-    timeoutMs: number,
-    overtaken: AbortSignal,
+    signals: readonly AbortSignal[],
     read: (response: IncomingMessage) => Promise<T>,
   ): Promise<T> {
     const { proxy } = this;
-    const { stop } = this.access;
     const cancel = new AbortController();
     const abort = (): void => cancel.abort();
-    const timer = this.host.clock.schedule(abort, timeoutMs);
-    stop?.addEventListener('abort', abort);
-    overtaken.addEventListener('abort', abort);
+    for (const signal of signals) signal.addEventListener('abort', abort);
     try {
-      stop?.throwIfAborted();
+      if (signals.some(({ aborted }) => aborted)) abort();
+      cancel.signal.throwIfAborted();
       return await read(await this.sendTrustingSystem(call, cancel.signal));
     } catch (error) {
       if (error instanceof CallError) throw error;
       const via = proxy === undefined ? '' : ` through the proxy ${proxy.host}`;
       const start = `cannot reach ${this.url}${via}`;
+      if (cancel.signal.aborted) throw new CallError(`${start}: no response in time`, 0, TIMED_OUT);
       const code = BAD_CERTIFICATE.test(codeOf(error)) ? 'certificate' : '';
-      const failure = cancel.signal.aborted
-        ? new CallError(`${start}: no response in time`, 0, TIMED_OUT)
-        : new CallError(`${start}: ${reasonOf(error)}`, 0, code);
-      failure.outage = cancel.signal.aborted ? 'in doubt' : outageOfConnection(codeOf(error));
+      const failure = new CallError(`${start}: ${reasonOf(error)}`, 0, code);
+      failure.outage = outageOfConnection(codeOf(error));
       throw failure;
     } finally {
-      timer.cancel();
-      stop?.removeEventListener('abort', abort);
+      for (const signal of signals) signal.removeEventListener('abort', abort);
     }
   }
 

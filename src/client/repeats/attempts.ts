@@ -105,6 +105,8 @@ class Attempts<Result> {
   }
 
   private overlapIfDue(startMs: number): void {
+    // The timer can be late, as after a pause of the process.
+    if (!this.hasTimeAfter(0)) return;
     const { plan, timers } = this;
     const leftMs = startMs + (plan.turnMs(this.started) ?? 0) - timers.monotonicMs();
     if (leftMs > 0) {

@@ -9,7 +9,7 @@ import { ATTEMPT_PARAMETER, type Repeat, repeatOf } from './route-repeats.js';
  * ready one in only one of 4,096 requests.
  */
 const ATTEMPTS_MAX = 12;
-/** A refused connection usually means that no server runs there, which users should hear quickly. */
+/** A refused connection usually means that no server runs there, which users should hear soon. */
 const REFUSED_ATTEMPTS_MAX = 3;
 /** The pauses after the first failures. The last one applies from then on: 2 s in all. */
 const PAUSES_MS = [0, 50, 100, 200];
@@ -44,7 +44,7 @@ export interface RepeatedRequest<Value> {
   /** The path from the server's root, and the query. */
   readonly url: string;
   readonly identity?: WriteIdentity | undefined;
-  /** Each attempt is a request of its own, such as with a new proof, so that none is a repetition. */
+  /** Each attempt has a body of its own, such as a new proof, so any route allows it. */
   readonly isRenewed?: boolean;
   /** The deadline of all attempts. */
   readonly withinMs: number;

@@ -86,7 +86,7 @@ t.test('a change increments the version, and a repeated kill does not', async (t
   const again = await b.kill({ ...KILL, reason: 'another', by: adminParty('eve') });
   t.equal(again.version, 1);
   t.strictSame(again.entry, first.entry, 'the first reason stays');
-  const ending = await a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 1_000 });
+  const ending = await a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 1_000, mayShorten: true });
   t.equal(ending.version, 2, 'a new expiry is a change');
   t.equal((await b.kill(KILL)).version, 3, 'so is removing the expiry');
   const lift = { kind: 'device', id: 'dev_1', by: adminParty('root') };
@@ -103,6 +103,43 @@ t.test('a change increments the version, and a repeated kill does not', async (t
   matches(t, await b.lift({ ...lift, id: 'dev_2' }), { lifted: false });
   const past = { ...KILL, expiresAtMs: clock.wallMs() };
   t.equal(await codeOf(a.kill(past)), 'kill_already_expired');
+});
+
+t.test('a kill keeps an earlier one that ends later, unless it may shorten it', async (t) => {
+  const { clock, a, b, close } = await open();
+  t.teardown(close);
+  const inHours = (hours: number) => ({ ...KILL, expiresAtMs: clock.wallMs() + hours * 3_600_000 });
+  const first = await a.kill(inHours(2));
+  matches(t, first, { outcome: 'created', version: 1 });
+  t.strictSame(await b.kill(inHours(1)), { ...first, outcome: 'kept' });
+  const permanent = await b.kill(KILL);
+  matches(t, permanent, { outcome: 'replaced', replaced: first.entry, version: 2 });
+  matches(t, await a.kill(inHours(3)), { outcome: 'kept', entry: permanent.entry });
+  const shortened = await a.kill({ ...inHours(1), mayShorten: true });
+  matches(t, shortened, { outcome: 'replaced', replaced: permanent.entry });
+  t.strictSame((await b.list()).entries, [shortened.entry]);
+});
+
+t.test('a lift removes no kill that was stored after the list that it names', async (t) => {
+  const { clock, a, b, close } = await open();
+  t.teardown(close);
+  const lift = { kind: KILL.kind, id: KILL.id, by: KILL.by };
+  const laterKills = {
+    'a first kill': () => a.kill(KILL),
+    'the same kill again': () => a.kill({ ...KILL, confirmsExisting: true }),
+    'a kill after a lift': () => a.lift(lift).then(() => a.kill(KILL)),
+    'another end': () => a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 9e6, mayShorten: true }),
+  };
+  for (const [name, kill] of Object.entries(laterKills)) {
+    const seen = await b.version();
+    await kill();
+    t.equal(await codeOf(b.lift({ ...lift, seen })), 'kill_changed', name);
+    t.equal((await b.list()).entries.length, 1);
+  }
+  const seen = await b.version();
+  t.equal(await codeOf(b.lift({ ...lift, seen: { ...seen, epoch: 'other' } })), 'kill_changed');
+  await a.kill({ ...KILL, id: 'dev_2' });
+  matches(t, await b.lift({ ...lift, seen }), { lifted: true, checked: true }, 'other kills');
 });
 
 t.test('a kill is not dated before the kill that it replaces', async (t) => {

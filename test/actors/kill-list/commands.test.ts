@@ -96,7 +96,7 @@ t.test('kill prints the active entry and its version', async (t) => {
   const { exitCode, out } = await halo('kill', 'agent', 'a/b', '--reason', 'leaked');
   t.equal(exitCode, 0);
   t.equal(out, 'killed   agent a/b\nreason   leaked\nby       ops\nexpires  never\nversion  8\n');
-  t.strictSame(asked, ['PUT /api/v1/kill-list/agent/a%2Fb']);
+  t.strictSame(asked, ['PUT /api/v1/kill-list/agent/a%2Fb?shorten=false']);
   t.strictSame(bodies, ['{"reason":"leaked"}']);
   const json = await halo('kill', 'agent', 'a/b', '--reason', 'leaked', '--json');
   t.strictSame(JSON.parse(json.out), killed);
@@ -124,7 +124,7 @@ t.test('kills are listed, and a kind can still be named list', async (t) => {
   t.strictSame(asked, [
     'GET /api/v1/kill-list',
     'GET /api/v1/kill-list',
-    'PUT /api/v1/kill-list/list/x',
+    'PUT /api/v1/kill-list/list/x?shorten=false',
   ]);
   matches(t, await halo('kill', 'agent', '--reason', 'r'), {
     exitCode: 2,
@@ -154,7 +154,10 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
   for (const [kind, err] of Object.entries(warnings)) {
     const script = haloAt(t, url);
     matches(t, await script(...kill, kind, ' dev_none '), { exitCode: 0, out: /^killed/, err });
-    t.ok(requests.includes(`PUT /api/v1/kill-list/${kind}/dev_none`), 'whitespace is trimmed');
+    t.ok(
+      requests.includes(`PUT /api/v1/kill-list/${kind}/dev_none?shorten=false`),
+      'whitespace is trimmed',
+    );
     requests.length = 0;
     const no = await haloAt(t, url, async () => false)(...kill, kind, 'dev_none');
     matches(t, no, { exitCode: 1, out: '', err: /\nhalo: nothing was killed\n$/ });
@@ -229,18 +232,63 @@ t.test('--wait names gateways that miss the timeout and exits with code 1', asyn
 });
 
 t.test('lift prints the version, and reports when nothing was killed', async (t) => {
-  const answer = { epoch: EPOCH, version: 9 };
+  const seen = { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries: [] };
+  const answer = { epoch: EPOCH, version: 9, checked: true };
   const { asked, halo } = await mockServer(t, [
+    seen,
     { ...answer, lifted: true },
+    { user: 'Ann B' },
+    seen,
     { ...answer, lifted: false },
   ]);
   const lift = ['lift', 'user', 'Ann B'];
-  t.strictSame((await halo(...lift)).out, 'version  9\n');
+  matches(t, await halo(...lift), { out: 'version  9\n', err: '' });
   matches(t, await halo(...lift), {
     exitCode: 0,
     out: 'lifted   nothing: user Ann B was not killed\nversion  9\n',
   });
-  t.equal(asked[0], 'DELETE /api/v1/kill-list/user/Ann%20B');
+  t.equal(asked[1], `DELETE /api/v1/kill-list/user/Ann%20B?seen=${EPOCH}.8`);
+});
+
+t.test('a kill says what it did to an earlier one, and shortens it only if told', async (t) => {
+  const kill = ['kill', 'agent', 'a/b', '--reason', 'pause', '--expires-at', '2099-01-01T00:00Z'];
+  const temporary = { ...ENTRY, reason: 'pause', expiresAt: '2099-01-01T00:00:00.000Z' };
+  const { asked, halo } = await mockServer(t, [
+    { ...killed, outcome: 'kept' },
+    { ...killed, entry: temporary, outcome: 'replaced', replaced: ENTRY },
+    { ...killed, outcome: 'replaced', replaced: temporary },
+    { ...killed, entry: temporary, outcome: 'created' },
+  ]);
+  matches(t, await halo(...kill), {
+    exitCode: 0,
+    out: /\nexpires {2}never\n/,
+    err: /already killed permanently by ops \(leaked\), and that kill stays\. .* --shorten\.\n$/,
+  });
+  t.match((await halo(...kill, '--shorten')).err, /shortens an earlier kill, permanently by ops/);
+  t.match((await halo(...kill.slice(0, 5))).err, /extends an earlier kill, until 2099/);
+  t.equal((await halo(...kill)).err, '');
+  t.strictSame(
+    asked.map((request) => request.split('=')[1]),
+    ['false', 'true', 'false', 'false'],
+  );
+  matches(t, await halo(...kill.slice(0, 5), '--shorten'), { exitCode: 2, err: /requires --exp/ });
+});
+
+t.test('kill and lift warn if an older server has ignored their choice', async (t) => {
+  const temporary = { ...killed, entry: { ...ENTRY, expiresAt: '2099-01-01T00:00:00.000Z' } };
+  const { halo } = await mockServer(t, [
+    temporary,
+    temporary,
+    killed,
+    { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries: [] },
+    { epoch: EPOCH, version: 9, lifted: true },
+  ]);
+  const kill = ['kill', 'agent', 'a/b', '--reason', 'r'];
+  const warned = { exitCode: 0, err: /^halo: warning: The server is too old/ };
+  matches(t, await halo(...kill, '--expires-in', '1h'), warned);
+  matches(t, await halo(...kill, '--expires-in', '1h', '--shorten'), { err: '' });
+  matches(t, await halo(...kill), { err: '' }, 'a permanent kill shortens nothing');
+  matches(t, await halo('lift', 'agent', 'a/b'), warned);
 });
 
 t.test('the gateway list fetches every page', async (t) => {
@@ -284,8 +332,8 @@ t.test('gateways are listed with their versions, created, rotated and removed', 
   t.strictSame(asked, [
     'GET /api/v1/gateways?limit=500',
     'GET /api/v1/gateways?limit=500&behind=true',
-    'POST /api/v1/gateways',
-    'POST /api/v1/gateways/gw_1/rotate',
+    'POST /api/v1/gateways?attempt=1',
+    'POST /api/v1/gateways/gw_1/rotate?attempt=1',
     'DELETE /api/v1/gateways/gw_1',
   ]);
   t.strictSame(bodies.slice(2), ['{"name":"edge"}', '{"overlapSeconds":0}', '']);

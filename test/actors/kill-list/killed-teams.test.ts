@@ -102,7 +102,8 @@ t.test('a replica does not store its members again after another has replaced th
   const older = await start('{name: ops, users: [ann]}');
   const newer = await start('{name: ops, users: [bob]}');
   await older.kills.kill(KILL);
-  const { version } = await newer.kills.kill({ ...KILL, expiresAtMs: clock.wallMs() + 3_600_000 });
+  const expiresAtMs = clock.wallMs() + 3_600_000;
+  const { version } = await newer.kills.kill({ ...KILL, expiresAtMs, mayShorten: true });
   await sleep(THREE_POLLS_MS);
   t.equal((await without.kills.version()).version, version);
   t.equal(await without.reasonFor('bob'), 'killed:team/ops');

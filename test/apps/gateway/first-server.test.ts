@@ -66,7 +66,7 @@ t.test('it does not wait for disk space, or for a proxy that hides the probe', a
 });
 
 t.test('after an early call has found an outage, it waits for that to end too', async (t) => {
-  const server = await startServer(t, UNREADY, UNREADY, UNREADY, UNREADY, READY);
+  const server = await startServer(t, ...Array<Reply>(10).fill(UNREADY), READY);
   const watch = watchOf(t, server);
   watch.suspect();
   await until(() => !watch.isUp);

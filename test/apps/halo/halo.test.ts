@@ -168,7 +168,7 @@ t.test('a device is shown, revoked and rotated by its id', async (t) => {
     [
       ['GET', '/api/v1/devices/dev_1', ''],
       ['POST', '/api/v1/devices/dev%2F1/revoke', '{"reason":"lost"}'],
-      ['POST', '/api/v1/devices/dev_1/rotate', '{"overlapSeconds":120}'],
+      ['POST', '/api/v1/devices/dev_1/rotate?attempt=1', '{"overlapSeconds":120}'],
     ],
   );
   t.match(calls[1]?.headers['idempotency-key'], /^[0-9a-f-]{36}$/);

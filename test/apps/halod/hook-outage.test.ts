@@ -1,5 +1,7 @@
 /** What counts as an outage for the hook and the token helper. No command is run. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
@@ -15,7 +17,7 @@ const reply =
   (response) =>
     response.writeHead(status, headers).end(typeof body === 'string' ? body : JSON.stringify(body));
 const problem = (status: number, code: string): Reply =>
-  reply(status, { type: `/docs/errors#${code}`, title: code, code });
+  reply(status, { type: `/docs/errors#${code}`, title: code, code, retryable: status === 503 });
 
 const FOREIGN: Record<string, Reply> = {
   'an allow-list’s page': reply(403, '<h1>Connect to the VPN</h1>'),
@@ -27,9 +29,21 @@ const FOREIGN: Record<string, Reply> = {
   'a firewall’s 503': reply(503, 'Blocked'),
   'a reset connection': (response) => response.destroy(),
 };
-const FIRST_PAUSE_MS = 250;
-const LAST_PAUSE_MS = 2_000;
+/** Above this, a timer is a deadline. */
+const PAUSE_MS_MAX = 2_000;
 const TOKEN = ['token', '--agent', 'codex', '--audience', 'halo:gateway'];
+
+/** The sockets of the hook's requests that have not ended. */
+const openRequests = new Set<Socket>();
+
+function onSocket(message: unknown): void {
+  const { socket } = message as { socket: Socket };
+  openRequests.add(socket);
+  socket.once('close', () => openRequests.delete(socket));
+}
+
+subscribe('net.client.socket', onSocket);
+t.teardown(() => void unsubscribe('net.client.socket', onSocket));
 
 async function laptop(t: Test, onOutage = 'allow') {
   const claims = JSON.stringify({ device: DEVICE_ID, exp: Date.now() / 1_000 + 3_600 });
@@ -41,32 +55,51 @@ async function laptop(t: Test, onOutage = 'allow') {
     all: undefined as Reply | undefined,
     calls: undefined as Reply | undefined,
     elapsedMs: 0,
-    pausesLeft: 0,
-    waitsMs: [] as number[],
-    expire: (): void => undefined,
+    due: undefined as unknown,
+    /** When each request with a call arrived, and its URL. */
+    attempts: [] as { atMs: number; url: string }[],
+    /** The requests that are open, and that the test has left without a response. */
+    hanging: 0,
+    hang: (response: ServerResponse): void => {
+      state.hanging += 1;
+      response.once('close', () => {
+        state.hanging -= 1;
+      });
+    },
   };
   const url = await serve(t, (request, response) => {
-    const ofCall = request.url?.includes('/calls?') ? state.calls : undefined;
-    request.resume().on('end', () => (ofCall ?? state.all ?? reply(200, healthy))(response));
+    const isCall = request.url?.includes('/calls?');
+    if (isCall) state.attempts.push({ atMs: state.elapsedMs, url: request.url! });
+    const respond = (isCall && state.calls) || state.all || reply(200, healthy);
+    request.resume().on('end', () => respond(response));
   });
   const startMs = Date.now();
+  const timers = new Set<{ atMs: number; delayMs: number; callback: () => void }>();
   const clock = {
     ...systemClock,
     wallMs: () => startMs + state.elapsedMs,
     monotonicMs: () => state.elapsedMs,
-    // A request times out only if the server calls `expire`. Pauses before retries are short.
-    schedule: (callback: () => void, ms: number) => {
-      if (ms === FIRST_PAUSE_MS) state.pausesLeft = 3;
-      const isPause = state.pausesLeft > 0 && ms <= LAST_PAUSE_MS;
-      if (isPause) state.pausesLeft -= 1;
-      state.expire = () => {
-        state.waitsMs.push(ms);
-        state.elapsedMs += ms;
-        callback();
-      };
-      return systemClock.schedule(callback, isPause ? 1 : 60_000);
+    schedule: (callback: () => void, delayMs: number) => {
+      const timer = { atMs: state.elapsedMs + delayMs, delayMs, callback };
+      timers.add(timer);
+      return { cancel: () => void timers.delete(timer) };
     },
   };
+  // Time jumps to the next timer, but only while every open request hangs.
+  const ticking = setInterval(() => {
+    const [next] = [...timers].sort((one, other) => one.atMs - other.atMs);
+    if (next === undefined || openRequests.size !== state.hanging) return;
+    if (state.hanging === 0 && next.delayMs > PAUSE_MS_MAX) return;
+    if (next !== state.due) {
+      // It fires a tick later, so that the hook has acted on what happened last.
+      state.due = next;
+      return;
+    }
+    timers.delete(next);
+    state.elapsedMs = Math.max(state.elapsedMs, next.atMs);
+    next.callback();
+  }, 1);
+  t.teardown(() => clearInterval(ticking));
   const home = t.testdir();
   const halod = enrolledAt(home, url);
   const hook = async (variables = {}, client = 'codex', tool = 'Bash'): Promise<string> => {
@@ -190,10 +223,15 @@ t.test('the last model token bridges a foreign page', async (t) => {
 
 t.test('after a timeout, allowed calls wait briefly for a minute, and kills arrive', async (t) => {
   const { state, hook } = await laptop(t);
-  const hang = (): void => state.expire();
+  const { hang } = state;
   const waitsOf = async (calls: number): Promise<number[]> => {
-    for (let at = 0; at < calls; at += 1) t.equal(await hook(), 'allowed');
-    return state.waitsMs.splice(0);
+    const waitsMs = [];
+    for (let at = 0; at < calls; at += 1) {
+      const beforeMs = state.elapsedMs;
+      t.equal(await hook(), 'allowed');
+      waitsMs.push(state.elapsedMs - beforeMs);
+    }
+    return waitsMs;
   };
   state.all = hang;
   t.strictSame(await waitsOf(3), [5_000, 1_000, 1_000]);
@@ -206,7 +244,45 @@ t.test('after a timeout, allowed calls wait briefly for a minute, and kills arri
   state.all = problem(403, 'device_killed');
   matches(t, await hook(), /device_killed/);
   state.all = hang;
+  const beforeMs = state.elapsedMs;
   matches(t, await hook(), /Halos is unavailable/);
-  t.strictSame(state.waitsMs, [7_000, 7_000, 7_000], 'a call that is blocked waits in full');
-  t.ok(state.waitsMs[0]! > WRITE_DEADLINE_MS + 500, 'the server reports a slow commit first');
+  t.equal(state.elapsedMs - beforeMs, 3 * 7_000 + 250 + 1_000, 'a blocked call waits in full');
+  t.ok(7_000 > WRITE_DEADLINE_MS + 500, 'the server reports a slow commit first');
+});
+
+const FORBIDDEN = reply(200, { decision: 'deny', reasons: ['forbidden'], onOutage: 'allow' });
+
+t.test('a forbidden command is denied although one replica is bad', async (t) => {
+  const { state, hook } = await laptop(t);
+  const slowly: Reply = (response) => {
+    state.elapsedMs += 1_500;
+    problem(503, 'store_unavailable')(response);
+  };
+  for (const bad of [state.hang, slowly, reply(502, 'Bad Gateway')]) {
+    state.attempts = [];
+    state.calls = (response) => (state.attempts.length <= 2 ? bad : FORBIDDEN)(response);
+    matches(t, await hook(), /forbidden/);
+    t.equal(new Set(state.attempts.map(({ url }) => url)).size, 1, 'the attempts share an ID');
+  }
+});
+
+t.test('in a long outage, each command gets two attempts and no long wait', async (t) => {
+  for (const [name, waitMsMax] of [
+    ['silence', 1_000],
+    ['errors', 100],
+  ] as const) {
+    const { state, hook } = await laptop(t);
+    state.all = name === 'silence' ? state.hang : problem(503, 'store_unavailable');
+    for (let count = 0; count < 5; count += 1) await hook();
+    const counts = [];
+    for (let count = 0; count < 10; count += 1) {
+      const beforeMs = state.elapsedMs;
+      state.attempts = [];
+      t.equal(await hook(), 'allowed');
+      t.ok(state.elapsedMs - beforeMs <= waitMsMax, name);
+      counts.push(state.attempts.length);
+    }
+    t.equal(Math.min(...counts), 2, name);
+    t.ok(counts.reduce((sum, one) => sum + one) <= 22, `${name}: ${counts}`);
+  }
 });

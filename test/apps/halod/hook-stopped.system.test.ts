@@ -185,6 +185,16 @@ t.test('only the user’s session confirms a call, which then runs once', async 
   matches(t, uses, [{ data: { decision: 'allow', hook: { confirmation: decision } } }]);
 });
 
+t.test('two attempts of a confirmed call use one confirmation', async (t) => {
+  const { network, bash, confirm } = await laptop(t);
+  await confirm(await bash(PUSH));
+  let responses = 0;
+  network.target = alternating(one, two);
+  network.fails = (step) => step === 'response /calls' && ++responses === 1;
+  t.strictSame([await bash(PUSH), responses], ['silent', 2]);
+  matches(t, await bash(PUSH), LINK);
+});
+
 t.test('a question names the file that a variable hides', async (t) => {
   const { bash } = await laptop(t);
   const question = await bash('D=/srv/shop; rm -r dist "$D"', { client: 'claude-code' });

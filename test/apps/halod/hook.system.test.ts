@@ -238,6 +238,33 @@ t.test('a mandate is matched automatically, if it covers all that needs approval
   t.equal(results.filter((one) => one === 'silent').length, 2);
 });
 
+t.test('two attempts of a call use one approval, or one use of a mandate', async (t) => {
+  const { id, user, network, bash } = await laptop(t);
+  /** The first attempt's response is lost. The second attempt reaches the other replica. */
+  const inTwoAttempts = async (command: string): Promise<string> => {
+    let responses = 0;
+    network.target = () => site.servers[responses % 2]!.url;
+    network.fails = (step) => step === 'response /calls' && ++responses === 1;
+    const result = await bash(command);
+    t.equal(responses, 2);
+    return result;
+  };
+  const denial = await inTwoAttempts('terraform apply');
+  t.equal((await pendingOf(user)).length, 1);
+  await settle(refIn(denial));
+  t.equal(await inTwoAttempts('terraform apply'), 'silent');
+  t.match(await inTwoAttempts('terraform apply'), /needs approval/, 'the approval is used up');
+
+  const chain = (await server.admin('GET', '/api/v1/audit?limit=1')).json.items[0].hash;
+  const scope = { sub: 'Agent::claude-code', actions: ['shell:run'], user, uses: 2 };
+  const jws = await signed(claimsOf(chain, { ...scope, resources: ['Program::terraform'] }));
+  await server.admin('POST', '/api/v1/mandates', { jws });
+  t.equal(await inTwoAttempts('terraform apply plan-1'), 'silent');
+  t.equal(await inTwoAttempts('terraform apply plan-2'), 'silent', 'also with the last use');
+  t.match(await inTwoAttempts('terraform apply plan-3'), /needs approval/);
+  t.equal((await recordsOf(id, 6)).length, 6, 'each call has one record');
+});
+
 t.test('the agent needs a personal entry for the user', async (t) => {
   t.match(await (await laptop(t, 'guest')).bash('ls'), /^deny: .*no personal entry/);
 });

@@ -91,8 +91,8 @@ interface Options {
 }
 
 /**
- * `url` is relative to `/api/v1`. Resolves for 2xx and 304, and rejects with `ApiError`. The request
- * is repeated as far as its route allows, so that one bad replica does not fail it.
+ * `url` is relative to `/api/v1`. Resolves for 2xx and 304, and rejects with `ApiError`. The
+ * request is repeated as far as its route allows, so that one bad replica does not fail it.
  */
 export async function request(url: string, options: Options = {}): Promise<Response> {
   if (/\/\.\.?(\/|\?|$)/.test(url.split('?')[0] ?? '')) {

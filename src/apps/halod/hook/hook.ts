@@ -230,7 +230,7 @@ class Hook {
     return wait.run(result, () => this.send());
   }
 
-  /** If an outage allows the call, it gets only its own quick attempts, and waits for no restart. */
+  /** A call that an outage allows gets only its quick attempts, and waits for no restart. */
   private async send(allowsOutage = false): Promise<Partial<HookResult>> {
     const { caller, state } = this;
     const requests = new HookRequests(caller, state, this.host);

@@ -48,7 +48,6 @@ const eraseCommands = defineRoute({
   method: 'POST',
   path: '/api/v1/commands/erase',
   callers: ['admin'],
-  repeat: 'safe',
   body: {
     struct: fields({
       decision: optional(name('The decision’s ref, which is also the call’s request ID.')),

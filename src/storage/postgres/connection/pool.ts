@@ -346,7 +346,7 @@ export class Session implements Transactor {
     }
   }
 
-  /** Closes the socket immediately, unless it is parked. The server rolls back any open transaction. */
+  /** Closes the socket unless it is parked. The server then rolls back any open transaction. */
   abandon(): void {
     if (this.isParked) return;
     this.failure ??= new Error('The connection was abandoned.');

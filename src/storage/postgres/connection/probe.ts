@@ -266,7 +266,7 @@ export class PostgresProbe {
   private async requireNoWaitingCommit(connection: DedicatedConnection): Promise<void> {
     if ((await connection.query(FIND_WAITING_COMMIT)).length === 0) return;
     this.current.dispatch('standby-awaited');
-    // The session of an earlier ping may be the one that waits, and it takes this connection's slot.
+    // An earlier ping's session may be waiting, which leaves the probe only one other connection.
     this.kept?.connection.destroy();
     throw standbyMissingError();
   }

@@ -109,7 +109,7 @@ export function killOfUnknownKind(id: string): Action<Killed> {
 
 type Lifted = ListVersion & { readonly checked?: boolean };
 
-/** `seen` is the list that shows the kill. If the target is killed again meanwhile, the lift fails. */
+/** `seen` is the list that shows the kill. The lift fails if the target is killed again. */
 export function lift({ kind, id }: Target, seen: ListVersion, name = id): Action<Lifted> {
   return {
     title: 'Lift this kill',
