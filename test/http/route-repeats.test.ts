@@ -81,7 +81,8 @@ t.test('a write that returns a secret is numbered, or is never repeated', async 
   const returnsSecret = ({ answers }: Route): boolean =>
     answers.some(({ body }) =>
       Object.entries((body && jsonSchemaOf(body)['properties']) ?? {}).some(
-        ([name, { type }]) => type === 'string' && /^(credential|key|\w*secret|\w*token)$/i.test(name),
+        ([name, { type }]) =>
+          type === 'string' && /^(credential|key|\w*secret|\w*token)$/i.test(name),
       ),
     );
   const unordered = ROUTES.filter(

@@ -29,7 +29,6 @@ export const ROUTE_TABLE: Readonly<Record<string, readonly string[]>> = {
     'POST /api/v1/budgets/*/check',
     'POST /api/v1/calls',
     'POST /api/v1/commands/*/verify',
-    'POST /api/v1/commands/erase',
     'POST /api/v1/decisions',
     'POST /api/v1/decisions/*/approve',
     'POST /api/v1/decisions/*/deny',
