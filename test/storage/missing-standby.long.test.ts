@@ -2,6 +2,6 @@
 import t from 'tap';
 import { checkMissingStandby } from './fixtures/missing-standby.js';
 
-t.test('Halos stays within its connections, names the cause and acknowledges nothing', (t) =>
+t.test('the number of connections does not grow in ten minutes', (t) =>
   checkMissingStandby(t, 600_000),
 );

@@ -134,7 +134,8 @@ for (const [name, prepare] of Object.entries(ISSUING)) {
   t.test(`${name}: a repetition without a number replaces the secret`, async (t) => {
     const { path, body, headers, works } = await prepare();
     const send = newRequest('POST', path, body, headers);
-    const [first, second] = [await send(), await send()];
+    const first = await send();
+    const second = await send();
     t.strictSame([await works(first.json), await works(second.json)], [false, true]);
   });
 }
