@@ -26,7 +26,7 @@ const RISE_MS = 1_500;
 
 const POLICY = {
   ...STARTER,
-  'models.cedar': 'permit (principal, action == Action::"model:call", resource);',
+  'models.cedar': 'permit (principal is User, action == Action::"model:call", resource);',
   'halos.yaml': 'hooks: {mode: enforce, onOutage: allow}',
   'workloads.yaml': JSON.stringify({
     personal: [{ agent: 'claude-code', scope: [], audiences: ['halo:gateway'], teams: ['staff'] }],

@@ -78,7 +78,11 @@ export class Replica {
             '--database-direct-url-file',
             halo.storage(url)[1]!,
           ];
-    const server = await HaloServer.start(installation, storage, extra);
+    const server = await HaloServer.start(installation, storage, extra).catch(async (error) => {
+      // Their open ports would keep the test's process alive.
+      await Promise.all([pooler?.stop(), proxy.stop()]);
+      throw error;
+    });
     return new Replica(name, halo, proxy, pooler, storage, extra, server);
   }
 
