@@ -64,7 +64,8 @@ const app = await build({
   },
   splitting: true,
   plugins: [sourceImports, featureEntries],
-  define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
+  // A text is inserted where it is used, whereas an object would become part of the shell.
+  define: { AUDIT_SENTENCES: JSON.stringify(JSON.stringify(Object.fromEntries(sentences.sort()))) },
   inject: [`${SOURCE}/jsx-factory.ts`],
   tsconfigRaw: {
     compilerOptions: { jsx: 'react', jsxFactory: 'jsxElement', jsxFragmentFactory: 'JsxFragment' },

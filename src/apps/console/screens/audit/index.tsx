@@ -184,4 +184,5 @@ export function AuditLog(): VNode {
   );
 }
 
+export { Activity, PolicyChanges } from './activity.js';
 export { RecordScreen } from './record.js';

@@ -4,10 +4,10 @@ import type { AuditRecord } from '../../api/types.js';
 
 export { fieldOf, initiator } from '#summaries/sentences.js';
 
-/** Set by the bundler. */
-declare const AUDIT_SENTENCES: Sentences;
+/** JSON, set by the bundler. */
+declare const AUDIT_SENTENCES: string;
 
-export const SENTENCES = AUDIT_SENTENCES;
+export const SENTENCES = JSON.parse(AUDIT_SENTENCES) as Sentences;
 
 export function sentenceOf(record: AuditRecord): string[] {
   return sentenceParts(record, SENTENCES);

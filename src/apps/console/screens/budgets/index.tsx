@@ -16,7 +16,7 @@ import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { csv } from '../../text/download.js';
 import { amount, inputAmount } from '../../text/format.js';
-import { Activity } from '../audit/activity.js';
+import { LazyActivity } from '../audit/lazy-activity.js';
 import { ByDeviceName, useSearchedNames } from '../devices/name-in-url.js';
 import { useDevice } from '../devices/names.js';
 import { useKillEntry } from '../kill-list/preview.js';
@@ -294,7 +294,7 @@ function SubjectScreen({ name, subject }: { name: string; subject: string }): VN
         <View of={resource}>{(usage) => <SubjectUsage budget={usage.budget} of={usage} />}</View>
       </Card>
       {data && <DailyUsage budget={data.budget} subject={subject} />}
-      <Activity filter={{ target: subject }} />
+      <LazyActivity filter={{ target: subject }} />
     </Page>
   );
 }

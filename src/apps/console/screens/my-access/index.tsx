@@ -16,11 +16,11 @@ import { counted } from '../../text/format.js';
 import type { ApiKeys } from '../api-keys/list.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
-import { OwnFindings } from '../findings/index.js';
+import type { OwnFindings } from '../findings/index.js';
 import { OwnPosture } from '../fleet/posture.js';
 import type { LimitsCard } from '../models/limits-card.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
-import { Usage } from '../spend/usage.js';
+import { LazyUsage } from '../spend/lazy-cards.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
 import { Connections } from './connections.js';
 import { Catalog } from './offers.js';
@@ -95,7 +95,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
   return (
     <>
       {isNew && deviceCard}
-      <OwnFindings user={user} />
+      <LazyFindings user={user} />
       <SignInDue me={me} />
       <OwnPosture />
       <LedTeams me={me} />
@@ -104,7 +104,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
         <OwnBudgets me={me} />
       </div>
       <LazyLimits />
-      <Usage scope={{ filter: {}, isOwn: true }} by="model" />
+      <LazyUsage scope={{ filter: {}, isOwn: true }} by="model" />
       <OwnRequests user={user} />
       {!isNew && deviceCard}
       <Connections user={user} />
@@ -159,5 +159,7 @@ export { ConnectionsScreen } from './connections.js';
 export { LedTeamScreen } from './team.js';
 
 const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('api-keys', 'ApiKeys');
+
+const LazyFindings = lazyCard<ComponentProps<typeof OwnFindings>>('findings', 'OwnFindings');
 
 const LazyLimits = lazyCard<ComponentProps<typeof LimitsCard>>('models', 'LimitsCard');

@@ -24,14 +24,14 @@ import { lazyCard } from '../../lazy-card.js';
 import { sentenceCase } from '../../text/format.js';
 import type { ApiKeys } from '../api-keys/list.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
-import { Activity, PolicyChanges } from '../audit/activity.js';
+import { LazyActivity, LazyPolicyChanges } from '../audit/lazy-activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { enroll } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { TeamLink } from '../links.js';
 import type { LimitsCard } from '../models/limits-card.js';
-import { Usage } from '../spend/usage.js';
+import { LazyUsage } from '../spend/lazy-cards.js';
 import type { AddToTeam } from '../teams/of-user.js';
 import { deprovision, Receipt, reinstate, signOut, tokenTags } from './actions.js';
 import { Agents } from './agents.js';
@@ -121,7 +121,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
     <>
       <LazyLimits user={user} />
       <SubjectSpend subject={user} kind="user" />
-      <Usage scope={{ filter: { user } }} by="model" />
+      <LazyUsage scope={{ filter: { user } }} by="model" />
       <Card
         title="Devices"
         actions={
@@ -145,8 +145,8 @@ function Holdings({ user }: { readonly user: string }): VNode {
         )}
       </Card>
       {may('auditor') && <Agents user={user} />}
-      <PolicyChanges target={user} />
-      <Activity filter={{ target: user }} omitsChanges />
+      <LazyPolicyChanges target={user} />
+      <LazyActivity filter={{ target: user }} omitsChanges />
     </>
   );
 }

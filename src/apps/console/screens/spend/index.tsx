@@ -39,6 +39,7 @@ import {
 } from './report.js';
 import { SeatUsage } from './seats.js';
 
+export { Usage } from './usage.js';
 export { SeatUsage };
 
 const PERIODS: Choices = [

@@ -9,7 +9,7 @@ import { Badge, Card, Empty, Facts, Notice, Page, Tags } from '../../components/
 import type { Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
-import { Activity, PolicyChanges } from '../audit/activity.js';
+import { LazyActivity, LazyPolicyChanges } from '../audit/lazy-activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { PendingEdits } from '../policy/pending-edits.js';
@@ -79,8 +79,8 @@ export function OneTeam({ params: { name = '' } }: { readonly params: Params }):
       {team && <SubjectSpend subject={name} kind="team" />}
       <Usage scope={{ filter: { team: name } }} by="user" />
       <DeniedCalls team={name} />
-      <PolicyChanges target={name} />
-      <Activity filter={{ target: name }} omitsChanges />
+      <LazyPolicyChanges target={name} />
+      <LazyActivity filter={{ target: name }} omitsChanges />
     </Page>
   );
 }
