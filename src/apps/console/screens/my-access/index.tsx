@@ -20,7 +20,7 @@ import type { OwnFindings } from '../findings/index.js';
 import { OwnPosture } from '../fleet/posture.js';
 import type { LimitsCard } from '../models/limits-card.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
-import { LazyUsage } from '../spend/lazy-cards.js';
+import { LazyUsage } from '../spend/lazy-usage.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
 import { Connections } from './connections.js';
 import { Catalog } from './offers.js';

@@ -10,7 +10,7 @@ import type { Params } from '../../feature.js';
 import { counted } from '../../text/format.js';
 import { RequestTable } from '../approvals/requests.js';
 import { DailySpend } from '../spend/chart.js';
-import { LazySeatUsage } from '../spend/lazy-cards.js';
+import { LazySeatUsage } from '../spend/lazy-seats.js';
 import { Allowance } from './budgets.js';
 
 interface LedTeam {

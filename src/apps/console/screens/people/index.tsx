@@ -31,7 +31,7 @@ import { DeviceTable } from '../devices/table.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { TeamLink } from '../links.js';
 import type { LimitsCard } from '../models/limits-card.js';
-import { LazyUsage } from '../spend/lazy-cards.js';
+import { LazyUsage } from '../spend/lazy-usage.js';
 import type { AddToTeam } from '../teams/of-user.js';
 import { deprovision, Receipt, reinstate, signOut, tokenTags } from './actions.js';
 import { Agents } from './agents.js';

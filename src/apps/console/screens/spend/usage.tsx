@@ -6,7 +6,7 @@ import { useSession } from '../../api/session.js';
 import { Card } from '../../components/layout.js';
 import { Sessions } from '../activity/calls.js';
 import { DailySpend } from './chart.js';
-import { LazySeatUsage } from './lazy-cards.js';
+import { LazySeatUsage } from './lazy-seats.js';
 import type { Dimension, Scope } from './report.js';
 
 export function Usage({ scope, by }: { readonly scope: Scope; readonly by: Dimension }): VNode {
