@@ -51,7 +51,6 @@ const WITHOUT_KEY = {
     'publishCatalog',
     'putFleetReport',
     'reportGatewayProcess',
-    'reportGatewaySettings',
     'reportGatewayStatus',
   ],
   'each attempt issues a credential that ends no other': ['issueAgentCredential', 'makeLoginLink'],

@@ -6,6 +6,7 @@ import type { Difference } from '#policy/changes/difference.js';
 import type { PolicyVersions } from '#policy/changes/policy-difference.js';
 import type { Setting } from '#policy/changes/settings.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import type { Idempotency } from '#storage/writes/idempotency.js';
 import type {
   catalog,
   priceStatus,
@@ -40,6 +41,8 @@ export interface NoteSettings {
   readonly host?: string;
   readonly commit?: string | undefined;
   readonly settings: readonly Setting[];
+  /** Keeps a late attempt from replacing a later report. */
+  readonly idempotency?: Idempotency | undefined;
 }
 
 export interface RecordedPolicy {

@@ -61,9 +61,10 @@ const reportSettings = defineRoute({
     bytesMax: BODY_BYTES_MAX,
   },
   answers: [{ status: 200, description: 'Any change is recorded.', body: fields({}) }],
-  handle: async ({ caller, body: { settings, commit } }, { ask }) => {
-    const { id } = requesterOf(caller);
-    await ask(catalogs).noteSettings({ gateway: id, settings, commit });
+  handle: async (call, { ask }) => {
+    const { id } = requesterOf(call.caller);
+    const idempotency = call.idempotency(`gateway:${id}`);
+    await ask(catalogs).noteSettings({ gateway: id, ...call.body, idempotency });
     return { status: 200, body: {} };
   },
 });

@@ -35,7 +35,8 @@ const killAgain: RedoEvent = (event) => {
   }
   const call = apiCall('put', path, { reason, expiresAt });
   if (hasShortened(event)) {
-    return [{ target, what: `shorten the kill of ${target}`, calls: [call], grants: true }];
+    const what = `shorten the kill of ${target}`;
+    return [{ target, what, calls: [call], grants: true, stillForbids: true }];
   }
   // The target may have been killed for longer since the restore.
   const calls = [expiresAt === undefined ? call : { ...call, path: `${call.path}?shorten=false` }];

@@ -230,9 +230,7 @@ const LIFT: CommandSpec = {
   prepare: ({ words }) => {
     const { kind, id } = targetOf(words);
     return forKnownUser(kind === 'user' ? storedName(kind, id) : undefined, async (api, output) => {
-      // A replica can run the lift long after this command has ended. It then spares a newer kill.
-      const { epoch, version } = readAs(killListDocument, await api.get(LIST_PATH));
-      const query = new URLSearchParams({ seen: `${epoch}.${version}` });
+      const query = new URLSearchParams({ seen: await listPosition(api) });
       const lift = async (one: string) =>
         readAs(liftResult, await api.delete(`${pathOf(kind, one)}?${query}`));
       // An entry may hold a device's name, if the API or an older `halo` created it.
@@ -308,7 +306,9 @@ async function kill(api: Api, request: KillRequest): Promise<Killed> {
   const { kind, id, reason, expiresAt, mayShorten } = request;
   const body = expiresAt === undefined ? { reason } : { reason, expiresAt };
   // The choice is in the query, because release 1.6 rejects an unknown field of the body.
-  const path = `${pathOf(kind, id)}?shorten=${mayShorten}`;
+  const query = new URLSearchParams({ shorten: String(mayShorten) });
+  if (mayShorten) query.set('seen', await listPosition(api));
+  const path = `${pathOf(kind, id)}?${query}`;
   const value = readAs(killResult, await api.put(path, body));
   const { entry, epoch, version } = value;
   const facts: Facts = [
@@ -319,6 +319,12 @@ async function kill(api: Api, request: KillRequest): Promise<Killed> {
     ['version', String(version)],
   ];
   return { value, place: { epoch, version }, facts };
+}
+
+/** A replica can run a request long after this command has ended. It then spares a newer kill. */
+async function listPosition(api: Api): Promise<string> {
+  const { epoch, version } = readAs(killListDocument, await api.get(LIST_PATH));
+  return `${epoch}.${version}`;
 }
 
 function pathOf(kind: string, id: string): string {

@@ -26,6 +26,8 @@ export interface Kill extends KillTarget, ByAdmin {
   readonly mayShorten?: boolean;
   /** A kill that stays is stored again, so that no lift which was sent earlier removes it. */
   readonly confirmsExisting?: boolean;
+  /** The list that the caller saw. The call fails if it would shorten a newer kill. */
+  readonly seen?: Lift['seen'];
 }
 
 /** A kill's result. `entry` is the active kill, which may predate this call. */

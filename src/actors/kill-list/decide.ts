@@ -204,12 +204,23 @@ function repeatLost(draft: KillListDraft, kills: readonly KnownKill[]): Lifted {
 }
 
 function kill(draft: KillListDraft, input: Kill): Killed {
+  const { seen } = input;
+  const targets = draft.state.targetsOf(input);
+  const isNewer = (target: KillTarget) => seen !== undefined && isKilledSince(draft, target, seen);
+  if (targets.some((target) => wouldShorten(draft, { ...input, ...target }) && isNewer(target))) {
+    throw problemError(killListProblems.kill_changed);
+  }
   const killed = killOne(draft, input);
-  for (const other of draft.state.targetsOf(input).slice(1)) {
+  for (const other of targets.slice(1)) {
     const fits = draft.entries.get(targetKey(other)) || draft.entries.size < KILL_LIST_ENTRIES_MAX;
     if (fits) killOne(draft, { ...input, ...other });
   }
   return { ...draft.at(), ...killed };
+}
+
+function wouldShorten({ entries }: KillListDraft, input: Kill): boolean {
+  const before = entries.get(targetKey(input));
+  return input.mayShorten === true && before !== undefined && endOf(input) < endOf(before);
 }
 
 function lift(draft: KillListDraft, input: Lift): Lifted {

@@ -1,5 +1,5 @@
 /**
- * Says what a kill did to its target's earlier kill. `halo kill` and the console both use this
+ * Describes what a kill did to its target's earlier kill. `halo kill` and the console both use this
  * file, so it imports nothing.
  */
 
@@ -27,7 +27,7 @@ export function endsLater(
   return one.expiresAt === undefined || Date.parse(one.expiresAt) > Date.parse(other.expiresAt);
 }
 
-/** Undefined if the target had no kill, or if the server does not say. */
+/** Undefined if the target had no kill, or if the server does not report it. */
 export function earlierKillSentence({ entry, outcome, replaced }: KillOutcome): string | undefined {
   if (outcome === 'kept') return `It was already killed ${described(entry)}, and that kill stays.`;
   if (replaced === undefined) return undefined;

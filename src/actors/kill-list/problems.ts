@@ -12,13 +12,12 @@ export const killListProblems = problems({
   kill_changed: {
     status: 409,
     title: 'The target has been killed again',
-    detail:
-      'Nothing was lifted. Look at the current kill, and lift it again if that is still right.',
+    detail: 'Nothing was changed. Look at the current kill, and try again if that is still right.',
     meaning:
       'The target’s kill is newer than the list that `seen` names, or storage has been restored ' +
-      'since. Nothing was lifted.',
+      'since. That kill was neither lifted nor shortened.',
     usualCause:
-      'Another administrator killed the target at the same time, or the lift arrived late.',
+      'Another administrator killed the target at the same time, or the request arrived late.',
   },
   kill_already_expired: {
     status: 422,

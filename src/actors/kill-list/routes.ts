@@ -18,6 +18,14 @@ const USER = 'user';
 const byTarget = fields({ kind: killEntry.schema.kind, id: killEntry.schema.id });
 const userById = fields({ id: userName() });
 
+const SEEN = optional(
+  textLike(
+    /^.{1,256}\.\d{1,15}$/,
+    'EPOCH.VERSION',
+    'The kill list that the caller saw. A newer kill is neither lifted nor shortened.',
+  ),
+);
+
 const getKillList = defineRoute({
   operationId: 'getKillList',
   summary: 'Get the whole kill list, for gateways that poll',
@@ -55,6 +63,7 @@ const kill = defineRoute({
     shorten: optional(
       word(['true', 'false'], 'Whether to replace a kill that ends later. Default: `true`.'),
     ),
+    seen: SEEN,
   }),
   ignoresUnknown: true,
   body: { struct: killBody, example: { reason: 'Its key leaked.' } },
@@ -65,12 +74,17 @@ const kill = defineRoute({
       body: killResult,
     },
   ],
-  problems: [killListProblems.kill_list_full, killListProblems.kill_already_expired],
+  problems: [
+    killListProblems.kill_list_full,
+    killListProblems.kill_already_expired,
+    killListProblems.kill_changed,
+  ],
   handle: async (call, { ask }) => {
-    const { shorten } = call.query;
+    const { shorten, seen } = call.query;
     const request = {
       mayShorten: shorten !== 'false',
       confirmsExisting: shorten !== undefined,
+      ...(seen !== undefined && { seen: positionOf(seen) }),
       ...killable(canonical(call.path)),
       ...infoOf(killBody)(call.body),
       ...asAdmin(call),
@@ -88,13 +102,7 @@ const lift = defineRoute({
   repeat: 'safe',
   pathParameters: byTarget,
   query: fields({
-    seen: optional(
-      textLike(
-        /^.{1,256}\.\d{1,15}$/,
-        'EPOCH.VERSION',
-        'The kill list that the caller saw. A kill that is newer than this list stays.',
-      ),
-    ),
+    seen: SEEN,
   }),
   ignoresUnknown: true,
   answers: [

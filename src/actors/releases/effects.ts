@@ -88,11 +88,11 @@ export class ReleaseEffects {
   }
 }
 
-function killDestination({ ask, store }: EffectsEnvironment): Destination<ReleaseJob> {
+function killDestination({ ask, store, log }: EffectsEnvironment): Destination<ReleaseJob> {
   const kill: Effect = {
     kind: 'kill',
     lookUp: async () => 'unknown',
-    perform: (_key, payload) => killRuns(ask, fromJson(payload) as RunsToKill, SERVER),
+    perform: (_key, payload) => killRuns({ ask, log }, fromJson(payload) as RunsToKill, SERVER),
   };
   const effects = new EffectRegistry([kill]);
   return {

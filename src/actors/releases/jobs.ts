@@ -8,6 +8,7 @@ import {
 } from '#delivery/pull-requests/proposal.js';
 import { timeText } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import type { Log } from '#runtime/log/log.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import { killList } from '../kill-list/contract.js';
@@ -68,11 +69,15 @@ export function runsToKill({ kind, name, run, earlierRuns, sinceMs }: Trial): Ru
 
 /** Puts every run on the kill list, unless its kill there ends later. Idempotent. */
 export async function killRuns(
-  ask: Ask,
+  { ask, log }: { readonly ask: Ask; readonly log: Log },
   { kind, runs, reason, expiresAtMs }: RunsToKill,
   by: ByAdmin['by'],
 ): Promise<void> {
-  await Promise.all(runs.map((id) => ask(killList).kill({ kind, id, reason, expiresAtMs, by })));
+  const kills = runs.map((id) => ask(killList).kill({ kind, id, reason, expiresAtMs, by }));
+  for (const { entry } of await Promise.all(kills)) {
+    if (entry.expiresAtMs === expiresAtMs) continue;
+    log.info({ kind, id: entry.id, by: entry.by }, 'Kept a run’s earlier kill, which ends later.');
+  }
 }
 
 /** `release.jobs` numbers the first event; each event takes one number. */

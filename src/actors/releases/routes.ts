@@ -46,7 +46,7 @@ async function execute(
   const { trial } = await ask(releases).command({ ...command, release });
   if (command.command === 'rollback') {
     // The leader repeats these kills until they succeed, but there may be no leader right now.
-    await killRuns(ask, runsToKill(trial), command.by).catch((error: unknown) => {
+    await killRuns({ ask, log }, runsToKill(trial), command.by).catch((error: unknown) => {
       log.warn({ ...name, error: describe(error) }, 'Failed to kill a run that was rolled back.');
     });
   }

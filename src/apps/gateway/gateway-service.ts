@@ -83,7 +83,7 @@ export class GatewayService implements Service {
           gateway.rejectedKeys = rejections;
         },
       ),
-      reportSettings(() => gateway.config, { url: serverUrls, token }, clock, log),
+      reportSettings(() => gateway.config, { url: serverUrls, token }, system),
       reportStatus(gateway, { url: serverUrls, token }, clock),
       watchConfig(options.configFile, gateway, clock, log),
     ];

@@ -79,7 +79,7 @@ export class Device {
   }
 
   /**
-   * Requests a token for an agent that acts for the device's user. `onceWithinMs` disables retries.
+   * Requests a token for an agent that acts for the device's user. `onceWithinMs` limits it to one call.
    */
   async agentToken(
     body: { agent: string; [field: string]: unknown },

@@ -36,7 +36,7 @@ export interface Workload {
   token(audiences: readonly string[], scope?: string): Promise<string>;
   /** Obtains the issuer's token. */
   subject(): Promise<string>;
-  /** One attempt to exchange the issuer's token. */
+  /** Exchanges the issuer's token, without waiting for a restart of the server. */
   exchange(subject: string, request: TokenRequest, timeoutMs?: number): Promise<Exchanged>;
   /** A digest that differs for the next job on the same machine. It needs no network. */
   fingerprint(): Promise<string>;

@@ -45,7 +45,7 @@ export async function requestHold(
       return Math.min(usualTurnMs(count), leftMs() / (1 + others));
     },
     pauseMs: (last, count) => {
-      // `Retry-After` speaks for one replica, unless that is overloaded or others have failed too.
+      // `Retry-After` applies to one replica, unless that is overloaded or others have failed too.
       const isShared = last.isAway && (last.isOverloaded || count >= BALANCED_ATTEMPTS);
       const retryAfterMs = isShared && untriedAfter(count) === 0 ? last.retryAfterMs : 0;
       return Math.max(backoffMs(count, BACKOFF), retryAfterMs ?? 0);

@@ -14,7 +14,7 @@ import type { AttemptBudget } from './attempt-budget.js';
 export const FIRST_TURN_MS = 2_000;
 /** A balancer that checks no health sends every other attempt to the same hung replica. */
 const LATER_TURN_MS = 1_000;
-/** How soon a request that the budget has held back asks again. */
+/** How soon the budget is checked again for an attempt that it has held back. */
 const BUDGET_POLL_MS = 250;
 
 interface Timer {

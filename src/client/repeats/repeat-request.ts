@@ -9,7 +9,7 @@ import { ATTEMPT_PARAMETER, type Repeat, repeatOf } from './route-repeats.js';
  * ready one in only one of 4,096 requests.
  */
 const ATTEMPTS_MAX = 12;
-/** A refused connection usually means that no server runs there, which users should hear soon. */
+/** A refused connection usually means that no server runs there, so it is reported quickly. */
 const REFUSED_ATTEMPTS_MAX = 3;
 /** The pauses after the first failures. The last one applies from then on: 2 s in all. */
 const PAUSES_MS = [0, 50, 100, 200];

@@ -19,6 +19,8 @@ interface Change {
   readonly what: string;
   /** The event gave access, so it is repeated only if it is known to be the latest decision. */
   readonly grants?: boolean;
+  /** It grants only in part, as a shortened kill does, so its target stays forbidden after it. */
+  readonly stillForbids?: boolean;
 }
 
 /** A change that is repeated through the API. */
@@ -81,6 +83,10 @@ export const REDO_REASON = 'Repeated after a restore.';
 
 export function isRepeat(redo: Redo): redo is Repeat {
   return 'calls' in redo;
+}
+
+export function endsRestriction({ grants, stillForbids }: Repeat): boolean {
+  return grants === true && stillForbids !== true;
 }
 
 export function apiCall(

@@ -120,6 +120,27 @@ t.test('a kill keeps an earlier one that ends later, unless it may shorten it', 
   t.strictSame((await b.list()).entries, [shortened.entry]);
 });
 
+t.test(
+  'a late request shortens no kill that was stored after the list that it names',
+  async (t) => {
+    const { clock, a, b, close } = await open();
+    t.teardown(close);
+    const { epoch, version } = await a.kill(KILL);
+    const shorter = { ...KILL, expiresAtMs: clock.wallMs() + 60_000, mayShorten: true };
+    const again = await b.kill({ ...KILL, confirmsExisting: true });
+    t.equal(await codeOf(a.kill({ ...shorter, seen: { epoch, version } })), 'kill_changed');
+    t.strictSame((await b.list()).entries, [again.entry]);
+    matches(t, await a.kill({ ...shorter, seen: again }), { outcome: 'replaced' });
+    const longer = { ...KILL, mayShorten: true, seen: { epoch, version } };
+    matches(
+      t,
+      await a.kill(longer),
+      { outcome: 'replaced' },
+      'a longer kill needs no current list',
+    );
+  },
+);
+
 t.test('a lift removes no kill that was stored after the list that it names', async (t) => {
   const { clock, a, b, close } = await open();
   t.teardown(close);

@@ -255,6 +255,7 @@ t.test('a kill says what it did to an earlier one, and shortens it only if told'
   const temporary = { ...ENTRY, reason: 'pause', expiresAt: '2099-01-01T00:00:00.000Z' };
   const { asked, halo } = await mockServer(t, [
     { ...killed, outcome: 'kept' },
+    { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries: [] },
     { ...killed, entry: temporary, outcome: 'replaced', replaced: ENTRY },
     { ...killed, outcome: 'replaced', replaced: temporary },
     { ...killed, entry: temporary, outcome: 'created' },
@@ -268,8 +269,8 @@ t.test('a kill says what it did to an earlier one, and shortens it only if told'
   t.match((await halo(...kill.slice(0, 5))).err, /extends an earlier kill, until 2099/);
   t.equal((await halo(...kill)).err, '');
   t.strictSame(
-    asked.map((request) => request.split('=')[1]),
-    ['false', 'true', 'false', 'false'],
+    asked.flatMap((request) => request.split('?shorten=').slice(1)),
+    ['false', `true&seen=${EPOCH}.8`, 'false', 'false'],
   );
   matches(t, await halo(...kill.slice(0, 5), '--shorten'), { exitCode: 2, err: /requires --exp/ });
 });
@@ -278,6 +279,7 @@ t.test('kill and lift warn if an older server has ignored their choice', async (
   const temporary = { ...killed, entry: { ...ENTRY, expiresAt: '2099-01-01T00:00:00.000Z' } };
   const { halo } = await mockServer(t, [
     temporary,
+    { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries: [] },
     temporary,
     killed,
     { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries: [] },

@@ -1,9 +1,13 @@
 /** Nothing that was forbidden just before a restore is allowed after it, unless it is named. */
+
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
+import { changesOf } from '#apps/halo/backup/redo/changes.js';
+import { withOneBlock } from '#apps/halo/backup/redo/holder-last.js';
 import { namedSources } from '#apps/halo/backup/redo/sources.js';
 import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
+import { isRepeat } from '#storage/writes/redo.js';
 import { TEST_KEYS, timeOf } from '../../fixtures/audit/chains.js';
 import { containing, matches } from '../../fixtures/match.js';
 import {
@@ -269,4 +273,27 @@ t.test('records that a server writes during a redo are not taken for lost ones',
   t.strictSame(await redoing(log, [source('named', [], { lines })]), expected);
   const sources = [source('named', lost), source('sink', [], { lines })];
   t.strictSame(await redoing(log, sources), expected, 'also in a sink that is not named');
+});
+
+const FAR = '2099-01-01T00:00:00.000Z';
+const shorten = (id: string): Event => [
+  'kill-list.killed',
+  { ...kill(id, FAR)[1], replaced: { reason: 'r', expiresAt: null } },
+];
+
+t.test('a shortened kill from an abandoned history is repeated', async (t) => {
+  const abandoned = source('part', continued(BACKUP, [kill('a'), shorten('a')]));
+  const current = source('current', continued(BACKUP, [START]));
+  const { repeated } = await restoring(BACKUP, [abandoned, current]);
+  t.strictSame(repeated, ['kill agent/a', 'shorten the kill of agent/a']);
+});
+
+t.test('a redo with one token repeats its holder’s shortened kill in full', async (t) => {
+  const own = [kill('a'), shorten('a')].flatMap(([kind, data]) =>
+    changesOf(
+      { kind, data, at: now(), by: { type: 'admin', id: 'ann' } },
+      { nowMs: Date.parse(now()), isLost: () => false },
+    ),
+  );
+  t.strictSame(withOneBlock(own.filter(isRepeat), 0), [own[1]]);
 });

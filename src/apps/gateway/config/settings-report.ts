@@ -1,4 +1,5 @@
 /** Reports each version of the gateway's settings to the server, which records what changed. */
+
 import { basename, dirname, relative } from 'node:path';
 import { commitWith } from '#cli/files/committed-files.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
@@ -13,6 +14,7 @@ import { CATALOG_FILE } from '#pricing/catalog-file.js';
 import { movedPrices } from '#pricing/price-moves.js';
 import { VersionQueue } from '#runtime/collections/version-queue.js';
 import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { GatewayConfig } from './config.js';
 import { offered } from './model.js';
@@ -24,6 +26,8 @@ const CALL_MS = 5_000;
 const INVALID = [400, 413, 422];
 
 interface Version {
+  /** The `Idempotency-Key` of all its attempts. */
+  readonly key: string;
   readonly settings: readonly Setting[];
   readonly commit: Promise<string | undefined>;
 }
@@ -31,14 +35,14 @@ interface Version {
 export function reportSettings(
   current: () => GatewayConfig,
   access: ServerAccess,
-  clock: Clock,
-  log: Log,
+  { clock, random, log }: { readonly clock: Clock; readonly random: Random; readonly log: Log },
 ): Timer {
   const calls = new ServerCalls(access, clock);
   const stopping = new AbortController();
-  const queue = new VersionQueue<Version>(async ({ settings, commit }) => {
+  const queue = new VersionQueue<Version>(async ({ key, settings, commit }) => {
     const { status } = await calls.call('PUT', '/api/v1/catalog/settings', {
       body: JSON.stringify({ settings, commit: await commit }),
+      headers: { 'idempotency-key': key },
       withinMs: CALL_MS,
       isValidBody: () => true,
       needsRoute: true,
@@ -54,6 +58,7 @@ export function reportSettings(
     const now = [config, models.download, ...config.keyFiles.map(({ key }) => key)];
     if (now.some((one, at) => one !== last[at])) {
       queue.add({
+        key: Buffer.from(random.bytes(16)).toString('hex'),
         settings: gatewaySettings(config, models),
         commit: commitWith(writtenFiles(config.sources)),
       });

@@ -1,5 +1,5 @@
 import { type KillOutcome, UNCHECKED_LIFT } from '#actors/kill-list/earlier-kill.js';
-import { path } from '../../api/client.js';
+import { path, withQuery } from '../../api/client.js';
 import type { ListVersion } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { Notice } from '../../components/layout.js';
@@ -64,8 +64,8 @@ function killAction(
       const seconds = Number(values.seconds);
       const expiresAt = seconds ? new Date(startMs + seconds * 1000).toISOString() : undefined;
       const body = { reason: values.reason, expiresAt };
-      const shorten = String(values.shorten !== undefined);
-      return { method: 'PUT', url: path`/kill-list/${kind}/${id}?shorten=${shorten}`, body };
+      const query = { shorten: String(values.shorten !== undefined), seen: values.shorten };
+      return { method: 'PUT', url: withQuery(path`/kill-list/${kind}/${id}`, query), body };
     },
     done: (values) =>
       `Killed ${targetOf(values).kind} ${name ?? values.label ?? targetOf(values).id}`,

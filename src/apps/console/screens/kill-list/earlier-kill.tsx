@@ -5,7 +5,7 @@ import {
   ignoredChoiceSentence,
   type KillOutcome,
 } from '#actors/kill-list/earlier-kill.js';
-import type { KillEntry } from '../../api/types.js';
+import type { KillEntry, ListVersion } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import { Notice } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
@@ -21,12 +21,17 @@ function End({ expiresAt }: { readonly expiresAt?: string | undefined }): VNode 
 
 interface AlreadyKilledProps {
   readonly entry: KillEntry;
+  /** The list that has the entry. */
+  readonly list: ListVersion;
   /** The duration of the new kill; 0 if it lasts until it is lifted. */
   readonly seconds: number;
 }
 
-/** Before the kill. If the earlier kill ends later, it adds the form's field `shorten`. */
-export function AlreadyKilled({ entry, seconds }: AlreadyKilledProps): VNode {
+/**
+ * Before the kill. If the earlier kill ends later, it adds the form's field `shorten`, whose value
+ * identifies the list, so that no newer kill is shortened.
+ */
+export function AlreadyKilled({ entry, list, seconds }: AlreadyKilledProps): VNode {
   const expiresAt = seconds ? new Date(nowMs() + seconds * 1000).toISOString() : undefined;
   const isLonger = endsLater(entry, { expiresAt });
   return (
@@ -38,7 +43,8 @@ export function AlreadyKilled({ entry, seconds }: AlreadyKilledProps): VNode {
       {isLonger && (
         <div class="choices">
           <label>
-            <input type="checkbox" name="shorten" /> Shorten it to the duration above
+            <input type="checkbox" name="shorten" value={`${list.epoch}.${list.version}`} /> Shorten
+            it to the duration above
           </label>
         </div>
       )}

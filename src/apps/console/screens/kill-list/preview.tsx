@@ -192,6 +192,7 @@ export function KillPreview({
   const isUser = useFindings({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
   const isDevice = useFindings({ kind: 'device', id: mayBeMistaken ? id : '' }).isKnown;
   const entry = useKillEntry({ kind, id: deviceId ?? id });
+  const list = useResource<KillList>('/kill-list').data;
   const connected = overview?.counts.connectedGateways;
   return (
     <div class="stack tight" aria-live="polite">
@@ -229,7 +230,7 @@ export function KillPreview({
         </Notice>
       )}
       {kind === 'device' && <SameNamedDevices name={id} />}
-      {entry && <AlreadyKilled entry={entry} seconds={seconds} />}
+      {entry && list && <AlreadyKilled entry={entry} list={list} seconds={seconds} />}
       {checked?.status === 'known' &&
         checked.warnings.map((warning) => (
           <Notice key={warning} tone="warning" title="Check this team’s groups">

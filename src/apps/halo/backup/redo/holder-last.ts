@@ -1,5 +1,5 @@
 /** Orders a redo that has only one admin token, and must kill or deprovision its holder. Pure. */
-import type { Redo, Repeat } from '#storage/writes/redo.js';
+import { endsRestriction, type Redo, type Repeat } from '#storage/writes/redo.js';
 
 /** Allows for the request's duration, because a kill that has already expired is rejected. */
 const BRIEF_KILL_MS = 5_000;
@@ -24,7 +24,7 @@ export function withOneBlock(own: readonly Repeat[], clockAheadMs: number): Redo
   const ofStatus = own.filter((redo) => !concernsKill(redo));
   const deprovisioning = ofStatus.findLast(blocksUser);
   const kill = ofKills.findLast(blocksUser);
-  const isKilled = kill !== undefined && kill === ofKills.at(-1) && !kill.grants;
+  const isKilled = kill !== undefined && kill === ofKills.at(-1) && !endsRestriction(kill);
   if (deprovisioning !== undefined && deprovisioning === ofStatus.at(-1)) {
     return [...before, ...(isKilled ? [omitted(kill)] : []), deprovisioning];
   }

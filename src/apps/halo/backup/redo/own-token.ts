@@ -6,7 +6,7 @@ import { readAs } from '#cli/api/read-response.js';
 import { readText } from '#cli/files/private-file.js';
 import { parseTokens } from '#runtime/text/secret-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { isRepeat, type Redo } from '#storage/writes/redo.js';
+import { endsRestriction, isRepeat, type Redo } from '#storage/writes/redo.js';
 import { blocksUser, withOneBlock } from './holder-last.js';
 
 const HOLDER_BLOCKED = ['token_holder_deprovisioned', 'token_holder_killed'];
@@ -55,7 +55,7 @@ export async function withHolderLast(
   const block = own.find(blocksUser);
   if (block === undefined) return { redos, api };
   const others = redos.filter((redo) => !isRepeat(redo) || !own.includes(redo));
-  if (block === own.at(-1) && !block.grants) return { redos: [...others, ...own], api };
+  if (block === own.at(-1) && !endsRestriction(block)) return { redos: [...others, ...own], api };
   // More follows the block, such as a lift, which the stopped token could not repeat.
   const spare = await withSpareToken(api, ofUsers);
   if (spare !== undefined) return { redos, api: spare };

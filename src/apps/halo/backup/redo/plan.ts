@@ -1,6 +1,12 @@
 /** Decides which lost changes a restore repeats, and which it reports. Pure. */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
-import { isRepeat, type Redo, type RedoContext, type Repeat } from '#storage/writes/redo.js';
+import {
+  endsRestriction,
+  isRepeat,
+  type Redo,
+  type RedoContext,
+  type Repeat,
+} from '#storage/writes/redo.js';
 import { changesOf, grantIds, textAt } from './changes.js';
 import type { LostHistory } from './lost-history.js';
 import { timeOf } from './runs.js';
@@ -62,10 +68,7 @@ function abandonedRestrictions(
     const since = textAt(own[0], 'chained_at');
     const later = changesIn(decided.filter((fields) => timeOf({ fields }) >= since));
     const repeats = changesIn(own).filter(isRepeat);
-    const settled = targetsOf([
-      ...later.filter(isRepeat),
-      ...repeats.filter(({ grants }) => grants),
-    ]);
+    const settled = targetsOf([...later.filter(isRepeat), ...repeats.filter(endsRestriction)]);
     for (const fields of own) seen.add(fields['ref']);
     for (const fields of own) decided.push(fields);
     return repeats.filter(({ target }) => !settled.has(target));
