@@ -79,7 +79,8 @@ export class Device {
   }
 
   /**
-   * Requests a token for an agent that acts for the device's user. `onceWithinMs` limits it to one call.
+   * Requests a token for an agent that acts for the device's user. With `onceWithinMs`, it does not
+   * wait for a restart of the server.
    */
   async agentToken(
     body: { agent: string; [field: string]: unknown },
