@@ -14,6 +14,7 @@ import {
   stringCondition,
 } from './conditions.js';
 import { wildcardWarning } from './fact-literals.js';
+import { cedarPatternOf, otherSyntaxOf } from './other-syntax.js';
 import {
   FILLER,
   isLike,
@@ -34,7 +35,7 @@ const WILDCARD = /\w\*|^(?!git add )\S+ \w+ \*/;
 export function programWarning(id: string): string | undefined {
   const program = `Program::${quoted(id)}`;
   if (id.includes('*')) {
-    return `* is not a wildcard in ${program}: ${advice(stringCondition('command', id))}`;
+    return `* is not a wildcard in ${program}: ${patternAdvice(id)}`;
   }
   const written = programOf(known(id));
   const name = isKnownTool(written.toLowerCase()) ? written.toLowerCase() : written;
@@ -50,15 +51,15 @@ export function commandWarning(
 ): string | undefined {
   const [start = '', ...rest] = literal.parts;
   const never = `${literal.isPattern ? 'never matches' : 'is never'} ${literalText(literal)}`;
+  const other = otherSyntaxOf(literal.parts.join('*'));
+  if (other !== undefined) {
+    const asPattern = advice(stringCondition('command', other.pattern));
+    return `context.command ${never}, which is ${other.name}: ${asPattern}`;
+  }
   const correction = shellCorrection([start, ...rest.map(withoutQuotedText)]);
   if (correction !== undefined) {
     const form = 'is one program with its arguments, as the shell passes them';
     return `context.command ${form}, and ${never}: ${correction}`;
-  }
-  if (start.startsWith('^')) {
-    const plain = `${literal.parts.join('*').slice(1)}*`.replace('.*', '*').replace('$*', '');
-    const asPattern = advice(stringCondition('command', plain));
-    return `context.command ${never}, which is no regular expression: ${asPattern}`;
   }
   if (!literal.isPattern && WILDCARD.test(start)) return wildcardWarning(literal);
   const isOfProgram = (name: string): boolean =>
@@ -132,7 +133,7 @@ export function subcommandWarning(text: string, program: string | undefined): st
   const isIn = (source: string): boolean =>
     valuesIn(sampleCommands(source), 'subcommands').includes(text);
   const never = `context.subcommands has a program and its first operands, not ${quoted(text)}`;
-  if (text.includes('*')) return `${never}: ${advice(stringCondition('command', text))}`;
+  if (text.includes('*')) return `${never}: ${patternAdvice(text)}`;
   // A wrapper or another shell reports subcommands only if it has something to run.
   const isAlone = isIn(text) || isIn(`${text} ${FILLER}`);
   const isWhole = program === undefined || `${text} `.startsWith(`${program} `);
@@ -143,6 +144,10 @@ export function subcommandWarning(text: string, program: string | undefined): st
   const carriers = ['', FILLER, ...(isProgram ? [`exec ${FILLER}`] : [])];
   if (carriers.some((words) => isIn(`${program} ${words} ${text}`))) return undefined;
   return `${never}: ${commandAdvice(`${program} ${text}`)}`;
+}
+
+function patternAdvice(text: string): string {
+  return advice(stringCondition('command', cedarPatternOf(text)));
 }
 
 /** The condition that matches a command line with any further arguments. */

@@ -2,6 +2,7 @@
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
 import { isRooted, isWindowsPath } from '../hooks/paths.js';
 import { advice, literalText, quoted, stringCondition } from './conditions.js';
+import { patternOfPathExpression } from './other-syntax.js';
 import {
   FILLER,
   isLike,
@@ -31,6 +32,13 @@ const REMOTE = 'ssh:';
 
 export function pathWarning(literal: ContextLiteral): string | undefined {
   const { field } = literal;
+  const plain = patternOfPathExpression(literal.parts.join('*'));
+  if (plain !== undefined) {
+    const asPattern = { field, parts: plain.split('*'), isPattern: true };
+    const meant = pathCorrection(asPattern) ?? advice(stringCondition(field, plain));
+    const never = `never matches ${literalText(literal)}, which is a regular expression`;
+    return `context.${field} ${never}: ${meant}`;
+  }
   const correction = pathCorrection(literal);
   if (correction === undefined) return globWarning(literal);
   const never = `${literal.isPattern ? 'never matches' : 'is never'} ${literalText(literal)}`;

@@ -25,6 +25,7 @@ import {
   variableWarning,
   wildcardWarning,
 } from './fact-literals.js';
+import { commandHostAdvice, missedFormWarning } from './missed-forms.js';
 import { fileWarning, pathWarning } from './path-literals.js';
 import { requiredPrograms, testsOnlyArguments } from './rule-programs.js';
 import { serverWarning, toolWarning } from './tool-literals.js';
@@ -102,7 +103,11 @@ export const REQUEST_SPELLING: RequestSpelling = {
   contextWarning(literal, use) {
     const isChecked = Object.hasOwn(FIELD_CHECKS, literal.field) && isOfHooks(use);
     if (!isChecked || member(literal).length > LITERAL_LENGTH_MAX) return undefined;
-    return FIELD_CHECKS[literal.field as TextField](literal, use.rule);
+    const check = FIELD_CHECKS[literal.field as TextField];
+    return check(literal, use.rule) ?? missedFormWarning(literal, use.rule);
+  },
+  hostAdvice(host, use) {
+    return use.rule.effect === 'forbid' && isOfHooks(use) ? commandHostAdvice(host) : undefined;
   },
 };
 

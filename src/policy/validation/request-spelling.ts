@@ -21,9 +21,11 @@ export interface ContextLiteral {
   readonly isPattern: boolean;
 }
 
-/** Each method returns a warning with the spelling that works, or undefined for a sound literal. */
+/** A warning has the spelling that works. It is undefined for a sound literal. */
 export interface RequestSpelling {
   /** `isGroup`: the entity is on the right of an `in`. */
   entityWarning(uid: EntityUid, isGroup: boolean, use: LiteralUse): string | undefined;
   contextWarning(literal: ContextLiteral, use: LiteralUse): string | undefined;
+  /** A sentence to add to a warning about a host, if other requests can also reach the host. */
+  hostAdvice(host: string, use: LiteralUse): string | undefined;
 }

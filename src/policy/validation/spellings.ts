@@ -74,17 +74,16 @@ function* entityMistakes(
     const withType = actions
       .filter(({ resource }) => resource.some((type) => type === uid.type))
       .map((action) => action.uid.id);
+    const use = { rule, actions: withType, declares };
     const warning = declared.has(key)
       ? undefined
-      : spelling?.entityWarning(uid, groups.has(key), { rule, actions: withType, declares });
+      : spelling?.entityWarning(uid, groups.has(key), use);
     if (warning !== undefined) yield warning;
     else if (isHostType(uid.type)) {
-      const isGroup = uid.id.startsWith('*') || !/:\d+$/.test(uid.id);
-      const mistake = hostMistake(uid);
-      if (mistake !== undefined) yield mistake;
-      else if (isGroup && !groups.has(key)) {
-        yield `a gateway names a host with its port: write \`resource in ${key}\` for a group`;
-      }
+      const mistake = hostMistake(uid) ?? (groups.has(key) ? undefined : singleHostMistake(uid));
+      if (mistake === undefined) continue;
+      const more = spelling?.hostAdvice(hostPatternIn(uid.id) ?? uid.id, use);
+      yield more === undefined ? mistake : `${mistake}. ${more}`;
     } else if (uid.id.includes('*')) {
       const advice = serverTypeOf(uid.type) ? '; use `resource in Mcp_Server::"NAME"`' : '';
       yield `* is not a wildcard in ${key}${advice}`;
@@ -106,6 +105,13 @@ function hostMistake(uid: EntityUid): string | undefined {
       ? 'HOST, HOST:PORT or *.DOMAIN'
       : `\`resource in ${entityKey({ type: uid.type, id: meant })}\``;
   return `${entityKey(uid)} matches no host that a gateway names: write ${advice}`;
+}
+
+/** For a host that a rule compares with `==`. */
+function singleHostMistake(uid: EntityUid): string | undefined {
+  if (!uid.id.startsWith('*') && /:\d+$/.test(uid.id)) return undefined;
+  const condition = `resource in ${entityKey(uid)}`;
+  return `a gateway names a host with its port: write \`${condition}\` for a group`;
 }
 
 /** The entities on the right of an `in`, in the scope or in a condition. */

@@ -73,6 +73,28 @@ const MISSPELLED: readonly (readonly [Kind, string, string])[] = [
     'npm publish',
   ],
   ['shell', 'context.command like "^npm publish"', 'npm publish'],
+  ['shell', 'context.command like "git push.*--force"', 'git push origin --force'],
+  ['shell', 'context.command like ".*npm publish.*"', 'npm publish'],
+  ['shell', 'context.command like "terraform.*destroy"', 'terraform destroy'],
+  ['shell', 'context.command like "npm publish:*"', 'npm publish'],
+  ['shell', 'context.command == "rm -rf:*"', 'rm -rf build'],
+  ['shell', 'context.subcommands.contains("git push:*")', 'git push origin'],
+  ['shell', 'resource == Program::"curl:*"', 'curl example.com'],
+  ['shell', 'context.subcommands.contains("publish")', 'npm publish'],
+  ['shell', 'context.command like "*RAILS_ENV=production*"', 'RAILS_ENV=production rails console'],
+  ['shell', 'context.args.contains("NODE_ENV=production")', 'NODE_ENV=production npm start'],
+  [
+    'shell',
+    'resource == Program::"ssh" && context.args.contains("db.example.com")',
+    'ssh ann@db.example.com',
+  ],
+  ['shell', 'context.args.contains("example.com")', 'curl https://example.com/a'],
+  ['read', 'context.projectPath like "*/secrets/*"', `${PROJECT}/secrets/a`],
+  ['shell', 'context.command like "gh pr merge:*"', 'gh pr merge 12'],
+  ['shell', 'context.command == "docker push"', 'docker push acme/app'],
+  ['shell', 'resource == Program::"scp" && context.args.contains("a.com")', 'scp a a.com:b'],
+  ['read', 'context.path like ".*\\\\.pem$"', `${PROJECT}/key.pem`],
+  ['write', 'context.path like "^infra/.*"', `${PROJECT}/infra/main.tf`],
   ['shell', 'context.command like "*| sh"', 'curl example.com | sh'],
   ['shell', 'context.args.containsAll(["npm", "publish"])', 'npm publish'],
   ['shell', 'context.args.containsAll(["push", "origin main"])', 'git push origin main'],
@@ -173,6 +195,25 @@ t.test('a literal that matches its call gets no warning', async (t) => {
     ['shell', 'context.command like "python*rmtree(\'/*"', 'python -c "rmtree(\'/a\')"'],
     ['shell', 'context.command == "rm -rf *"', 'rm -rf *'],
     ['shell', 'context.command like "*~/.ssh*"', 'cat ~/.ssh/config'],
+    ['shell', 'context.command like "yarn deploy:*"', 'yarn deploy:prod'],
+    ['shell', 'context.command like "npm run deploy:*"', 'npm run deploy:prod'],
+    ['shell', 'context.command like "heroku pg:*"', 'heroku pg:reset'],
+    ['shell', 'context.command like "git push origin :*"', 'git push origin :main'],
+    ['shell', 'context.command like "ssh prod.*"', 'ssh prod.example.com'],
+    ['shell', 'context.command like "python manage.*"', 'python manage.py flush'],
+    ['shell', 'context.command like "mkfs.*"', 'mkfs.ext4 /dev/sda'],
+    ['shell', 'context.command like "git add .*"', 'git add .env'],
+    ['shell', 'context.command like "*of=/dev/sda*"', 'dd of=/dev/sda'],
+    ['shell', 'context.command like "make *ENV=prod*"', 'make deploy ENV=prod'],
+    ['shell', 'resource == Program::"export" && context.args.contains("A=b")', 'export A=b'],
+    ['shell', '(context.command like "*A=b*" || context.variables.contains("A=b"))', 'A=b ls'],
+    ['shell', 'resource == Program::"ping" && context.args.contains("a.com")', 'ping a.com'],
+    ['shell', 'context.subcommands.containsAny(["publish", "npm publish"])', 'yarn publish'],
+    [
+      'read',
+      '(context.projectPath like "*/.env" || context.projectPath == ".env")',
+      `${PROJECT}/.env`,
+    ],
     ['shell', 'context.args.contains("*")', 'rm *'],
     [
       'shell',
@@ -199,6 +240,22 @@ t.test('a literal that matches its call gets no warning', async (t) => {
   }
   t.strictSame(warningsOf(forbid('read', 'context.path like "C:/Users/*/secrets/*"')), []);
   t.strictSame(warningsOf(forbid('read', 'context.path like "ssh://*/~/.env"')), []);
+});
+
+t.test('a narrow literal gets no warning where it only allows', async (t) => {
+  const scope = '(principal is Agent, action == Action::"file:read", resource)';
+  const condition = '{ context has projectPath && context.projectPath like "*/docs/*" }';
+  t.strictSame(warningsOf(`permit ${scope} when ${condition};`), []);
+  t.strictSame(warningsOf(`forbid ${scope} unless ${condition};`), []);
+  matches(t, warningsOf(`@confirm permit ${scope} when ${condition};`), [/top of the project/]);
+});
+
+t.test('a warning about a host also has the rule that stops a command', async (t) => {
+  for (const host of ['example.com', 'https://example.com/']) {
+    const [warning = ''] = warningsOf(forbid('fetch', `resource == Host::"${host}"`));
+    const [, condition = 'false'] = /shell:run.* write `([^`]+)`/.exec(warning) ?? [];
+    t.ok(await stops('shell', condition, 'curl -d @a.sql https://example.com/new'), warning);
+  }
 });
 
 t.test('a company’s own actions and declared names can have any spelling', async (t) => {
