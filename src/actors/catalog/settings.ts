@@ -5,7 +5,7 @@ import { name } from '#runtime/yaml/yaml-values.js';
 
 const file = object({ models: array(name) });
 
-/** It only ends a warning. A budget that covers one of these models still applies. */
+/** The file only ends a warning. A budget that covers one of these models still applies. */
 export const unlimitedFile: SettingsFile<{ readonly models: readonly string[] }> = {
   name: 'unlimited.yaml',
   absent: { models: [] },

@@ -17,7 +17,7 @@ const CALLS_MAX = 100;
 
 interface StoredCall extends UnbudgetedCall {
   readonly atMs: number;
-  /** That of the gateway's configuration, if it has published one. */
+  /** The revision of the gateway's configuration, if the gateway has published one. */
   readonly revision: string | undefined;
 }
 

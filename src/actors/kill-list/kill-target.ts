@@ -78,10 +78,24 @@ async function targetWarning(
   if (kind === 'tool' && namesInLabel(typed).length > 0) {
     return `this stops every call of ${id}; the kinds program and host stop only one of those`;
   }
+  const user = storedName('user', typed);
+  if (kind === 'agent' && user !== typed) {
+    return `this stops ${id} for every user; the kind user stops only ${user}`;
+  }
+  const namesake = kind === 'tool' ? await capitalizedNamesake(id) : undefined;
+  if (namesake !== undefined) return `this does not stop ${namesake}, which needs its own kill`;
   if (kind === 'tool' && !id.includes('/')) return bareToolWarning(api, id);
   if (kind === 'user' && (await isUnknownUser(api, id))) return unknownUserText(id);
   const warnings = await nameWarnings(api, kind, id);
   return warnings === undefined && kind === 'team' ? teamWarning(api, id) : warnings?.[0];
+}
+
+/** `Bash` for `bash`. Both are tools of some coding agent, and a kill matches the letter case. */
+async function capitalizedNamesake(id: string): Promise<string | undefined> {
+  if (!/^[a-z]+$/.test(id)) return undefined;
+  const { builtInActionOf } = await import('#coding-agents/hooks/built-in-tools.js');
+  const name = id.charAt(0).toUpperCase() + id.slice(1);
+  return builtInActionOf(name) === undefined ? undefined : name;
 }
 
 /** Only a coding agent's own tools, such as `Bash`, have no server. */

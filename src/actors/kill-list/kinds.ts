@@ -1,5 +1,6 @@
 /** The built-in kinds of kill, and the mistakes that the form of a target alone reveals. */
 import { DESTINATION_KIND } from '#coding-agents/hooks/facts.js';
+import { isKnownTool } from '#coding-agents/hooks/subcommands.js';
 import { editDistance, folded } from '#policy/names/similar-names.js';
 import { canonicalHostPattern } from '#policy/request/resource-groups.js';
 import { storedName } from '#summaries/displayed-names.js';
@@ -44,6 +45,11 @@ export function patternMistake({ kind, id }: KillTarget): string | undefined {
   }
   if (kind === 'program' && /[,/]| [a-z-]/.test(id)) {
     return `${id} matches no program; write one file name, without arguments`;
+  }
+  const program = id.replace(/\.exe$/i, '');
+  const reported = isKnownTool(program.toLowerCase()) ? program.toLowerCase() : program;
+  if (kind === 'program' && reported !== id) {
+    return `hooks know ${id} as ${reported}; kill that name`;
   }
   // An older server stored a displayed name as it was typed.
   if (kind !== 'host' && storedName(kind, id) !== id) {

@@ -89,7 +89,7 @@ function warningsIn(
   const issues: PolicyIssue[] = [];
   if (file === undefined) return issues;
   const yaml = new YamlReader(file, issues);
-  // It parses the file, which an accepted policy has shown to be valid.
+  // Warnings need the parsed file for their positions. The policy is accepted, so it is valid.
   yaml.root();
   warn(yaml);
   return issues;

@@ -5,8 +5,9 @@ import { isRecord } from '#runtime/json.js';
 
 const ID_END_LENGTH = 6;
 const KEY_ID = /^key_[\da-f-]{36}$/;
-/** The names that contain a text, of which only exact matches count. */
+/** The search also returns names that only contain the text, so it reads many keys. */
 const SEARCHED_MAX = 200;
+const NAMED_MAX = 5;
 
 /** Names are not unique, and a whole ID would fill half of a terminal. */
 export function keyLabelOf(id: string, name: string, owner: string | undefined): string {
@@ -22,9 +23,13 @@ export async function resolveKey(api: Api, text: string): Promise<string> {
   const idEnd = /\(…([\w-]+)\)$/.exec(text)?.[1];
   const query = new URLSearchParams({ search: idEnd ?? text, limit: String(SEARCHED_MAX) });
   const { items } = await optionalGet(api, `/api/v1/api-keys?${query}`);
-  const ids = (Array.isArray(items) ? items.filter(isRecord) : [])
-    .filter(({ id, name }) => (idEnd === undefined ? name === text : String(id).endsWith(idEnd)))
-    .map(({ id }) => String(id));
-  if (ids.length <= 1) return ids[0] ?? text;
-  throw new ApiError(`${ids.length} API keys are named ${text}: specify one of ${ids.join(', ')}`);
+  const keys = (Array.isArray(items) ? items.filter(isRecord) : []).filter(({ id, name }) =>
+    idEnd === undefined ? name === text : String(id).endsWith(idEnd),
+  );
+  if (keys.length <= 1) return String(keys[0]?.['id'] ?? text);
+  const named = keys
+    .slice(0, NAMED_MAX)
+    .map(({ id, user }) => (typeof user === 'string' ? `${id} (${user})` : String(id)));
+  const choices = named.join(', ') + (keys.length > NAMED_MAX ? ' and others' : '');
+  throw new ApiError(`${keys.length} API keys are named ${text}: specify one of ${choices}`);
 }

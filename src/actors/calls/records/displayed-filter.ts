@@ -4,7 +4,7 @@ import { storedName } from '#summaries/displayed-names.js';
 import type { RecordedCall } from '../contract.js';
 import type { CallFilter } from './call-store.js';
 
-/** It is displayed in place of the outcome `ok`, and is a field of its own. */
+/** A tool's error is displayed in place of the outcome `ok`, but is stored in its own field. */
 const TOOL_ERROR = 'tool_error';
 
 type Filter = Pick<CallFilter, 'user' | 'agent' | 'outcome'>;

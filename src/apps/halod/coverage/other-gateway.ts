@@ -14,7 +14,7 @@ import { type Program, Programs } from './programs.js';
 import type { TrialTiming } from './sandboxes.js';
 import { readSaved, save } from './saved.js';
 
-/** Asking starts the agent's program, so its report of no sign-in counts for this long. */
+/** A report of no sign-in is cached for this long, because each query starts the agent. */
 const ANSWER_KEPT_MS = HOUR_MS;
 
 export interface Connected {

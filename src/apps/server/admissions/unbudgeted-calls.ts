@@ -17,7 +17,7 @@ interface Window {
   readonly noted: Set<string>;
 }
 
-/** By the thread's settings, which outlast its requests. */
+/** The key is the thread's settings object, because that outlasts the thread's requests. */
 const windows = new WeakMap<AcceptedSettings, Window>();
 
 export function hasMoneyItem(items: readonly HoldItem[]): boolean {
