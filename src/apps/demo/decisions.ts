@@ -23,14 +23,14 @@ permit (principal is Agent, action == Action::"tool:call", resource is Tool)
 when { context has amountUsd && context.amountUsd > 500 };
 
 @id("no-production-databases")
-forbid (principal is Agent, action, resource == Tool::"sql-console")
+forbid (principal is Agent, action, resource == Tool::"warehouse/sql-console")
 when { resource has environment && resource.environment == "production" };
 `;
 
 const ROUTINE_TOOLS = ['search-docs', 'read-ticket', 'open-pull-request', 'run-tests'];
 const NOTABLE = [
-  [RUNAWAY_AGENT, 'sql-console', { summary: 'Drop the unused table orders_2024' }],
-  ['code-review', 'sql-console', { summary: 'Inspect the schema of customers' }],
+  [RUNAWAY_AGENT, 'warehouse/sql-console', { summary: 'Drop the unused table orders_2024' }],
+  ['code-review', 'warehouse/sql-console', { summary: 'Inspect the schema of customers' }],
   [
     'support-triage',
     'issue-refund',

@@ -26,7 +26,8 @@ export function toolWarning(id: string, hasHooks: boolean): string | undefined {
   if (/^[\w-]+[.:][\w-]+$/.test(id)) return `${never}: ${named(id.replace(/[.:]/, '/'))}`;
   const builtIn = named(`claude-code/${id}`);
   const others = `for an agent’s own tool ${builtIn}, or for a whole server ${serverAdvice(id)}`;
-  return `${never}: ${named(`SERVER/${id}`)}, ${others}`;
+  const own = 'If a caller of your own sends this ID, declare it under resources in halos.yaml';
+  return `${never}: ${named(`SERVER/${id}`)}, ${others}. ${own}`;
 }
 
 export function serverWarning(id: string): string | undefined {

@@ -79,6 +79,8 @@ t.test(
       'codex.version': '0.140.0',
       'codex.sandbox': 'unavailable',
       copilot: 'not_set_up',
+      'claude-code': 'unconfirmed',
+      'claude-code.otherGateway': 'signed_in',
     };
     await server.call('POST', '/api/v1/fleet/reports', {
       token,
@@ -87,6 +89,8 @@ t.test(
     await server.enroll('silas');
     await tab.navigate('Devices');
     await tab.sees('Governed Codex 0.140.0 Sandbox cannot start', tab.row('emma'));
+    await tab.sees('Other gateway Signed in to another gateway.', tab.row('emma'));
+    t.equal(await tab.row('emma').locator('code').textContent(), 'claude auth logout');
     await tab.sees('None reported', tab.row('silas'));
     await tab.row('Copilot CLI').getByRole('link', { name: '1 device' }).click();
     await tab.sees('Not set up: Copilot CLI');

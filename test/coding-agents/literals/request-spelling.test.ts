@@ -266,6 +266,7 @@ t.test('a company’s own actions and declared names can have any spelling', asy
     when { context.path like "docs/*" };`;
   t.strictSame(warningsOf(rule, { 'schema.cedarschema': SCHEMA + own }), []);
   const search = forbid('tool', 'resource == Tool::"search"');
+  matches(t, warningsOf(search), [/declare it under resources in halos\.yaml/]);
   const declared = { 'halos.yaml': 'version: 1\nresources: [{type: Tool, id: search}]' };
   t.strictSame(warningsOf(search, declared), []);
   const [withoutHooks = ''] = SCHEMA.split('// What coding agents do');

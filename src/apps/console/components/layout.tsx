@@ -149,6 +149,12 @@ export function Named(props: Parent & { readonly sub?: ComponentChildren }): VNo
   );
 }
 
+/** Shows the parts of a text that are between backticks as code. */
+export function InlineCode({ text }: { readonly text: string }): VNode {
+  const parts = text.split('`');
+  return <>{parts.map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>;
+}
+
 const COPIED_MS = 2_000;
 
 /** Text to copy, such as a command or a secret. */

@@ -20,5 +20,10 @@ export const budgets: Feature = {
     '/console/budgets/:name/:subject': screen('OneSubject'),
   },
   results: { budget: (name) => budgetHref(name), subject: (id) => budgetHref(...splitId(id)) },
-  problems: { budget_nearly_exhausted: open, budget_exhausted: open, limit_needs_amount: open },
+  problems: {
+    budget_nearly_exhausted: open,
+    budget_exhausted: open,
+    limit_needs_amount: open,
+    spend_unlimited: () => ['Open budgets', '/console/budgets'],
+  },
 };

@@ -7,7 +7,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Fleet, FleetDevice } from '../../api/types.js';
-import { Badge, Card, Empty, type Tone } from '../../components/layout.js';
+import { Badge, Card, Empty, InlineCode, type Tone } from '../../components/layout.js';
 import { type Column, type Listed, Rows, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
@@ -65,7 +65,10 @@ function OtherGateway({ label, fix }: { readonly label: string; readonly fix: st
   return (
     <>
       {' '}
-      <Badge tone="warning">{label}</Badge> <span class="muted">{fix.replaceAll('`', '')}</span>
+      <Badge tone="warning">Other gateway</Badge>{' '}
+      <span class="muted">
+        {label}. <InlineCode text={fix} />
+      </span>
     </>
   );
 }

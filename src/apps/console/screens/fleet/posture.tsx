@@ -3,7 +3,15 @@ import type { VNode } from 'preact';
 import { path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { DevicePosture, FleetDevice, FleetReport } from '../../api/types.js';
-import { Badge, Card, Facts, Named, Notice, type Tone } from '../../components/layout.js';
+import {
+  Badge,
+  Card,
+  Facts,
+  InlineCode,
+  Named,
+  Notice,
+  type Tone,
+} from '../../components/layout.js';
 import { type Column, type Listed, Rows } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
@@ -28,9 +36,7 @@ function Fixes({ reasons }: Pick<Verdict, 'reasons'>): VNode {
     <div class="stack tight">
       {reasons.map(({ detail, hint }, at) => (
         <Named key={at} sub={hint && detail}>
-          {(hint ?? detail)
-            .split('`')
-            .map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}
+          <InlineCode text={hint ?? detail} />
         </Named>
       ))}
     </div>

@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useResource } from '../../api/resource.js';
 import type { Overview } from '../../api/types.js';
 import { Icon } from '../../components/icon.js';
-import { Card, Named, Notice, Page } from '../../components/layout.js';
+import { Card, InlineCode, Named, Notice, Page } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { useFeatures } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
@@ -25,7 +25,7 @@ function Problems({ problems }: Pick<Overview, 'problems'>): VNode {
             ?.problems?.[code]?.(subject?.id ?? '', subject?.kind);
           return (
             <li
-              key={`${code} ${subject?.id ?? title}`}
+              key={`${code} ${subject?.id ?? `${title} ${detail}`}`}
               class={severity === 'critical' ? 'danger' : 'warning'}
             >
               <Icon name={severity === 'critical' ? 'stop' : 'warning'} />
@@ -35,10 +35,7 @@ function Problems({ problems }: Pick<Overview, 'problems'>): VNode {
                   {title}
                 </strong>
                 <p class="muted">
-                  {detail}{' '}
-                  {nextStep
-                    .split('`')
-                    .map((part, at) => (at % 2 === 0 ? part : <code key={part}>{part}</code>))}
+                  <InlineCode text={detail} /> <InlineCode text={nextStep} />
                 </p>
               </div>
               {link && (
