@@ -154,7 +154,7 @@ t.test('every documented option, file and example address exists', async (t) => 
   }
   const inline = [...PAGE.matchAll(/`--([a-z-]+)[^`]*`/g)].map(([, name = '']) => name);
   const haloFlags = [...(await haloOptions([])), ...(await haloOptions([], runHalod))];
-  const helmFlags = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
+  const helmFlags = ['set', 'set-string', 'no-hooks', 'reuse-values', 'reset-then-reuse-values'];
   // Options of the container engine, git-sync, `halo-verify`, `halo-shadow` and Helm.
   const elsewhere = [
     'read-only',
