@@ -110,6 +110,14 @@ t.test('a service that is always slow still issues a secret', async (t) => {
   }
 });
 
+t.test('a slow service that rejects a request for a secret gets only a few attempts', async (t) => {
+  for (const afterMs of [2_500, 4_000, 6_000]) {
+    const sent = await send('numbered', () => [afterMs, 'refused'], { outageOf: () => undefined });
+    matches(t, sent, { error: 'refused', isInDoubt: false });
+    t.ok(sent.attempts.length <= 4, `${sent.attempts.length} attempts of ${afterMs} ms`);
+  }
+});
+
 t.test('a write that its caller sends again continues the numbers', async (t) => {
   const identity = { key: 'k', attempts: 4 };
   matches(t, await send('numbered', () => PROMPT, { identity }), { attempts: [{ url: /=5$/ }] });

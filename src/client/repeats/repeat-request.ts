@@ -79,7 +79,7 @@ export async function repeatRequest<Value>(
   const open = new Set<AbortController>();
   let newest = 0;
   let isInDoubt = false;
-  /** The time of the slowest success whose secret a newer attempt has replaced. */
+  /** The time of the slowest result that was discarded, because a newer attempt had started. */
   let outdatedMs = 0;
 
   async function send(count: number): Promise<Ended<Value>> {
@@ -95,9 +95,10 @@ export async function repeatRequest<Value>(
       (error: unknown) => ({ error }),
     );
     open.delete(abort);
-    const isOutdatedSecret = 'value' in ended && isOutdated(count);
-    if (isOutdatedSecret) outdatedMs = Math.max(outdatedMs, timers.monotonicMs() - startMs);
-    isInDoubt ||= isOutdatedSecret || outageOf(ended) === 'in doubt';
+    const outage = outageOf(ended);
+    const isDiscarded = outage === undefined && isOutdated(count);
+    if (isDiscarded) outdatedMs = Math.max(outdatedMs, timers.monotonicMs() - startMs);
+    isInDoubt ||= (isDiscarded && 'value' in ended) || outage === 'in doubt';
     return ended;
   }
 
