@@ -51,6 +51,7 @@ export async function openPostgres(
     await check({ url: direct, insecureTls });
     await probe.compare();
   }
+  await probe.detectMissingStandby();
   const clockWatch = new ClockWatch(clock, log);
   const listening = direct !== undefined || !pooled ? CONNECTIONS_LISTENING : 0;
   const reserved = CONNECTIONS_RESERVED + listening;

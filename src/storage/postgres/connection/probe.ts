@@ -185,6 +185,18 @@ export class PostgresProbe {
     }
   }
 
+  /**
+   * Lets a starting replica learn of a missing standby before its first write, which can precede
+   * its first ping. Never rejects, because that ping reports any fault.
+   */
+  async detectMissingStandby(): Promise<void> {
+    await this.bounded(async () => {
+      const connection = await this.connectToCurrent();
+      await this.requireNoWaitingCommit(connection);
+      await connection.end();
+    }).catch(() => undefined);
+  }
+
   private run(text: string, values: readonly unknown[]): Promise<Row[]> {
     return this.bounded(async () => {
       const kept = this.usable();
