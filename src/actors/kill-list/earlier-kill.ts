@@ -32,7 +32,7 @@ export function earlierKillSentence({ entry, outcome, replaced }: KillOutcome): 
   if (outcome === 'kept') return `It was already killed ${described(entry)}, and that kill stays.`;
   if (replaced === undefined) return undefined;
   const verb = endsLater(replaced, entry) ? 'shortens' : 'extends';
-  return `This ${verb} an earlier kill, ${described(replaced)}.`;
+  return `It was already killed ${described(replaced)}, and this ${verb} that kill.`;
 }
 
 /** For a kill that was not meant to shorten another. Undefined unless it may have done so. */

@@ -265,8 +265,8 @@ t.test('a kill says what it did to an earlier one, and shortens it only if told'
     out: /\nexpires {2}never\n/,
     err: /already killed permanently by ops \(leaked\), and that kill stays\. .* --shorten\.\n$/,
   });
-  t.match((await halo(...kill, '--shorten')).err, /shortens an earlier kill, permanently by ops/);
-  t.match((await halo(...kill.slice(0, 5))).err, /extends an earlier kill, until 2099/);
+  t.match((await halo(...kill, '--shorten')).err, /permanently by ops .* this shortens that/);
+  t.match((await halo(...kill.slice(0, 5))).err, /killed until 2099.* this extends that/);
   t.equal((await halo(...kill)).err, '');
   t.strictSame(
     asked.flatMap((request) => request.split('?shorten=').slice(1)),
