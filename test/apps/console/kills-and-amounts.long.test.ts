@@ -168,6 +168,48 @@ async function killForm(t: Test, tab: ConsoleTab): Promise<void> {
   await tab.sees('This kill matches nothing');
 }
 
+async function earlierKills(t: Test, tab: ConsoleTab): Promise<void> {
+  const { dialog } = tab;
+  const shorten = dialog.getByLabel('Shorten it');
+  const killOfAnn = async () =>
+    (await get('/kill-list')).entries.find(({ id }: any) => id === 'ann');
+  const brief = { Kind: 'User', 'Name or ID': 'ann', Reason: 'cost', Duration: '15 minutes' };
+  await liftAll();
+  await halo('kill', 'user', 'ann', ...REASON);
+  await halo('kill', 'user', 'bob', '--reason', 'leaver');
+  await tab.load('/kill-list');
+  await tab.press('Add a kill');
+  await tab.fill({ ...brief, 'Name or ID': 'bob' });
+  await shorten.check();
+  await tab.fill(brief);
+  await tab.sees('Reason: stolen', dialog);
+  t.notOk(await shorten.isChecked(), 'the choice applies to one target');
+  await tab.submit();
+  await tab.sees(/The earlier kill by .* stays/, dialog);
+  t.equal((await killOfAnn()).expiresAt, undefined);
+  await tab.press('Done');
+
+  await tab.press('Add a kill');
+  await tab.fill(brief);
+  await shorten.check();
+  await tab.submit();
+  await tab.sees('was shortened', dialog);
+  t.ok((await killOfAnn()).expiresAt);
+  await tab.press('Done');
+
+  await tab.sees('cost', tab.row('ann'));
+  await tab.press('Lift', tab.row('ann'));
+  await halo('kill', 'user', 'ann', '--reason', 'once more');
+  await tab.sees('once more', tab.row('ann'));
+  await dialog.locator('[type=submit]').click();
+  await tab.sees('The target has been killed again', dialog);
+  t.ok(await killOfAnn(), 'the dialog keeps its kill, although the page behind it has reloaded');
+  await tab.press('Cancel');
+  await tab.act('Lift', {}, tab.row('ann'));
+  t.strictSame(await killed(), ['bob']);
+  await liftAll();
+}
+
 async function amountForms(t: Test, tab: ConsoleTab): Promise<void> {
   const { dialog } = tab;
   const limit = async (): Promise<number> =>
@@ -252,6 +294,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.teardown(() => chromium.stop());
     const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
     await t.test('the kill form resolves names, and marks the rest', (t) => killForm(t, tab));
+    await t.test('no dialog undoes a kill by accident', (t) => earlierKills(t, tab));
     await t.test('forms reject ambiguous amounts, and repeat others', (t) => amountForms(t, tab));
     await t.test('URLs take the name of a device', (t) => namesInUrls(t, tab));
     await t.test('a device’s name adds its records to a target’s', (t) => namesInAuditLog(t, tab));

@@ -36,12 +36,12 @@ export function AlreadyKilled({ entry, list, seconds }: AlreadyKilledProps): VNo
   const isLonger = endsLater(entry, { expiresAt });
   return (
     <Notice tone={isLonger ? 'warning' : 'info'} title={`Already killed by ${entry.by}`}>
-      <p>{entry.reason}</p>
+      <p>Reason: {entry.reason}</p>
       <p>
-        <End expiresAt={entry.expiresAt} /> {isLonger && 'That stays, unless you shorten it.'}
+        <End expiresAt={entry.expiresAt} /> {isLonger && 'It stays unless you shorten it.'}
       </p>
       {isLonger && (
-        <div class="choices">
+        <div class="choices single">
           <label>
             <input type="checkbox" name="shorten" value={`${list.epoch}.${list.version}`} /> Shorten
             it to the duration above

@@ -230,7 +230,9 @@ export function KillPreview({
         </Notice>
       )}
       {kind === 'device' && <SameNamedDevices name={id} />}
-      {entry && list && <AlreadyKilled entry={entry} list={list} seconds={seconds} />}
+      {entry && list && (
+        <AlreadyKilled key={`${kind}/${entry.id}`} entry={entry} list={list} seconds={seconds} />
+      )}
       {checked?.status === 'known' &&
         checked.warnings.map((warning) => (
           <Notice key={warning} tone="warning" title="Check this team’s groups">
