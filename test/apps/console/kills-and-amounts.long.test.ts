@@ -192,6 +192,18 @@ async function earlierKills(t: Test, tab: ConsoleTab): Promise<void> {
   await tab.press('Add a kill');
   await tab.fill(brief);
   await shorten.check();
+  await halo('kill', 'user', 'ann', '--reason', 'still stolen');
+  await halo('kill', 'user', 'cy', '--reason', 'marks the reload');
+  await tab.sees('marks the reload');
+  await dialog.locator('[type=submit]').click();
+  await tab.sees('The target has been killed again', dialog);
+  t.equal((await killOfAnn()).expiresAt, undefined, 'a kill after the choice is not shortened');
+  await tab.press('Cancel');
+  await halo('lift', 'user', 'cy');
+
+  await tab.press('Add a kill');
+  await tab.fill(brief);
+  await shorten.check();
   await tab.submit();
   await tab.sees('was shortened', dialog);
   t.ok((await killOfAnn()).expiresAt);

@@ -1,5 +1,6 @@
 /** What the kill dialog says about a target that is killed already. */
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import {
   endsLater,
   ignoredChoiceSentence,
@@ -32,6 +33,8 @@ interface AlreadyKilledProps {
  * identifies the list, so that no newer kill is shortened.
  */
 export function AlreadyKilled({ entry, list, seconds }: AlreadyKilledProps): VNode {
+  // The list reloads while the dialog is open, but a choice covers only the kill that it was for.
+  const [seen] = useState(`${list.epoch}.${list.version}`);
   const expiresAt = seconds ? new Date(nowMs() + seconds * 1000).toISOString() : undefined;
   const isLonger = endsLater(entry, { expiresAt });
   return (
@@ -43,8 +46,7 @@ export function AlreadyKilled({ entry, list, seconds }: AlreadyKilledProps): VNo
       {isLonger && (
         <div class="choices single">
           <label>
-            <input type="checkbox" name="shorten" value={`${list.epoch}.${list.version}`} /> Shorten
-            it to the duration above
+            <input type="checkbox" name="shorten" value={seen} /> Shorten it to the duration above
           </label>
         </div>
       )}

@@ -231,7 +231,12 @@ export function KillPreview({
       )}
       {kind === 'device' && <SameNamedDevices name={id} />}
       {entry && list && (
-        <AlreadyKilled key={`${kind}/${entry.id}`} entry={entry} list={list} seconds={seconds} />
+        <AlreadyKilled
+          key={`${kind}/${entry.id}/${entry.at}`}
+          entry={entry}
+          list={list}
+          seconds={seconds}
+        />
       )}
       {checked?.status === 'known' &&
         checked.warnings.map((warning) => (
