@@ -38,7 +38,7 @@ type Json = Readonly<Record<string, unknown>>;
 export function parseCatalogData(
   value: unknown,
   providers = CATALOG_PROVIDERS,
-  onInvalidModel?: (reason: string) => void,
+  onInvalidModel?: (reason: string, modelId: unknown) => void,
 ): CatalogData {
   if (!Array.isArray(value)) throw new Error('it must be a list of providers');
   return providers.flatMap((id) => {
@@ -51,7 +51,7 @@ export function parseCatalogData(
         return modelOf(model, id) ?? [];
       } catch (error) {
         if (onInvalidModel === undefined) throw error;
-        onInvalidModel((error as Error).message);
+        onInvalidModel((error as Error).message, isRecord(model) ? model['id'] : undefined);
         return [];
       }
     });

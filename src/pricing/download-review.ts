@@ -83,9 +83,13 @@ class Review {
     const { source, basis } = this;
     const previous = [...this.last.modelsOf(id)];
     try {
-      const [listing] = parseCatalogData(source, [id], (reason) => this.skipped.push(reason));
+      const invalidIds = new Set<unknown>();
+      const [listing] = parseCatalogData(source, [id], (reason, modelId) => {
+        this.skipped.push(reason);
+        invalidIds.add(modelId);
+      });
       if (listing === undefined) return basis.isNewSource ? [] : previous;
-      this.requireCurrent(listing);
+      this.requireCurrent(listing, invalidIds);
       this.last.requireCurrent(listing);
       const isListed = (model: ModelInfo) => listing.models.some((one) => one.id === model.id);
       return this.accepted(listing, basis.isNewSource ? previous.filter(isListed) : previous);
@@ -97,16 +101,14 @@ class Review {
   }
 
   /** A mirror that has stopped must not bring back old prices. */
-  private requireCurrent(listing: Listing): void {
+  private requireCurrent(listing: Listing, invalidIds: ReadonlySet<unknown>): void {
     const { id, models } = listing;
     if (models.length === 0) {
       if (REQUIRED_PROVIDERS.includes(id)) throw new Error(`it has no valid model of ${id}`);
       return;
     }
     if (this.seemsNewer(listing)) return;
-    const invalid = this.before
-      .all(id)
-      .filter((model) => this.skipped.some((reason) => reason.startsWith(`${id}/${model.id}:`)));
+    const invalid = this.before.all(id).filter((model) => invalidIds.has(model.id));
     const [sign] = lostSuccessors({ id, models: [...models, ...invalid] }, this.before);
     if (sign !== undefined) throw new Error(`it is older than the installed catalog: it ${sign}`);
   }

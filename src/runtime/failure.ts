@@ -22,7 +22,7 @@ export const RUNTIME_CODES = [
 export type RuntimeCode = (typeof RUNTIME_CODES)[number];
 
 /** A cause that programs act on, and that is more specific than the error's code. */
-export type Condition = 'disk_full' | 'database_disk_full';
+export type Condition = 'disk_full' | 'database_disk_full' | 'token_revoked' | 'holder_ended';
 
 /** The plain form of a `CodedError`, which can cross threads. */
 export interface Failure {

@@ -26,7 +26,7 @@ t.test(
       ['validation_failed', 'query /limit must be a number.', /must be a number\.$/],
     ] as const) {
       problem = { title: 'Failed', code, detail };
-      await rejectsWith(t, api.get('/'), { message });
+      await rejectsWith(t, api.send({ method: 'GET', url: '/' }), { message });
     }
   },
 );

@@ -45,10 +45,10 @@ const inTurn = (t: Test, ...replies: Reply[]) => serve(t, (request) => replies[r
 t.test('reads and idempotent writes outlast every kind of outage, with one key', async (t) => {
   const failures = [problem('store_unavailable'), CUT, PROXY_PAGE, problem('outcome_unknown')];
   const calls = [
-    (api: Api) => api.get('/'),
-    (api: Api) => api.put(KILL, {}),
-    (api: Api) => api.delete(KILL),
-    (api: Api) => api.post('/api/v1/api-keys', {}),
+    (api: Api) => api.send({ method: 'GET', url: '/' }),
+    (api: Api) => api.send({ method: 'PUT', url: KILL, body: {} }),
+    (api: Api) => api.send({ method: 'DELETE', url: KILL }),
+    (api: Api) => api.send({ method: 'POST', url: '/api/v1/api-keys', body: {} }),
   ];
   for (const call of calls) {
     const { api, keys } = await inTurn(t, ...failures);
@@ -59,10 +59,12 @@ t.test('reads and idempotent writes outlast every kind of outage, with one key',
 
 t.test('another write is repeated only if it was not applied', async (t) => {
   const { api } = await inTurn(t, problem('store_unavailable'), problem('overloaded'));
-  t.strictSame(await api.post(CHECKPOINT, {}), { ok: true });
+  t.strictSame(await api.send({ method: 'POST', url: CHECKPOINT, body: {} }), { ok: true });
   for (const failure of [CUT, PROXY_PAGE, problem('outcome_unknown'), problem('stale')]) {
     const { api, keys } = await inTurn(t, failure);
-    await rejectsWith(t, api.post(CHECKPOINT, {}), { message: UNKNOWN });
+    await rejectsWith(t, api.send({ method: 'POST', url: CHECKPOINT, body: {} }), {
+      message: UNKNOWN,
+    });
     t.equal(keys.length, 1);
   }
 });
@@ -70,11 +72,13 @@ t.test('another write is repeated only if it was not applied', async (t) => {
 t.test('a rejection is final, and leaves an earlier attempt in doubt', async (t) => {
   for (const rejection of [problem('role_missing', 403, false), problem('too_many', 429)]) {
     const { api, keys } = await inTurn(t, rejection);
-    await rejectsWith(t, api.put(KILL, {}), { message: /^(role_missing|too_many)$/ });
+    await rejectsWith(t, api.send({ method: 'PUT', url: KILL, body: {} }), {
+      message: /^(role_missing|too_many)$/,
+    });
     t.equal(keys.length, 1);
   }
   const { api } = await inTurn(t, CUT, problem('token_holder_killed', 401, false));
-  await rejectsWith(t, api.put(KILL, {}), { message: UNKNOWN });
+  await rejectsWith(t, api.send({ method: 'PUT', url: KILL, body: {} }), { message: UNKNOWN });
 });
 
 t.test('a repetition leaves the connection of a replica that keeps it open', async (t) => {
@@ -82,14 +86,14 @@ t.test('a repetition leaves the connection of a replica that keeps it open', asy
   const { api } = await serve(t, (_request, connection) =>
     isUnready && connection < 2 ? problem('overloaded') : OK,
   );
-  await Promise.all([api.get('/'), api.get('/')]);
+  await Promise.all([api.send({ method: 'GET', url: '/' }), api.send({ method: 'GET', url: '/' })]);
   isUnready = true;
-  t.strictSame(await api.get('/'), { ok: true });
+  t.strictSame(await api.send({ method: 'GET', url: '/' }), { ok: true });
 });
 
 t.test('a write that gets no response in time has an unknown outcome', async (t) => {
   const { api } = await serve(t, () => SILENT);
-  await rejectsWith(t, api.limitedTo(50).put(KILL, {}), {
+  await rejectsWith(t, api.limitedTo(50).send({ method: 'PUT', url: KILL, body: {} }), {
     message: /^the outcome is unknown.*timed out/,
   });
 });
@@ -103,7 +107,7 @@ t.test('a repeated request for a secret warns if the server ignores its number',
     [[OK], 0],
   ] as const) {
     const { api, warnings } = await inTurn(t, ...replies);
-    await api.post('/api/v1/api-keys', {});
+    await api.send({ method: 'POST', url: '/api/v1/api-keys', body: {} });
     t.equal(warnings.length, count);
   }
 });

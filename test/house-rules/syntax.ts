@@ -189,12 +189,19 @@ function exportedFunctions(statement: ts.Statement): ts.SignatureDeclaration[] {
   });
 }
 
+/** The inferred type of a route is what the compiler checks its callers against. */
+function returnsRoutes({ path }: SourceUnit, given: ts.Node): boolean {
+  const named = ts.isVariableDeclaration(given.parent) ? given.parent : given;
+  const name = (named as ts.NamedDeclaration).name?.getText() ?? '';
+  return /routes?\.ts$/.test(path) && /Routes?$/.test(name);
+}
+
 const exportedReturnTypes: UnitRule = {
   name: 'exported-return-types',
   check: (unit) =>
     unit.tree.statements
       .flatMap(exportedFunctions)
-      .filter((given) => given.type === undefined)
+      .filter((given) => given.type === undefined && !returnsRoutes(unit, given))
       .map((given) => ({
         path: unit.path,
         line: lineOf(unit, given),

@@ -17,7 +17,7 @@ const ANSWERS = [
 ] as const;
 
 type Definition = Parameters<
-  typeof defineRoute<undefined, undefined, undefined, typeof ANSWERS>
+  typeof defineRoute<'GET', '/labels', undefined, undefined, undefined, typeof ANSWERS>
 >[0];
 type Result = Awaited<ReturnType<Definition['handle']>>;
 type Rejected<Given> = Given extends Result ? never : Given;

@@ -1,7 +1,8 @@
 /** Audit events for agent tokens. They hold token IDs, never tokens. */
 
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { apiCall } from '#storage/writes/redo.js';
+import type { Redo } from '#storage/writes/redo.js';
 
 export const agentAuditEvents = {
   'agent-token.issued': {
@@ -27,11 +28,16 @@ export const agentAuditEvents = {
     data: { jti: 'token ID', reason: 'reason' },
     sentence: '{by} revoked agent token {jti}',
     restore: {
-      repeated: ({ text }) => [
+      repeated: ({ text }): Redo[] => [
         {
           target: `agent token ${text('jti')}`,
           what: `revoke agent token ${text('jti')}`,
-          calls: [apiCall('put', ['revocations', text('jti')], { reason: text('reason') })],
+          calls: [
+            operation('PUT /api/v1/revocations/{jti}', {
+              path: { jti: text('jti') },
+              body: { reason: text('reason') },
+            }),
+          ],
         },
       ],
     },

@@ -60,12 +60,12 @@ export const TOKEN_COMMANDS: CommandGroup = {
       description: 'Issue a token for an agent that acts for this device’s user',
       tokenHelp: 'File with a device credential',
       options: TOKEN_OPTIONS,
-      prepare: ({ words: [agent], given }) => {
+      prepare: ({ words: [agent = ''], given }) => {
         const deliver = deliveryOf(given);
         const body = { agent, audiences: audiencesOf(given), scope: given.text('scope') };
         return (api, output) =>
           deliver(
-            async () => (await api.reopened()).post('/api/v1/agent-credentials', body),
+            async () => (await api.reopened()).call('POST /api/v1/agent-credentials', { body }),
             output,
           );
       },
@@ -77,7 +77,7 @@ export const TOKEN_COMMANDS: CommandGroup = {
         ({ words: [file = ''] }) =>
         async (api) => {
           const token = await (await client()).readToken(file);
-          return explained(await api.post('/api/v1/tokens/explain', { token }));
+          return explained(await api.call('POST /api/v1/tokens/explain', { body: { token } }));
         },
     },
     {
@@ -93,7 +93,10 @@ export const TOKEN_COMMANDS: CommandGroup = {
         }
         const reason = reasonOf(given);
         return async (api) => {
-          const value = await api.put(`/api/v1/revocations/${jti}`, { reason });
+          const value = await api.call('PUT /api/v1/revocations/{jti}', {
+            path: { jti },
+            body: { reason },
+          });
           return { value, text: `Revoked ${readAs(revocation, value).jti} and its descendants.\n` };
         };
       },

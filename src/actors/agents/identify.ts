@@ -12,8 +12,7 @@ import { formerTeamsOf, signInDueAtMs, teamsOf } from '../directory/teams.js';
 import { isDeprovisioned } from '../directory/user-block.js';
 import type { KillTarget } from '../kill-list/contract.js';
 import type { CallerStanding, Identify } from './contract.js';
-import { agentProblems } from './problems.js';
-import { killOf, rejectionOf, type Snapshot, userRejection } from './standing.js';
+import { killOf, rejectionOf, revoked, type Snapshot, userRejection } from './standing.js';
 
 export function identify(
   at: Snapshot,
@@ -29,12 +28,7 @@ export function identify(
   const former = formerTeamsOf(defined, kills, { groups, links }, caller.user, caller.chain);
   const owners = ownersOf(at, settings, caller);
   const gone = owners.find(({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)));
-  if (gone !== undefined) {
-    return problemFailure(
-      agentProblems.agent_token_revoked,
-      `Its owner ${gone.id} was deprovisioned.`,
-    );
-  }
+  if (gone !== undefined) return revoked(`Its owner ${gone.id} was deprovisioned.`);
   const added = [...owners, ...[...teams, ...former].map((id) => ({ kind: 'team', id }))];
   const killed = added.map(({ kind, id }) => killOf(at, kind, id)).find(Boolean);
   if (killed !== undefined) return killed;

@@ -27,7 +27,8 @@ export const agentProblems = problems({
     title: 'Agent token is revoked',
     meaning:
       'A token in the chain or its device was revoked, its session was signed out, or its user ' +
-      'was deprovisioned.',
+      'was deprovisioned. `condition` is `token_revoked` if a new token can be issued, or else ' +
+      '`holder_ended`.',
     usualCause: 'An administrator ended the access. `halo token explain` shows the cause.',
   },
   agent_killed: {

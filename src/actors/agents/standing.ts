@@ -1,6 +1,6 @@
 /** Checks a token's whole chain against revocations, devices, sessions, users and the kill list. */
 
-import type { Failure } from '#runtime/failure.js';
+import type { Condition, Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
 import { isEnded } from '../devices/generations.js';
 import { userBlockOf } from '../directory/user-block.js';
@@ -23,10 +23,11 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
   }
   for (const { agent, jti, actor } of halo.chain) {
     // Any recipient of the sub-agent's token could have derived such a proof.
-    if (actor?.via !== undefined) return revoked(`Token ${jti} has a derived actor proof.`);
+    if (actor?.via !== undefined)
+      return revoked(`Token ${jti} has a derived actor proof.`, 'token_revoked');
     const ids = actor === undefined ? [jti] : [jti, actor.jti];
     const revokedId = ids.find((id) => at.nowMs < (at.revocations.get(id)?.expiresAtMs ?? 0));
-    if (revokedId !== undefined) return revoked(`Token ${revokedId} was revoked.`);
+    if (revokedId !== undefined) return revoked(`Token ${revokedId} was revoked.`, 'token_revoked');
     const found = killOf(at, 'agent', agent) ?? (actor && rootRejection(at, actor.root));
     if (found !== undefined) return found;
   }
@@ -75,6 +76,7 @@ export function userRejection(
   return block && killOf(at, 'user', block.name);
 }
 
-function revoked(detail: string): Failure {
-  return problemFailure(agentProblems.agent_token_revoked, detail);
+/** After `token_revoked` a new token can be issued, so gateways tell the client to get one. */
+export function revoked(detail: string, condition: Condition = 'holder_ended'): Failure {
+  return { ...problemFailure(agentProblems.agent_token_revoked, detail), condition };
 }

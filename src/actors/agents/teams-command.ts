@@ -29,9 +29,8 @@ export const TEAMS_COMMAND: CommandSpec = {
   options: [{ name: 'user', value: 'NAME', help: 'Only this user’s teams; the first one pays' }],
   prepare: ({ given }) => {
     const user = given.text('user');
-    const query = user === undefined ? '' : `?user=${encodeURIComponent(user)}`;
     return async (api) => {
-      const value = await api.get(`/api/v1/teams${query}`);
+      const value = await api.call('GET /api/v1/teams', { query: { user } });
       const { items } = readAs(fields({ items: array(teamSummary) }), value);
       const none = user === undefined ? 'No teams.\n' : 'That user is in no team.\n';
       const columns = items.some(({ models }) => models) ? [...COLUMNS, MODELS] : COLUMNS;

@@ -6,10 +6,15 @@
  * nothing. A change that `grants` access is repeated only if it was the latest decision.
  */
 
+import { operation } from '#client/api/operations.js';
 import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
-import { apiCall, type RedoEvent } from '#storage/writes/redo.js';
+import type { LostEvent, Redo, RedoEvent } from '#storage/writes/redo.js';
 
 const MODELS = 'patterns of the models that it may call; null for all';
+
+function modelsIn({ models }: LostEvent['data']): string[] | undefined {
+  return Array.isArray(models) ? models.map(String) : undefined;
+}
 
 /**
  * The new secret is lost, but the replaced one must end when it would have. A rotation is known by
@@ -20,13 +25,18 @@ const rotateAgain: RedoEvent = ({ text, data, nowMs, ageMs }) => {
     rotatedAt: text('repeats') || eventTime(nowMs - ageMs),
     expiresAt: text('expiresAt'),
     oldSecretExpiresAt: text('oldSecretExpiresAt') || undefined,
-    models: data['models'] ?? undefined,
+    models: modelsIn(data),
   };
   return [
     {
       target: text('key'),
       what: `${text('key')} of ${text('user')}`,
-      calls: [apiCall('post', ['api-keys', text('key'), 'repeat-rotation'], body)],
+      calls: [
+        operation('POST /api/v1/api-keys/{id}/repeat-rotation', {
+          path: { id: text('key') },
+          body,
+        }),
+      ],
       advice: 'needs a new secret: halo key rotate',
       ifGone: 'must be created again',
     },
@@ -40,11 +50,12 @@ const restrictAgain: RedoEvent = ({ text, data }) =>
   (['models', 'expiresAt'] as const).flatMap((field) => {
     const value = data[field];
     if (value === null || value === undefined) return [];
-    const body = { [field]: value, onlyRestricts: true };
+    const limit = field === 'models' ? { models: modelsIn(data) } : { expiresAt: text(field) };
+    const body = { ...limit, onlyRestricts: true };
     return {
       target: `${text('key')} ${field}`,
       what: `the ${field === 'models' ? 'models' : 'expiry'} of ${text('key')}`,
-      calls: [apiCall('post', ['api-keys', text('key'), 'change'], body)],
+      calls: [operation('POST /api/v1/api-keys/{id}/change', { path: { id: text('key') }, body })],
       ifGone: 'must be created again',
     };
   });
@@ -110,11 +121,11 @@ export const apiKeyAuditEvents = {
     data: { key: 'key ID', user: 'its user', name: 'name' },
     sentence: '{by} revoked the API key {name} of {user}',
     restore: {
-      repeated: ({ text }) => [
+      repeated: ({ text }): Redo[] => [
         {
           target: text('key'),
           what: `revoke ${text('key')}`,
-          calls: [apiCall('delete', ['api-keys', text('key')])],
+          calls: [operation('DELETE /api/v1/api-keys/{id}', { path: { id: text('key') } })],
         },
       ],
     },

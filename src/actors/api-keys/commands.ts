@@ -17,6 +17,7 @@ import {
   timeColumn,
 } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { fields } from '#http/schema/schema.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, roundedText } from '#runtime/text/dollars.js';
@@ -34,7 +35,6 @@ import {
 } from './schemas.js';
 import { ENDS_OLD_SECRET, modelWarnings } from './warnings.js';
 
-const PATH = '/api/v1/api-keys';
 const TTL_BOUNDS = { minMs: 1_000, maxMs: TTL_SECONDS_MAX * 1000 };
 const OVERLAP_BOUNDS = { minMs: 0, maxMs: OVERLAP_SECONDS_MAX * 1000 };
 const PAGE_MAX = 100;
@@ -105,21 +105,28 @@ function secondsIn(flag: string, text: string | undefined, bounds: typeof TTL_BO
   return text === undefined ? undefined : Math.floor(parseDurationMs(flag, text, bounds) / 1000);
 }
 
-function pathOf(id: string): string {
+function pathOf(id: string): { readonly id: string } {
   if (id.startsWith('halo_')) throw new UsageError('specify the key’s ID, from `halo key list`');
-  return `${PATH}/${encodeURIComponent(id)}`;
+  return { id };
 }
 
 /**
  * Lists keys with their usage, or without it from a server of release 1.3, which rejects that
  * parameter.
  */
-async function fetchKeys(api: Api, query: { user: string | undefined; limit: number }) {
+async function fetchKeys(api: Api, { user, limit }: { user: string | undefined; limit: number }) {
+  const paging = { limit, pageLimitMax: PAGE_MAX };
   try {
-    return await fetchItems(api, PATH, listedApiKey, { ...query, with: 'usage' }, PAGE_MAX);
+    const request = operation('GET /api/v1/api-keys', { query: { user, with: 'usage' } });
+    return await fetchItems(api, request, listedApiKey, paging);
   } catch (error) {
     if (!(error instanceof ApiError) || error.problem.status !== 422) throw error;
-    return fetchItems(api, PATH, listedApiKey, query, PAGE_MAX);
+    return fetchItems(
+      api,
+      operation('GET /api/v1/api-keys', { query: { user } }),
+      listedApiKey,
+      paging,
+    );
   }
 }
 
@@ -163,13 +170,15 @@ async function sendChecked<Key extends { readonly warnings?: readonly string[] |
 }
 
 async function earlyWarnings(api: Api, { models, user, id, isRotation }: KeyRequest) {
-  const query = { search: id, limit: 1 };
-  const [key] = id === undefined ? [] : (await fetchItems(api, PATH, listedApiKey, query, 1)).items;
+  const request = operation('GET /api/v1/api-keys', { query: { search: id } });
+  const paging = { limit: 1, pageLimitMax: 1 };
+  const [key] =
+    id === undefined ? [] : (await fetchItems(api, request, listedApiKey, paging)).items;
   const warnings = isRotation && key?.oldSecret && !key.needsSecret ? [ENDS_OLD_SECRET] : [];
   const owner = key?.user ?? user;
   if (models === undefined || owner === undefined) return warnings;
-  const served = readAs(fields({ items: array(catalog) }), await api.get('/api/v1/catalog'));
-  const teams = await api.get(`/api/v1/teams?${new URLSearchParams({ user: owner })}`);
+  const served = readAs(fields({ items: array(catalog) }), await api.call('GET /api/v1/catalog'));
+  const teams = await api.call('GET /api/v1/teams', { query: { user: owner } });
   const { items } = readAs(fields({ items: array(teamSummary) }), teams);
   return [...warnings, ...modelWarnings(models, served.items, items)];
 }
@@ -226,7 +235,7 @@ const CREATE: CommandSpec = {
       // The user is checked first, because creating the key makes even a mistyped name known.
       const isUnknown = await isUnknownUser(api, user);
       const value = await sendChecked(api, output, body, async () =>
-        readAs(createdApiKey, await api.post(PATH, body)),
+        readAs(createdApiKey, await api.call('POST /api/v1/api-keys', { body })),
       );
       const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;
       if (!isJson) err(`${printable(note)}\n`);
@@ -249,7 +258,7 @@ const ROTATE: CommandSpec = {
     { ...MODEL, help: "Replace its list of models; '*' allows all; repeatable" },
   ],
   prepare: ({ words: [id = ''], given }) => {
-    const path = `${pathOf(id)}/rotate`;
+    const path = pathOf(id);
     const overlap = given.text('overlap');
     const body = {
       overlapSeconds: overlap === '0' ? 0 : secondsIn('--overlap', overlap, OVERLAP_BOUNDS),
@@ -262,7 +271,11 @@ const ROTATE: CommandSpec = {
         api,
         output,
         { models: body.models, id, isRotation: true },
-        async () => readAs(createdApiKey, await api.post(path, body)),
+        async () =>
+          readAs(
+            createdApiKey,
+            await api.call('POST /api/v1/api-keys/{id}/rotate', { path, body }),
+          ),
       );
       const { name, user, oldSecret, expiresAt } = value;
       const old = oldSecret ? `works until ${minuteOf(oldSecret.expiresAt)}` : 'no longer works';
@@ -286,19 +299,22 @@ const CHANGE: CommandSpec = {
     { ...MODEL, help: "Replace its list of models; '*' allows all; repeatable" },
   ],
   prepare: ({ words: [id = ''], given }) => {
-    const path = `${pathOf(id)}/change`;
+    const path = pathOf(id);
     const seconds = secondsIn('--ttl', given.text('ttl'), TTL_BOUNDS);
     const body = {
       name: given.text('name'),
       models: given.text('model')?.split('\n'),
-      expiresAt: seconds && new Date(systemClock.wallMs() + seconds * 1000).toISOString(),
+      expiresAt:
+        seconds === undefined
+          ? undefined
+          : new Date(systemClock.wallMs() + seconds * 1000).toISOString(),
     };
     if (Object.values(body).every((value) => value === undefined)) {
       throw new UsageError('specify --name, --model or --ttl');
     }
     return async (api, output) => {
       const value = await sendChecked(api, output, { models: body.models, id }, async () =>
-        readAs(changedApiKey, await api.post(path, body)),
+        readAs(changedApiKey, await api.call('POST /api/v1/api-keys/{id}/change', { path, body })),
       );
       const { name, user, models, expiresAt } = value;
       const terms = `${models?.join(', ') ?? 'any model'} until ${minuteOf(expiresAt)}`;
@@ -313,7 +329,7 @@ const REVOKE: CommandSpec = {
   prepare: ({ words: [id = ''] }) => {
     const path = pathOf(id);
     return async (api) => {
-      const value = readAs(apiKey, await api.delete(path));
+      const value = readAs(apiKey, await api.call('DELETE /api/v1/api-keys/{id}', { path }));
       return { value, text: `${printable(`Revoked ${value.name} of ${value.user}.`)}\n` };
     };
   },

@@ -10,7 +10,6 @@ import {
   asAdmin,
   defineRoute,
   onlyUser,
-  type Route,
   type RouteCaller,
   type RouteContext,
   requirePermanentAdmin,
@@ -312,7 +311,7 @@ export type AddUsage = (
   keys: readonly KnownKey[],
 ) => Promise<Info<typeof listedApiKey>[]>;
 
-const listKeys = (withUsage: AddUsage): Route =>
+const listKeys = (withUsage: AddUsage) =>
   defineRoute({
     operationId: 'listApiKeys',
     summary: 'List API keys; a user without a role sees only their own',
@@ -387,6 +386,6 @@ export const knownByKeys: KnowsUser = async (ask, user) => {
 
 export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 
-export function apiKeyRoutes(withUsage: AddUsage): readonly Route[] {
+export function apiKeyRoutes(withUsage: AddUsage) {
   return [createKey, changeKey, rotateKey, repeatRotation, listKeys(withUsage), revokeKey];
 }

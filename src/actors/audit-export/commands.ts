@@ -25,7 +25,7 @@ export const SINKS_COMMAND: CommandSpec = {
 };
 
 async function showSinks(api: Api): Promise<CommandOutput> {
-  const value = readAs(sinkList, await api.get('/api/v1/audit/sinks'));
+  const value = readAs(sinkList, await api.call('GET /api/v1/audit/sinks'));
   const rows = value.items;
   const hasFailed = rows.some(({ lastError }) => lastError !== null);
   const text = rows.length === 0 ? 'No audit sinks are configured.\n' : tableText(COLUMNS, rows);

@@ -1,4 +1,4 @@
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { auditExport } from './contract.js';
 import { sinkList } from './schemas.js';
 
@@ -21,4 +21,4 @@ const listSinks = defineRoute({
   }),
 });
 
-export const auditSinkRoutes: readonly Route[] = [listSinks];
+export const auditSinkRoutes = [listSinks];

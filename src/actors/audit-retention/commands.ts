@@ -5,11 +5,12 @@ import { type Column, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { numberText } from '#cli/program/progress-line.js';
 import { newestOnTop, screenfulTable } from '#cli/program/screenful.js';
+import type { BodyOf } from '#client/api/operations.js';
 import { type archive, archiveList, movedArchives } from './schemas.js';
 
 type Row = Received<typeof archive>;
 
-const PATH = '/api/v1/audit/archives?limit=500';
+const PAGE_MAX = 500;
 
 const COLUMNS: readonly Column<Row>[] = [
   { heading: 'FILE', value: ({ file }) => file },
@@ -39,17 +40,25 @@ export const ACCEPT_MOVED_COMMAND: CommandSpec = {
   },
 };
 
-async function acceptMoved(api: Api, body: Record<string, unknown>): Promise<CommandOutput> {
-  const value = readAs(movedArchives, await api.post('/api/v1/audit/accept-moved', body));
+async function acceptMoved(
+  api: Api,
+  body: BodyOf<'POST /api/v1/audit/accept-moved'>,
+): Promise<CommandOutput> {
+  const value = readAs(movedArchives, await api.call('POST /api/v1/audit/accept-moved', { body }));
   const lines = value.files.map((file) => `Accepted as moved: ${file}\n`);
   return { value, text: lines.join('') || 'No missing archive was found to accept.\n' };
 }
 
 async function showArchives(api: Api): Promise<CommandOutput> {
-  let page = readAs(archiveList, await api.get(PATH));
+  const pageAt = async (cursor?: string) =>
+    readAs(
+      archiveList,
+      await api.call('GET /api/v1/audit/archives', { query: { limit: PAGE_MAX, cursor } }),
+    );
+  let page = await pageAt();
   const items = [...page.items];
   while (page.next !== undefined) {
-    page = readAs(archiveList, await api.get(`${PATH}&cursor=${encodeURIComponent(page.next)}`));
+    page = await pageAt(page.next);
     items.push(...page.items);
   }
   const { obstacle } = page;

@@ -1,7 +1,7 @@
 import { optional } from 'superstruct';
 import { ARCHIVE_NAME_PATTERN } from '#audit/format/format.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { administrator, defineRoute, type Route } from '#http/routes/route.js';
+import { administrator, defineRoute } from '#http/routes/route.js';
 import { fields, nameWithText, textLike } from '#http/schema/schema.js';
 import type { LocateArchived } from '../audit-chain/http/by-ref-routes.js';
 import { retention } from './contract.js';
@@ -49,6 +49,6 @@ const acceptMovedArchives = defineRoute({
   },
 });
 
-export const retentionRoutes: readonly Route[] = [listArchives, acceptMovedArchives];
+export const retentionRoutes = [listArchives, acceptMovedArchives];
 
 export const locateArchived: LocateArchived = (ask, name) => ask(retention).locate(name);

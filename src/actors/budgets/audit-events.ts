@@ -5,9 +5,10 @@
  * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
  * nothing. A change that `grants` access is repeated only if it was the latest decision.
  */
+import { operation } from '#client/api/operations.js';
 import { isRecord } from '#runtime/json.js';
 import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
-import { apiCall, CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
+import { CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
 
 const BUDGET = 'budget name';
 const SUBJECT = 'budget subject';
@@ -26,10 +27,12 @@ const BUDGET_STANDING = {
 /** An override must expire in the future, also on a server whose clock is somewhat ahead. */
 const SHORTEST_OVERRIDE_MS = 10_000;
 
-function limitOf({ text }: LostEvent): { readonly target: string; readonly path: string[] } {
+function limitOf({ text }: LostEvent) {
   const target = `the limit of ${text('subject')} in ${text('budget')}`;
-  return { target, path: ['budgets', text('budget'), 'limits', text('subject')] };
+  return { target, path: { name: text('budget'), subject: text('subject') } };
 }
+
+const SET_LIMIT = 'PUT /api/v1/budgets/{name}/limits/{subject}';
 
 function limitIn(override: unknown): number | undefined {
   return isRecord(override) ? Number(override['limit']) : undefined;
@@ -44,19 +47,24 @@ const setAgain: RedoEvent = (event) => {
   // Without an earlier override, the event does not show whether it raised the limit.
   const grants = limit > (limitIn(data['replaced']) ?? 0);
   if (until === undefined || Date.parse(until) > nowMs) {
-    const calls = [apiCall('put', path, { limit, until, reason, period: text('period') || null })];
+    const body = { limit, until, reason, period: text('period') || null };
+    const calls = [operation(SET_LIMIT, { path, body })];
     return [{ target, what: `set ${target} to ${limit}`, calls, grants }];
   }
   // It has expired, but the longer raise that it replaced has not.
   if (grants || !(Date.parse(text('replaced.until')) > nowMs)) return [];
-  const body = (atMs: number) => ({ limit, reason, until: eventTime(atMs + SHORTEST_OVERRIDE_MS) });
-  return [{ target, what: `end the raise of ${target}`, calls: [apiCall('put', path, body)] }];
+  const call = (atMs: number) => {
+    const body = { limit, reason, until: eventTime(atMs + SHORTEST_OVERRIDE_MS) };
+    return operation(SET_LIMIT, { path, body });
+  };
+  return [{ target, what: `end the raise of ${target}`, calls: [call] }];
 };
 
 const removeAgain: RedoEvent = (event) => {
   const { target, path } = limitOf(event);
   const grants = Number(event.data['limit']) > (limitIn(event.data['removed']) ?? 0);
-  return [{ target, what: `reset ${target}`, calls: [apiCall('delete', path)], grants }];
+  const calls = [operation('DELETE /api/v1/budgets/{name}/limits/{subject}', { path })];
+  return [{ target, what: `reset ${target}`, calls, grants }];
 };
 
 const adjustAgain: RedoEvent = ({ data, text }) => {
@@ -67,7 +75,9 @@ const adjustAgain: RedoEvent = ({ data, text }) => {
   const advice = 'must be repeated if it still applies';
   if (amount <= 0) return [{ target: what, what, advice, needsAcceptance: false }];
   const body = { subject: text('subject'), amount, reason: text('reason') };
-  const calls = [apiCall('post', ['budgets', text('budget'), 'adjust'], body)];
+  const calls = [
+    operation('POST /api/v1/budgets/{name}/adjust', { path: { name: text('budget') }, body }),
+  ];
   return [{ target, what, calls, isCumulative: true }];
 };
 

@@ -3,7 +3,7 @@
  * likely cost (a hold), and report its actual usage. The administrators’ routes are in `admin/`.
  */
 import { array, boolean, enums, nullable, optional, type Struct } from 'superstruct';
-import { administrator, defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { administrator, defineRoute, type RouteCaller } from '#http/routes/route.js';
 import { quickCheck } from '#http/schema/quick-check.js';
 import {
   asGiven,
@@ -340,7 +340,7 @@ function withoutNullHold(record: unknown): unknown {
   return rest;
 }
 
-export const budgetRoutes: readonly Route[] = [
+export const budgetRoutes = [
   checkBudget,
   makeHold,
   makeHolds,

@@ -1,12 +1,13 @@
 import { type Api, ApiError } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, listingText, moreText, type OnPage } from '#cli/api/pages.js';
-import { readAs } from '#cli/api/read-response.js';
+import { fetchItems, LIMIT, limitOf, listingText, moreText } from '#cli/api/pages.js';
+import { readAs, type Widened } from '#cli/api/read-response.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs, parseMomentMs } from '#cli/options/option-values.js';
 import type { CommandSpec, Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { screenful } from '#cli/program/screenful.js';
+import { operation, type QueryOf, type ResponseOf } from '#client/api/operations.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -27,9 +28,15 @@ import { SEAT_GROUPINGS, seatReport } from './seats/schemas.js';
 import { isDay } from './totals/days.js';
 import { TOP_MAX } from './totals/report-scope.js';
 
-type Query = Readonly<Record<string, string | undefined>>;
+type Query = QueryOf<'GET /api/v1/calls'>;
+type Range = Pick<QueryOf<'GET /api/v1/spend'>, 'month' | 'days' | 'from' | 'to'>;
+type OnPage = (page: Widened<ResponseOf<'GET /api/v1/calls'>>) => void;
 
 const GROUPINGS = ['day', ...DIMENSIONS];
+const SEAT_FILTERS = DIMENSIONS.filter(
+  (name): name is Extract<typeof name, (typeof SEAT_GROUPINGS)[number]> =>
+    SEAT_GROUPINGS.some((one) => one === name),
+);
 const PAGE_MAX = 500;
 const FOLLOW_PERIOD_MS = 1_000;
 /** Records arrive out of order, so each poll looks back this far from the newest one. */
@@ -46,8 +53,9 @@ const KEY_FILTER = {
 
 const filterOption = (name: string) => ({ name, value: 'NAME', help: `Only this ${name}` });
 
-function filtersOf(given: GivenOptions<string>, names: readonly string[]): Query {
-  return Object.fromEntries(names.map((name) => [name, given.text(name)]));
+function filtersOf<Name extends string>(given: GivenOptions<string>, names: readonly Name[]) {
+  const entries = names.map((name) => [name, given.text(name)]);
+  return Object.fromEntries(entries) as Record<Name, string | undefined>;
 }
 
 function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
@@ -56,7 +64,7 @@ function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
 }
 
 /** Sends a number of days as is, because the dates depend on the server's time zone. */
-function rangeOf(given: GivenOptions<string>): Query {
+function rangeOf(given: GivenOptions<string>): Range {
   const [month, otherMonth] = ['this', 'last'].filter((one) => given.on(`${one}-month`));
   if (otherMonth !== undefined) throw new UsageError('specify either --this-month or --last-month');
   if (month !== undefined) {
@@ -70,7 +78,7 @@ function rangeOf(given: GivenOptions<string>): Query {
   }
   if (isDay(since)) return { from: since, to };
   const days = Number(/^(\d+)d$/.exec(since)?.[1]);
-  if (days >= 1 && days <= TOTALS_DAYS) return { days: String(days), to };
+  if (days >= 1 && days <= TOTALS_DAYS) return { days, to };
   throw new UsageError(`--since must be a date such as 2026-01-01, or 1d to ${TOTALS_DAYS}d`);
 }
 
@@ -100,14 +108,16 @@ const SPEND: CommandSpec = {
     if (!given.on('seats') && !by.every((name) => GROUPINGS.includes(name))) {
       throw new UsageError(`--by must be a comma-separated list of ${GROUPINGS.join(', ')}`);
     }
-    const query = Object.entries({ ...rangeOf(given), ...filtersOf(given, DIMENSIONS) });
-    const parameters = new URLSearchParams({ by: by.join() });
-    for (const [name, value] of query) if (value !== undefined) parameters.set(name, value);
-    const seatsPath = `/api/v1/seat-usage?${parameters.toString()}`;
+    const period = { by: by.join(), ...rangeOf(given) };
+    const filters = filtersOf(given, DIMENSIONS);
+    const seatQuery = { ...period, ...filtersOf(given, SEAT_FILTERS) };
     return async (api, output) => {
       const isCsv = wantsCsv(given, output);
       if (given.on('seats')) {
-        const value = readAs(seatReport, await api.get(seatsPath));
+        const value = readAs(
+          seatReport,
+          await api.call('GET /api/v1/seat-usage', { query: seatQuery }),
+        );
         warnOfDeletedDays(value.keptSince, output);
         if (isCsv) return { value, text: seatsCsv(value, by) };
         return {
@@ -115,12 +125,12 @@ const SPEND: CommandSpec = {
           text: screenful(value.items.length, (shown) => seatsText(value, by, shown)),
         };
       }
-      const key = parameters.get('key');
-      if (key !== null) parameters.set('key', await resolveKey(api, key));
-      const value = readAs(spendReport, await api.get(`/api/v1/spend?${parameters.toString()}`));
+      const key = filters.key === undefined ? undefined : await resolveKey(api, filters.key);
+      const query = { ...period, ...filters, key };
+      const value = readAs(spendReport, await api.call('GET /api/v1/spend', { query }));
       warnOfDeletedDays(value.keptSince, output);
       if (isCsv) return { value, text: spendCsv(value, by) };
-      const seats = fitsSeats && !output.isJson ? await fetchSeats(api, seatsPath, by) : NO_SEATS;
+      const seats = fitsSeats && !output.isJson ? await fetchSeats(api, seatQuery, by) : NO_SEATS;
       const rows = Math.max(value.items.length, seats.rows);
       const text = screenful(rows, (shown) => spendText(value, by, shown) + seats.textOf(shown));
       return { value, text };
@@ -142,9 +152,16 @@ interface SeatsSection {
 const NO_SEATS: SeatsSection = { rows: 0, textOf: () => '' };
 
 /** Empty without usage, and for a server that does not report it. */
-async function fetchSeats(api: Api, path: string, by: readonly string[]): Promise<SeatsSection> {
+async function fetchSeats(
+  api: Api,
+  query: QueryOf<'GET /api/v1/seat-usage'>,
+  by: readonly string[],
+): Promise<SeatsSection> {
   try {
-    const report = readAs(seatReport, await api.get(`${path}&top=${TOP_MAX}`));
+    const report = readAs(
+      seatReport,
+      await api.call('GET /api/v1/seat-usage', { query: { ...query, top: TOP_MAX } }),
+    );
     if (report.items.length === 0) return NO_SEATS;
     return { rows: report.items.length, textOf: (shown) => `\n${seatsText(report, by, shown)}` };
   } catch (error) {
@@ -219,13 +236,14 @@ const CALLS: CommandSpec = {
 };
 
 function fetchCalls(api: Api, query: Query, limit: number, onPage?: OnPage) {
-  return fetchItems(api, '/api/v1/calls', listedCall, { ...query, limit }, PAGE_MAX, onPage);
+  const request = operation('GET /api/v1/calls', { query });
+  return fetchItems(api, request, listedCall, { limit, pageLimitMax: PAGE_MAX, onPage });
 }
 
 /** Empty for a server that does not report it. */
 async function fetchReach(api: Api): Promise<string> {
   try {
-    return reachText(readAs(callReach, await api.get('/api/v1/calls/reach')));
+    return reachText(readAs(callReach, await api.call('GET /api/v1/calls/reach')));
   } catch (error) {
     if (error instanceof ApiError && error.problem.status === 404) return '';
     throw error;

@@ -4,7 +4,7 @@ import { array, boolean, optional, string } from 'superstruct';
 import { CALL_RECORDS_MAX } from '#client/calls/call-record.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type CursorFormat, paging } from '#http/routes/paging.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import {
   asGiven,
   count,
@@ -129,11 +129,11 @@ const pages = paging('Calls', BY_TIME);
 const { key, provider, tier, repository, client } = dimensions;
 
 /** The report for team leads, which must have the filter `team`. */
-export function teamSpendRoute(requireLead: RequireLead): Route {
+export function teamSpendRoute(requireLead: RequireLead) {
   return getSpend(ledScope(), requireLead);
 }
 
-const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
+const getSpend = <Path extends string>(scope: Scope<Path>, requireLead?: RequireLead) =>
   defineRoute({
     operationId: `get${scope.id}Spend`,
     summary: `Report ${scope.whose}spend on models, in any grouping`,
@@ -197,7 +197,7 @@ const textFilter = {
   ),
 };
 
-const listCalls = (scope: Scope): Route =>
+const listCalls = (scope: Scope) =>
   defineRoute({
     operationId: `list${scope.id}Calls`,
     summary: `List ${scope.whose}model calls, tool calls and tunnels, newest first`,
@@ -264,7 +264,7 @@ const listCalls = (scope: Scope): Route =>
     },
   });
 
-const listSessions = (scope: Scope): Route =>
+const listSessions = (scope: Scope) =>
   defineRoute({
     operationId: `list${scope.id}CallSessions`,
     summary: `List ${scope.whose}most recently active or costliest client sessions`,
@@ -287,7 +287,7 @@ const listSessions = (scope: Scope): Route =>
     },
   });
 
-const getReach = (scope: Scope): Route =>
+const getReach = (scope: Scope) =>
   defineRoute({
     operationId: `get${scope.id}CallReach`,
     summary: 'Get how far back the call records of all users reach',
@@ -303,7 +303,7 @@ const getReach = (scope: Scope): Route =>
     },
   });
 
-export const callRoutes: readonly Route[] = [
+export const callRoutes = [
   addCalls,
   ...seatRoutes,
   ...[scopeOf(false), scopeOf(true)].flatMap((scope) => [

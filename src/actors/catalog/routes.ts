@@ -2,7 +2,7 @@
 
 import { array } from 'superstruct';
 import { PROCESS_HEADER, parseProcessHeader } from '#client/process/process-header.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { requesterOf } from '../devices/requester.js';
@@ -157,7 +157,7 @@ const listRejected = defineRoute({
   }),
 });
 
-export const catalogRoutes: readonly Route[] = [
+export const catalogRoutes = [
   publishCatalog,
   reportSettings,
   getCatalog,

@@ -1,4 +1,5 @@
 /** `halo connection list` and `halo connection revoke`. */
+
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -7,6 +8,7 @@ import type { GivenOptions } from '#cli/options/option-table.js';
 import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
 import { below, type Column, minor, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { PAGE_MAX } from './contract.js';
 import { disconnected, listedConnection } from './schemas.js';
 
@@ -67,8 +69,9 @@ function filterOf(given: GivenOptions<string>): Filter {
 
 /** The server's pages have no useful order, so sorting needs them all. */
 async function allConnections(api: Api, filter: Filter): Promise<Listed[]> {
-  const query = { limit: Infinity, ...filter };
-  const { items } = await fetchItems(api, '/api/v1/connections', listedConnection, query, PAGE_MAX);
+  const request = operation('GET /api/v1/connections', { query: filter });
+  const paging = { limit: Infinity, pageLimitMax: PAGE_MAX };
+  const { items } = await fetchItems(api, request, listedConnection, paging);
   return items.toSorted((a, b) => a.user.localeCompare(b.user) || a.server.localeCompare(b.server));
 }
 
@@ -101,8 +104,11 @@ async function revoke(api: Api, filter: Filter): Promise<CommandOutput> {
 }
 
 async function end(api: Api, { user, server }: Listed): Promise<Ended> {
-  const path = `/api/v1/users/${encodeURIComponent(user)}/connections/${server}`;
-  const { revoked } = readAs(disconnected, await api.delete(path));
+  const path = { user, server };
+  const { revoked } = readAs(
+    disconnected,
+    await api.call('DELETE /api/v1/users/{user}/connections/{server}', { path }),
+  );
   return { user, server, revoked };
 }
 

@@ -1,6 +1,8 @@
 /** Audit events for connections to MCP servers. They hold names and URLs, never tokens. */
+
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { apiCall } from '#storage/writes/redo.js';
+import type { Redo } from '#storage/writes/redo.js';
 
 export const connectionAuditEvents = {
   'connection.created': {
@@ -36,11 +38,15 @@ export const connectionAuditEvents = {
     },
     sentence: '{by} ended the connection of {user} to {server} ({cause})',
     restore: {
-      repeated: ({ text }) => [
+      repeated: ({ text }): Redo[] => [
         {
           target: `connection ${text('server')} ${text('user')}`,
           what: `disconnect ${text('user')} from ${text('server')}`,
-          calls: [apiCall('delete', ['users', text('user'), 'connections', text('server')])],
+          calls: [
+            operation('DELETE /api/v1/users/{user}/connections/{server}', {
+              path: { user: text('user'), server: text('server') },
+            }),
+          ],
         },
       ],
     },

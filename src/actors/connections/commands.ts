@@ -15,9 +15,12 @@ const CHECK: CommandSpec = {
   usage: 'check [server]',
   description: 'Show each server’s issuer and scopes, and the connections that allow more',
   prepare: ({ words: [server] }) => {
-    const query = server === undefined ? '' : `?server=${encodeURIComponent(server)}`;
+    const query = { server };
     return async (api) => {
-      const value = readAs(connectionChecks, await api.get(`/api/v1/connection-checks${query}`));
+      const value = readAs(
+        connectionChecks,
+        await api.call('GET /api/v1/connection-checks', { query }),
+      );
       const blocks = [...value.items.map(checkText), ...(value.leftovers ?? []).map(leftoverText)];
       const text = blocks.join('\n') || 'connections.yaml lists no server.\n';
       return { value, text, hasFailed: value.items.some(({ error }) => error !== undefined) };

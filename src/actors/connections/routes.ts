@@ -3,13 +3,7 @@ import { array, optional, string } from 'superstruct';
 import { roleMissing } from '#http/callers/caller-kinds.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { paging } from '#http/routes/paging.js';
-import {
-  administrator,
-  defineRoute,
-  onlyUser,
-  type Route,
-  type UserCaller,
-} from '#http/routes/route.js';
+import { administrator, defineRoute, onlyUser, type UserCaller } from '#http/routes/route.js';
 import { fields, textLike, userName } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
@@ -180,7 +174,7 @@ const listAllConnections = defineRoute({
   },
 });
 
-export const connectionRoutes: readonly Route[] = [
+export const connectionRoutes = [
   listConnections,
   beginConnection,
   finishConnection,

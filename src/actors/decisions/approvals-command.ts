@@ -4,6 +4,7 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { blockText, type Column, factsOfRow, tableText } from '#cli/program/console.js';
 import { terminalWidth } from '#cli/program/terminal-width.js';
+import { operation } from '#client/api/operations.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { runText } from '#summaries/run-text.js';
 import { summaryText } from '#summaries/summary-text.js';
@@ -47,18 +48,15 @@ function hasArguments(waiting: Waiting): boolean {
 }
 
 export async function revealRequest(api: Api, ref: string): Promise<CommandOutput> {
-  const value = await api.post(`/api/v1/decisions/${ref}/reveal`, {});
+  const value = await api.call('POST /api/v1/decisions/{ref}/reveal', { path: { ref } });
   return { value, text: `${visibleJson(readAs(exactRequest, value), 2)}\n` };
 }
 
 export async function listApprovals(api: Api, limit: number): Promise<CommandOutput> {
-  const found = await fetchItems(
-    api,
-    '/api/v1/approvals',
-    pendingApproval,
-    { limit },
-    PAGE_LIMIT_MAX,
-  );
+  const found = await fetchItems(api, operation('GET /api/v1/approvals'), pendingApproval, {
+    limit,
+    pageLimitMax: PAGE_LIMIT_MAX,
+  });
   return { value: found, text: listingText(found, limit, approvalsText) };
 }
 

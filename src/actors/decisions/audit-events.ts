@@ -1,18 +1,27 @@
+import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import {
-  apiCall,
   CHANGES_NOTHING,
   ONLY_GRANTS,
-  postVerb,
-  postWithReason,
   type Redo,
   type RedoEvent,
+  type Repeat,
   type Report,
+  repeatOf,
 } from '#storage/writes/redo.js';
+import { mandateRevocation } from './mandates/audit-events.js';
 
 /** From the denial: enough to sign in, confirm and tell the agent. */
 export const CONFIRMATION_TTL_MS = 600_000;
+
+function withdrawal(ref: string, reason: string): Repeat {
+  const request = operation('POST /api/v1/decisions/{ref}/withdraw', {
+    path: { ref },
+    body: { reason },
+  });
+  return repeatOf('withdraw', ref, request);
+}
 
 /** What an allowed call has used up must not be used again. */
 const useUpAgain: RedoEvent = ({ text, ageMs, isLost }) => {
@@ -20,15 +29,10 @@ const useUpAgain: RedoEvent = ({ text, ageMs, isLost }) => {
   const isRestored = (path: string): boolean => text(path) !== '' && !isLost(text(path));
   const redos: Redo[] = [];
   if (isRestored('approval')) {
-    redos.push(postVerb('decisions', text('approval'), 'withdraw', 'Redeemed before a restore.'));
+    redos.push(withdrawal(text('approval'), 'Redeemed before a restore.'));
   }
   if (isRestored('mandate.id')) {
-    const revocation = postVerb(
-      'mandates',
-      text('mandate.id'),
-      'revoke',
-      'A restore lost its uses.',
-    );
+    const revocation = mandateRevocation(text('mandate.id'), 'A restore lost its uses.');
     redos.push({ ...revocation, advice: 'done, because its uses are lost; sign it again' });
   }
   if (isRestored('hook.confirmation') && ageMs < CONFIRMATION_TTL_MS) {
@@ -42,8 +46,14 @@ const useUpAgain: RedoEvent = ({ text, ageMs, isLost }) => {
 const eraseAgain: RedoEvent = ({ text }) => {
   const filter = ['decision', 'user', 'session'].filter(text).map((name) => [name, text(name)]);
   const what = `erase the commands of ${filter.map((pair) => pair.join(' ')).join(', ')}`;
-  const body = { reason: text('reason'), ...Object.fromEntries(filter) };
-  return [{ target: what, what, calls: [apiCall('post', ['commands', 'erase'], body)] }];
+  const given = (name: string) => text(name) || undefined;
+  const body = {
+    reason: text('reason'),
+    decision: given('decision'),
+    user: given('user'),
+    session: given('session'),
+  };
+  return [{ target: what, what, calls: [operation('POST /api/v1/commands/erase', { body })] }];
 };
 
 /** A restore keeps the policy directory, so this concerns a setup that has lost it. */
@@ -142,7 +152,7 @@ export const decisionAuditEvents = {
     by: ['admin', 'user', 'device', 'workload'],
     data: { decision: 'decision ref', reason: 'stated reason' },
     sentence: '{by} withdrew an approval',
-    restore: postWithReason('decisions', 'decision', 'withdraw'),
+    restore: { repeated: ({ text }) => [withdrawal(text('decision'), text('reason'))] },
   },
   'decision.confirmed': {
     when: 'A user allowed a call of their coding agent once, which its client could not ask about.',

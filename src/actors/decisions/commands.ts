@@ -75,7 +75,7 @@ const checkCommand = (withDecisions: WithDecisions): CommandSpec => ({
       return async (api, output) => {
         const principal = await resolveEntity(api, request.principal, output);
         const body = { ...request, principal, ...redeemed };
-        return shownDecision(await api.post('/api/v1/decisions', body));
+        return shownDecision(await api.call('POST /api/v1/decisions', { body }));
       };
     }
     return new Offline((output) =>
@@ -110,8 +110,9 @@ function settleCommand(word: keyof typeof SETTLING, withDecisions: WithDecisions
       const place = oneShotLocation(given);
       const reason = named('--reason', reasonOf(given));
       if (place === undefined) {
-        const path = `/api/v1/decisions/${encodeURIComponent(ref)}/${word}`;
-        return async (api) => shownApproval(await api.post(path, { reason }));
+        const input = { path: { ref }, body: { reason } };
+        return async (api) =>
+          shownApproval(await api.call(`POST /api/v1/decisions/{ref}/${word}`, input));
       }
       return new Offline((output) =>
         withDecisions(place, output, async (ask, { id }) => {
@@ -165,7 +166,10 @@ function refOf(word: string): string {
   );
 }
 
-function readRequest(words: readonly string[], given: GivenOptions<string>): PolicyRequest {
+function readRequest(
+  words: readonly string[],
+  given: GivenOptions<string>,
+): Pick<PolicyRequest, 'principal' | 'action' | 'resource' | 'context'> {
   const [principal = '', action = '', resource = ''] = words.map((text) => text.trim());
   const attrs = jsonObject(given, 'attrs');
   const context = jsonObject(given, 'context');

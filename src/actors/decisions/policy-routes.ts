@@ -1,5 +1,5 @@
 import { HttpProblem } from '#http/problems/problem-details.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { decisions } from './contract.js';
 import { decisionProblems } from './problems.js';
@@ -27,4 +27,4 @@ const getPolicy = defineRoute({
   },
 });
 
-export const policyRoutes: readonly Route[] = [getPolicy];
+export const policyRoutes = [getPolicy];

@@ -4,13 +4,7 @@ import { EVENT_BYTES_MAX, REF_PATTERN } from '#audit/format/format.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type CursorFormat, paging } from '#http/routes/paging.js';
-import {
-  asAdmin,
-  defineRoute,
-  principalOf,
-  type Route,
-  temporaryRoles,
-} from '#http/routes/route.js';
+import { asAdmin, defineRoute, principalOf, temporaryRoles } from '#http/routes/route.js';
 import { fields, jsonObject, name, opaque, timeText, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
@@ -177,7 +171,7 @@ const SETTLING = {
   withdraw: 'Withdraw an unredeemed approval or a pending approval request',
 } as const;
 
-function settleRoute(word: keyof typeof SETTLING): Route {
+function settleRoute(word: keyof typeof SETTLING) {
   return defineRoute({
     operationId: `${word}Decision`,
     summary: SETTLING[word],
@@ -308,7 +302,7 @@ function approvalBody({ status, by, atMs, expiresAtMs }: ApprovalInfo): object {
   return { status, by, at: timeText(atMs), expiresAt: timeText(expiresAtMs) };
 }
 
-export const decisionRoutes: readonly Route[] = [
+export const decisionRoutes = [
   makeDecision,
   getDecision,
   settleRoute('approve'),

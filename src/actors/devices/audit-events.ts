@@ -5,16 +5,16 @@
  * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
  * nothing. A change that `grants` access is repeated only if it was the latest decision.
  */
+import { operation } from '#client/api/operations.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { type AuditEventTable, SERVER } from '#storage/writes/audit-event-kinds.js';
 import {
-  apiCall,
   type LostEvent,
   ONLY_GRANTS,
-  postVerb,
   type Redo,
   type RedoEvent,
   type Repeat,
+  repeatOf,
 } from '#storage/writes/redo.js';
 
 const DEVICE = 'device ID';
@@ -30,7 +30,7 @@ function voidTokens(user: string): Repeat {
   return {
     target: `tokens of ${user}`,
     what: `void the enrollment tokens of ${user}`,
-    calls: [apiCall('post', ['enrollment-tokens', 'void'], { user })],
+    calls: [operation('POST /api/v1/enrollment-tokens/void', { body: { user } })],
   };
 }
 
@@ -53,7 +53,9 @@ const undoEnrollment: RedoEvent = (event) => {
  */
 const revokeAgain: RedoEvent = (event) => {
   const { text, by } = event;
-  const revocation = postVerb('devices', text('device'), 'revoke', text('reason'));
+  const id = text('device');
+  const input = { path: { id }, body: { reason: text('reason') } };
+  const revocation = repeatOf('revoke', id, operation('POST /api/v1/devices/{id}/revoke', input));
   if (by.type !== SERVER.type) return [revocation];
   return [{ ...revocation, ...deviceOf(event), advice: 'stays revoked' }];
 };
@@ -62,8 +64,9 @@ const revokeAgain: RedoEvent = (event) => {
  * Repeats a lost rotation. The new credential is lost, but the replaced one must not work again.
  */
 const rotateAgain: RedoEvent = (event) => {
-  const rotation = apiCall('post', ['devices', event.text('device'), 'rotate'], {
-    overlapSeconds: 0,
+  const rotation = operation('POST /api/v1/devices/{id}/rotate', {
+    path: { id: event.text('device') },
+    body: { overlapSeconds: 0 },
   });
   return [{ ...deviceOf(event), calls: [rotation], advice: ENROLL_AGAIN }];
 };

@@ -16,6 +16,16 @@ export const DEVICE_AUTHENTICATION_PATHS = [
   '/api/v1/auth/device/*',
 ] as const;
 
+declare module '#client/api/operations.js' {
+  interface Operations {
+    'GET /api/v1/auth/device': {
+      query: undefined;
+      body: undefined;
+      response: typeof allowedDevice.TYPE;
+    };
+  }
+}
+
 export const deviceAuthentication: AuthenticationRoute = {
   operationId: 'authenticateDevice',
   summary: 'Authenticate a device (forward auth); accepts any method and any subpath',

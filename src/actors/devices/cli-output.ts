@@ -2,6 +2,7 @@
  * What `halo devices` and `halo enroll-token` do: each function calls the API, and formats the
  * response.
  */
+
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -14,6 +15,7 @@ import {
   tableText,
   timeColumn,
 } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schemas.js';
 
 type Device = Received<typeof deviceSchema>;
@@ -39,21 +41,28 @@ function stateOf({ revokedAt, killed }: Device): string {
 
 export async function listDevices(
   api: Api,
-  query: { readonly limit: number; readonly user?: string },
+  { limit, user }: { readonly limit: number; readonly user?: string },
 ): Promise<CommandOutput> {
-  const found = await fetchItems(api, '/api/v1/devices', deviceSchema, query, PAGE_LIMIT_MAX);
-  const text = listingText(found, query.limit, (rows) =>
+  const request = operation('GET /api/v1/devices', { query: { user } });
+  const found = await fetchItems(api, request, deviceSchema, {
+    limit,
+    pageLimitMax: PAGE_LIMIT_MAX,
+  });
+  const text = listingText(found, limit, (rows) =>
     rows.length === 0 ? 'No devices.\n' : tableText(COLUMNS, rows),
   );
   return { value: found, text };
 }
 
 export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
-  return deviceOutput(await api.get(devicePath(id)));
+  return deviceOutput(await api.call('GET /api/v1/devices/{id}', { path: { id } }));
 }
 
 export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
-  const revoked = await api.post(`${devicePath(id)}/revoke`, { reason });
+  const revoked = await api.call('POST /api/v1/devices/{id}/revoke', {
+    path: { id },
+    body: { reason },
+  });
   // This response has no time of last use, even for a device that was in use.
   return deviceOutput(revoked, 'see `halo devices show`');
 }
@@ -64,8 +73,8 @@ export async function rotateDevice(
   id: string,
   overlapSeconds: number | undefined,
 ): Promise<CommandOutput> {
-  const body = overlapSeconds === undefined ? {} : { overlapSeconds };
-  const value = await api.post(`${devicePath(id)}/rotate`, body);
+  const body = { overlapSeconds };
+  const value = await api.call('POST /api/v1/devices/{id}/rotate', { path: { id }, body });
   const { credential } = readAs(rotatedDevice, value);
   return { value, text: `${credential}\n` };
 }
@@ -75,8 +84,7 @@ export async function mintEnrollmentToken(
   user: string,
   ttlSeconds: number | undefined,
 ): Promise<CommandOutput> {
-  const body = ttlSeconds === undefined ? { user } : { user, ttlSeconds };
-  const value = await api.post('/api/v1/enrollment-tokens', body);
+  const value = await api.call('POST /api/v1/enrollment-tokens', { body: { user, ttlSeconds } });
   const { token, expiresAt } = readAs(enrollmentToken, value);
   return {
     value,
@@ -104,8 +112,4 @@ function deviceOutput(value: unknown, withoutLastSeen = 'never'): CommandOutput 
       ...(reason === undefined ? [] : ([['reason', reason]] as const)),
     ]),
   };
-}
-
-function devicePath(id: string): string {
-  return `/api/v1/devices/${encodeURIComponent(id)}`;
 }

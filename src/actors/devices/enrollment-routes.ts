@@ -3,13 +3,7 @@
 import { optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
-import {
-  asAdmin,
-  defineRoute,
-  type Route,
-  temporaryRoles,
-  tokenHolder,
-} from '#http/routes/route.js';
+import { asAdmin, defineRoute, temporaryRoles, tokenHolder } from '#http/routes/route.js';
 import {
   base64urlBytes,
   fields,
@@ -180,4 +174,4 @@ const enroll = defineRoute({
   },
 });
 
-export const enrollmentRoutes: readonly Route[] = [mintToken, voidTokens, enroll];
+export const enrollmentRoutes = [mintToken, voidTokens, enroll];

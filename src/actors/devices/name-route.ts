@@ -2,7 +2,7 @@
  * The route that resolves a device's name to its ID, so that commands such as `halo kill device
  * NAME` can take either.
  */
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { devices } from './contract.js';
 import { namedDevices } from './schemas.js';
@@ -12,7 +12,7 @@ import { namedDevices } from './schemas.js';
  */
 const NAMED_MAX = 20;
 
-export const deviceNameRoute: Route = defineRoute({
+export const deviceNameRoute = defineRoute({
   operationId: 'resolveDevice',
   summary: 'Find the devices that an ID or a name denotes',
   method: 'GET',

@@ -10,7 +10,6 @@ import {
   asAdmin,
   defineRoute,
   principalOf,
-  type Route,
   type RouteCaller,
 } from '#http/routes/route.js';
 import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '#http/routes/stale.js';
@@ -235,4 +234,4 @@ export const devicesCreatedBy: ListCreated = (ask, user) => ask(devices).created
 /** Lists the users who have devices, and whom SCIM has not provisioned. */
 export const unprovisionedWithDevices: ListUsers = (ask) => ask(devices).unprovisioned();
 
-export const deviceRoutes: readonly Route[] = [listDevices, getDevice, revokeDevice, rotateDevice];
+export const deviceRoutes = [listDevices, getDevice, revokeDevice, rotateDevice];

@@ -1,12 +1,15 @@
+import { type BodyOf, operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import type { Redo } from '#storage/writes/redo.js';
 import {
-  apiCall,
   CHANGES_NOTHING,
-  postVerb,
   type RedoEvent,
   type Report,
   type RestoreRule,
+  repeatOf,
 } from '#storage/writes/redo.js';
+
+type Relinking = BodyOf<'POST /api/v1/users/{user}/relink'>;
 
 const BY_SERVICE = ['directory-service'];
 const ID = 'SCIM ID';
@@ -17,19 +20,23 @@ const BY_SCIM = 'The identity provider provisions it again.';
 function changeUser(verb: 'deprovision' | 'reinstate'): RestoreRule {
   return {
     repeated: ({ text }) => {
-      const change = postVerb('users', text('user'), verb, text('reason'));
-      return [{ ...change, target: `user/${text('user')}`, grants: verb === 'reinstate' }];
+      const id = text('user');
+      const input = { path: { user: id }, body: { reason: text('reason') } };
+      const change = repeatOf(verb, id, operation(`POST /api/v1/users/{user}/${verb}`, input));
+      return [{ ...change, target: `user/${id}`, grants: verb === 'reinstate' }];
     },
   };
 }
 
 const relinkAgain: RedoEvent = ({ text, data }) => {
-  const body = { reason: text('reason'), to: data['to'] ?? undefined };
+  const body = { reason: text('reason'), to: (data['to'] ?? undefined) as Relinking['to'] };
   return [
     {
       target: `identity of ${text('user')}`,
       what: `relink ${text('user')}`,
-      calls: [apiCall('post', ['users', text('user'), 'relink'], body)],
+      calls: [
+        operation('POST /api/v1/users/{user}/relink', { path: { user: text('user') }, body }),
+      ],
       ifGone: 'must be relinked again: halo user relink',
     },
   ];
@@ -67,11 +74,11 @@ export const directoryAuditEvents = {
     data: { user: 'user name', signedOut: 'sign-out counter; older sessions are invalid' },
     sentence: '{by} signed {user} out everywhere',
     restore: {
-      repeated: ({ text }) => [
+      repeated: ({ text }): Redo[] => [
         {
           target: `sessions of ${text('user')}`,
           what: `end the sessions of ${text('user')}`,
-          calls: [apiCall('post', ['sessions', 'revoke'], { user: text('user') })],
+          calls: [operation('POST /api/v1/sessions/revoke', { body: { user: text('user') } })],
         },
       ],
     },
@@ -148,11 +155,11 @@ export const directoryAuditEvents = {
     data: { required: 'whether unprovisioned users are denied' },
     sentence: '{by} set the SCIM provisioning requirement to {required}',
     restore: {
-      repeated: ({ data: { required } }) => [
+      repeated: ({ data: { required } }): Redo[] => [
         {
           target: 'SCIM requirement',
           what: `${required ? 'require' : 'stop requiring'} SCIM provisioning`,
-          calls: [apiCall('put', ['directory'], { required })],
+          calls: [operation('PUT /api/v1/directory', { body: { required: required === true } })],
           grants: !required,
         },
       ],

@@ -35,9 +35,15 @@ const RELINK: CommandSpec = {
       if (subject !== undefined) throw new UsageError('--subject applies to one user, not --all');
       return (api) => relinkAll(api, reason);
     }
-    const body = { reason, to: subject === undefined ? undefined : { issuer, subject } };
+    const body = {
+      reason,
+      to: subject === undefined || issuer === undefined ? undefined : { issuer, subject },
+    };
     return async (api, output) =>
-      userOutput(await api.post(`${pathOf(user)}/relink`, body), output);
+      userOutput(
+        await api.call('POST /api/v1/users/{user}/relink', { path: { user }, body }),
+        output,
+      );
   },
 };
 
@@ -52,7 +58,7 @@ export const USER_COMMANDS: CommandGroup = {
       prepare:
         ({ words: [user = ''] }) =>
         async (api, output) =>
-          userOutput(await api.get(pathOf(user)), output),
+          userOutput(await api.call('GET /api/v1/users/{user}', { path: { user } }), output),
     },
     statusCommand('deprovision', 'Revoke a user and everything issued to them, on every replica'),
     statusCommand('reinstate', 'Reinstate a user; their old devices stay revoked'),
@@ -66,15 +72,15 @@ function statusCommand(verb: 'deprovision' | 'reinstate', description: string): 
     description,
     options: [REASON],
     prepare: ({ words: [user = ''], given }) => {
-      const reason = reasonOf(given);
+      const input = { path: { user }, body: { reason: reasonOf(given) } };
       return async (api, output) =>
-        userOutput(await api.post(`${pathOf(user)}/${verb}`, { reason }), output);
+        userOutput(await api.call(`POST /api/v1/users/{user}/${verb}`, input), output);
     },
   };
 }
 
 async function relinkAll(api: Api, reason: string): Promise<CommandOutput> {
-  const value = await api.post('/api/v1/directory/relink', { reason });
+  const value = await api.call('POST /api/v1/directory/relink', { body: { reason } });
   const { relinked } = readAs(relinkedUsers, value);
   return { value, text: factsText([['relinked', String(relinked)]]) };
 }
@@ -149,8 +155,4 @@ function createdFacts(created: Received<typeof receipt>['created']): readonly Fa
   });
   const more = created.total - lines.length;
   return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].map((line) => ['created', line]);
-}
-
-function pathOf(user: string): string {
-  return `/api/v1/users/${encodeURIComponent(user)}`;
 }

@@ -1,6 +1,6 @@
 /** Routes for requiring SCIM provisioning, and for seeing which users that would block. */
 import { array } from 'superstruct';
-import { type Answer, asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { type Answer, asAdmin, defineRoute } from '#http/routes/route.js';
 import { count, fields, userName, yesOrNo } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { directory } from './contract.js';
@@ -22,7 +22,7 @@ const responseBody = fields({
 });
 
 const ROUTE = {
-  path: '/api/v1/directory',
+  path: '/api/v1/directory' as const,
   answers: [
     {
       status: 200,
@@ -33,7 +33,7 @@ const ROUTE = {
 };
 
 /** `unprovisioned` finds the holders of credentials who are not provisioned, sorted by name. */
-export function requiredRoutes(unprovisioned: ListUsers): readonly Route[] {
+export function requiredRoutes(unprovisioned: ListUsers) {
   const respond = async (ask: Ask, required: boolean, ref?: string): Promise<Answer> => {
     const users = await unprovisioned(ask);
     const lacking = { total: users.length, users: users.slice(0, NAMED_MAX) };

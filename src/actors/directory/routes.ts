@@ -5,7 +5,6 @@ import {
   asAdmin,
   defineRoute,
   principalOf,
-  type Route,
   requirePermanentAdmin,
 } from '#http/routes/route.js';
 import { fields, name, userName } from '#http/schema/schema.js';
@@ -25,7 +24,7 @@ const USER_ROUTE = {
 };
 const RELINK_PROBLEMS = [httpProblems.permanent_role_needed];
 
-function getUser(sources: UserSources): Route {
+function getUser(sources: UserSources) {
   return defineRoute({
     ...USER_ROUTE,
     operationId: 'getUser',
@@ -44,7 +43,7 @@ const SUMMARIES = {
   reinstate: 'Reinstate a user; what was issued before stays revoked',
 } as const;
 
-function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources): Route {
+function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources) {
   return defineRoute({
     ...USER_ROUTE,
     operationId: `${verb}User`,
@@ -68,7 +67,7 @@ async function seedAll(ask: Ask, { seedBindings }: UserSources): Promise<void> {
   while (hasMore) hasMore = await ask(directory).seedBindings();
 }
 
-function relinkUser(sources: UserSources): Route {
+function relinkUser(sources: UserSources) {
   return defineRoute({
     ...USER_ROUTE,
     operationId: 'relinkUser',
@@ -102,7 +101,7 @@ function relinkUser(sources: UserSources): Route {
   });
 }
 
-function relinkAllUsers(sources: UserSources): Route {
+function relinkAllUsers(sources: UserSources) {
   return defineRoute({
     operationId: 'relinkAllUsers',
     summary: 'Relink every user but the caller, after a change of identity provider',
@@ -142,7 +141,7 @@ function relinkAllUsers(sources: UserSources): Route {
   });
 }
 
-export function directoryRoutes(sources: UserSources): readonly Route[] {
+export function directoryRoutes(sources: UserSources) {
   return [
     getUser(sources),
     changeStatus('deprovision', sources),

@@ -10,6 +10,7 @@ export const editAuditEvents = {
     by: ['admin', 'user'],
     data: {
       ...EDIT,
+      subject: 'name of the team, budget, user or group; null for the mode of hooks',
       method: '`write` or `pull-request`',
       reason: 'stated reason',
       before: 'SHA-256 of the file’s text, as UTF-8 with LF',

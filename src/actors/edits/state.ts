@@ -43,7 +43,9 @@ export function requestEdit(unit: OpenUnitOfWork, request: RequestEdit): void {
   unit.values.answered(idempotency);
   if (PENDING.get(unit, id) ?? ENDED.get(unit, id)) return;
   const { file, summary, before, after } = checked;
-  const data = { edit: id, file, summary, method, reason, before, after };
+  const { team, budget, role } = checked.change;
+  const subject = (team ?? budget ?? role)?.name ?? null;
+  const data = { edit: id, file, summary, subject, method, reason, before, after };
   unit.evidence.record({ kind: 'policy.edit-requested', by, data });
   unit.values.storeResponse(idempotency, { id });
   const atMs = unit.nowMs;

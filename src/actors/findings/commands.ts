@@ -3,10 +3,10 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import { parseChoice } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { blockText, printable } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { providersText } from '#client/secret-findings.js';
 import { finding, RESOLUTIONS } from './schemas.js';
 
-const PATH = '/api/v1/secret-findings';
 const PAGE_MAX = 500;
 
 /** An ID takes most of a line, so a table would not fit. */
@@ -25,12 +25,15 @@ const LIST: CommandSpec = {
   isDefault: true,
   options: [{ name: 'user', value: 'USER', help: 'Only this user’s findings' }, LIMIT],
   prepare: ({ given }) => {
-    const query = { user: given.text('user'), limit: limitOf(given) };
+    const request = operation('GET /api/v1/secret-findings', {
+      query: { user: given.text('user') },
+    });
+    const limit = limitOf(given);
     return async (api) => {
-      const value = await fetchItems(api, PATH, finding, query, PAGE_MAX);
+      const value = await fetchItems(api, request, finding, { limit, pageLimitMax: PAGE_MAX });
       const text = listingText(
         value,
-        query.limit,
+        limit,
         (items) => items.map(findingText).join('\n') || 'No open findings.\n',
       );
       return { value, text };
@@ -44,8 +47,11 @@ const CLOSE: CommandSpec = {
   prepare: ({ words: [id = '', word = ''] }) => {
     const resolution = parseChoice('the resolution', word, RESOLUTIONS);
     return async (api) => {
-      const path = `${PATH}/${encodeURIComponent(id)}/close`;
-      const value = readAs(finding, await api.post(path, { resolution }));
+      const input = { path: { id }, body: { resolution } };
+      const value = readAs(
+        finding,
+        await api.call('POST /api/v1/secret-findings/{id}/close', input),
+      );
       return { value, text: `${printable(`Closed the ${value.kind} as ${resolution}.`)}\n` };
     };
   },

@@ -2,7 +2,7 @@
 import { array, optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
-import { asAdmin, defineRoute, onlyUser, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute, onlyUser } from '#http/routes/route.js';
 import { fields, userName, yesOrNo } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
@@ -93,4 +93,4 @@ const closeFinding = defineRoute({
   },
 });
 
-export const findingRoutes: readonly Route[] = [reportFinding, listFindings, closeFinding];
+export const findingRoutes = [reportFinding, listFindings, closeFinding];

@@ -6,12 +6,12 @@ import { forKnownUser } from '#cli/api/unknown-user.js';
 import { parseChoice } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandOutput, CommandSpec } from '#cli/program/command.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { devicesText, deviceText, summaryText } from './cli-output.js';
 import { DEVICE_KIND } from './contract.js';
 import { POINTER_COMMANDS } from './pointer/commands.js';
 import { devicePosture, fleetDevice, fleetSummary, POSTURES, report } from './schemas.js';
 
-const PATH = '/api/v1/fleet';
 const PAGE_LIMIT_MAX = 500;
 
 const LIST: CommandSpec = {
@@ -32,15 +32,19 @@ const LIST: CommandSpec = {
   prepare: ({ given }) => {
     const posture = given.text('posture');
     const query = {
-      limit: limitOf(given),
       posture: posture && parseChoice('--posture', posture, [...POSTURES, 'not_compliant']),
       reporting: given.on('silent') ? 'silent' : undefined,
       user: given.text('user'),
       platform: given.text('platform'),
     };
+    const limit = limitOf(given);
+    const request = operation('GET /api/v1/fleet/devices', { query });
     return forKnownUser(query.user, async (api) => {
-      const value = await fetchItems(api, `${PATH}/devices`, fleetDevice, query, PAGE_LIMIT_MAX);
-      return { value, text: listingText(value, query.limit, devicesText) };
+      const value = await fetchItems(api, request, fleetDevice, {
+        limit,
+        pageLimitMax: PAGE_LIMIT_MAX,
+      });
+      return { value, text: listingText(value, limit, devicesText) };
     });
   },
 };
@@ -52,17 +56,22 @@ const SHOW: CommandSpec = {
     ({ words: [device] }) =>
     async (api, output) => {
       if (device !== undefined) return forDevice(device.trim(), showDevice)(api, output);
-      const value = await api.get(PATH);
+      const value = await api.call('GET /api/v1/fleet');
       return { value, text: summaryText(readAs(fleetSummary, value)) };
     },
 };
 
 async function showDevice(api: Api, id: string): Promise<CommandOutput> {
   if (id === '') throw new UsageError('[device] is empty');
-  const path = `/api/v1/devices/${encodeURIComponent(id)}/posture`;
-  const posture = readAs(devicePosture, await api.get(path));
-  const query = { limit: 1, kind: DEVICE_KIND, reporter: id };
-  const [latest] = (await fetchItems(api, `${PATH}/reports`, report, query, 1)).items;
+  const path = { id };
+  const posture = readAs(
+    devicePosture,
+    await api.call('GET /api/v1/devices/{id}/posture', { path }),
+  );
+  const request = operation('GET /api/v1/fleet/reports', {
+    query: { kind: DEVICE_KIND, reporter: id },
+  });
+  const [latest] = (await fetchItems(api, request, report, { limit: 1, pageLimitMax: 1 })).items;
   const facts = latest?.data ?? {};
   return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
 }

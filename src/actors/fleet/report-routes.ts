@@ -1,7 +1,7 @@
 import { array, optional } from 'superstruct';
 import { PROFILE_REPORT_KIND } from '#coding-agents/profiles/delivery.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
-import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { defineRoute, type RouteCaller } from '#http/routes/route.js';
 import { fields, instant, instantMs, jsonObject, name } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { teamsFile } from '#policy/files/teams-file.js';
@@ -141,4 +141,4 @@ const listReports = defineRoute({
   },
 });
 
-export const fleetReportRoutes: readonly Route[] = [putReport, listReports];
+export const fleetReportRoutes = [putReport, listReports];

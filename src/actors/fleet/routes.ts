@@ -2,7 +2,7 @@ import { array, optional } from 'superstruct';
 import { COVERAGE_STATES } from '#coding-agents/coverage.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_EPOCH_POSITION, cursorInvalid, type PageQuery, paging } from '#http/routes/paging.js';
-import { defineRoute, type InfoAnswer, type Route, type RouteContext } from '#http/routes/route.js';
+import { defineRoute, type InfoAnswer, type RouteContext } from '#http/routes/route.js';
 import { fields, name, opaque, userName, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -181,7 +181,7 @@ const getUserPosture = defineRoute({
   }),
 });
 
-export const fleetRoutes: readonly Route[] = [
+export const fleetRoutes = [
   getFleet,
   listFleetDevices,
   ...fleetReportRoutes,

@@ -78,12 +78,13 @@ const verdict = {
   reasons: array(reason),
 };
 const asOf = time('When the posture was evaluated.');
+const validUntil = optional(time('When a compliant posture ends without a new report or pointer.'));
 
 export const devicePosture = fields({
   ...verdict,
   asOf,
   reportedAt: optional(time('When the last `device` report was received.')),
-  validUntil: optional(time('When a compliant posture ends without a new report or pointer.')),
+  validUntil,
 });
 
 export const userPosture = fields({
@@ -98,6 +99,7 @@ export const reportReceipt = fields({
   release: optional(verdict.release),
   reasons: optional(verdict.reasons),
   asOf: optional(asOf),
+  validUntil,
   hasProfile: optional(yesOrNo('For a device: a `halod.profile` report returns its profile.')),
   profile: optional(profileOffer),
 });

@@ -1,5 +1,7 @@
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { apiCall, CHANGES_NOTHING, type RedoEvent } from '#storage/writes/redo.js';
+import type { Redo } from '#storage/writes/redo.js';
+import { CHANGES_NOTHING, type RedoEvent } from '#storage/writes/redo.js';
 
 const GATEWAY = 'gateway ID';
 const GATEWAY_NAME = 'gateway name';
@@ -10,7 +12,12 @@ const rotateAgain: RedoEvent = ({ text }) => [
   {
     target: text('gateway'),
     what: `gateway ${text('gateway')}`,
-    calls: [apiCall('post', ['gateways', text('gateway'), 'rotate'], { overlapSeconds: 0 })],
+    calls: [
+      operation('POST /api/v1/gateways/{id}/rotate', {
+        path: { id: text('gateway') },
+        body: { overlapSeconds: 0 },
+      }),
+    ],
     advice: 'needs a new token: halo gateway rotate',
     ifGone: 'must be created again',
   },
@@ -86,11 +93,11 @@ export const gatewayAuditEvents = {
     data: { gateway: GATEWAY, name: GATEWAY_NAME },
     sentence: '{by} removed gateway {name}',
     restore: {
-      repeated: ({ text }) => [
+      repeated: ({ text }): Redo[] => [
         {
           target: text('gateway'),
           what: `remove gateway ${text('gateway')}`,
-          calls: [apiCall('delete', ['gateways', text('gateway')])],
+          calls: [operation('DELETE /api/v1/gateways/{id}', { path: { id: text('gateway') } })],
         },
       ],
     },

@@ -19,7 +19,6 @@ interface GatewayList {
   readonly version: number;
 }
 
-const PATH = '/api/v1/gateways';
 /** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 
@@ -53,12 +52,8 @@ export async function allGateways(api: Api, behind: boolean): Promise<GatewayLis
   const items: Gateway[] = [];
   let cursor: string | undefined;
   for (;;) {
-    const parameters = new URLSearchParams({
-      limit: String(PAGE_LIMIT_MAX),
-      ...(behind ? { behind: 'true' } : {}),
-      ...(cursor === undefined ? {} : { cursor }),
-    });
-    const page = readAs(gatewayPage, await api.get(`${PATH}?${parameters.toString()}`));
+    const query = { limit: PAGE_LIMIT_MAX, behind: behind ? 'true' : undefined, cursor };
+    const page = readAs(gatewayPage, await api.call('GET /api/v1/gateways', { query }));
     items.push(...page.items);
     cursor = page.next;
     if (cursor === undefined) return { items, epoch: page.epoch, version: page.version };
@@ -87,7 +82,7 @@ export function forGateway(
 }
 
 export async function createGateway(api: Api, name: string): Promise<CommandOutput> {
-  const value = await api.post(PATH, { name });
+  const value = await api.call('POST /api/v1/gateways', { body: { name } });
   const { id, token } = readAs(createdGateway, value);
   return {
     value,
@@ -103,14 +98,14 @@ export async function rotateGateway(
   id: string,
   overlapSeconds: number | undefined,
 ): Promise<CommandOutput> {
-  const body = overlapSeconds === undefined ? {} : { overlapSeconds };
-  const value = await api.post(`${PATH}/${encodeURIComponent(id)}/rotate`, body);
+  const body = { overlapSeconds };
+  const value = await api.call('POST /api/v1/gateways/{id}/rotate', { path: { id }, body });
   const { token } = readAs(rotatedGateway, value);
   return { value, text: `${token}\n` };
 }
 
 export async function removeGateway(api: Api, id: string): Promise<CommandOutput> {
-  const value = await api.delete(`${PATH}/${encodeURIComponent(id)}`);
+  const value = await api.call('DELETE /api/v1/gateways/{id}', { path: { id } });
   const { removedAt } = readAs(removedGateway, value);
   return {
     value,

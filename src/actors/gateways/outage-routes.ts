@@ -1,7 +1,7 @@
 /** After an outage, gateways report the model calls that they admitted without a server. */
 import { optional } from 'superstruct';
 import { OUTAGE_CALLERS_MAX } from '#client/usage/outage-files.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { count, fields, listOf, name, opaque, time } from '#http/schema/schema.js';
 import { requesterOf } from '../devices/requester.js';
 import { gateways } from './contract.js';
@@ -28,7 +28,7 @@ const report = fields({
   ),
 });
 
-export const reportOutage: Route = defineRoute({
+export const reportOutage = defineRoute({
   operationId: 'reportOutage',
   summary: 'Record the model calls that the calling gateway admitted during an outage',
   method: 'POST',

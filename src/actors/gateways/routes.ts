@@ -1,13 +1,7 @@
 import { optional } from 'superstruct';
 import type { Cursor } from '#http/routes/page-cursor.js';
 import { cursorInvalid } from '#http/routes/paging.js';
-import {
-  asAdmin,
-  defineRoute,
-  type Route,
-  temporaryRoles,
-  tokenHolder,
-} from '#http/routes/route.js';
+import { asAdmin, defineRoute, temporaryRoles, tokenHolder } from '#http/routes/route.js';
 import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '#http/routes/stale.js';
 import { fields, integerBetween, name, textLike } from '#http/schema/schema.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
@@ -171,7 +165,7 @@ function cursorPosition({ after, id }: Cursor): GatewayPosition {
 /** For the receipt of a deprovisioning. */
 export const gatewaysCreatedBy: ListCreated = (ask, user) => ask(gateways).createdBy(user);
 
-export const gatewayRoutes: readonly Route[] = [
+export const gatewayRoutes = [
   createGateway,
   listGateways,
   rotateGateway,

@@ -5,17 +5,21 @@
  * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
  * nothing. A change that `grants` access is repeated only if it was the latest decision.
  */
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { apiCall, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
+import type { LostEvent, RedoEvent } from '#storage/writes/redo.js';
 
 const TARGET = '`kind` and `id`';
 const VERSION = 'resulting kill list version';
 const EPOCH = 'epoch of that version';
 const KILL = 'the removed entry: `reason`, `by`, `at`, `expiresAt`';
 
-function killOf({ text }: LostEvent): { readonly target: string; readonly path: string[] } {
-  const words = [text('target.kind'), text('target.id')];
-  return { target: words.join('/'), path: ['kill-list', ...words] };
+const KILL_OPERATION = 'PUT /api/v1/kill-list/{kind}/{id}';
+const LIFT_OPERATION = 'DELETE /api/v1/kill-list/{kind}/{id}';
+
+function killOf({ text }: LostEvent) {
+  const path = { kind: text('target.kind'), id: text('target.id') };
+  return { target: `${path.kind}/${path.id}`, path };
 }
 
 /** Whether the event's kill replaced one that ended later. */
@@ -30,22 +34,28 @@ const killAgain: RedoEvent = (event) => {
   const expiresAt = event.text('expiresAt') || undefined;
   if (Date.parse(expiresAt ?? '') <= event.nowMs) {
     // Even a kill that has ended voids the mandates from before it.
-    const calls = [apiCall('put', path, { reason }), apiCall('delete', path)];
+    const calls = [
+      operation(KILL_OPERATION, { path, body: { reason } }),
+      operation(LIFT_OPERATION, { path }),
+    ];
     return [{ target, what: `repeat the expired kill of ${target}`, calls, grants: true }];
   }
-  const call = apiCall('put', path, { reason, expiresAt });
+  const body = { reason, expiresAt };
   if (hasShortened(event)) {
+    const calls = [operation(KILL_OPERATION, { path, body })];
     const what = `shorten the kill of ${target}`;
-    return [{ target, what, calls: [call], grants: true, stillForbids: true }];
+    return [{ target, what, calls, grants: true, stillForbids: true }];
   }
   // The target may have been killed for longer since the restore.
-  const calls = [expiresAt === undefined ? call : { ...call, path: `${call.path}?shorten=false` }];
+  const query = { shorten: expiresAt === undefined ? undefined : 'false' };
+  const calls = [operation(KILL_OPERATION, { path, query, body })];
   return [{ target, what: `kill ${target}`, calls }];
 };
 
 const liftAgain: RedoEvent = (event) => {
   const { target, path } = killOf(event);
-  return [{ target, what: `lift ${target}`, calls: [apiCall('delete', path)], grants: true }];
+  const calls = [operation(LIFT_OPERATION, { path })];
+  return [{ target, what: `lift ${target}`, calls, grants: true }];
 };
 
 export const killListAuditEvents = {

@@ -39,7 +39,6 @@ import { type killEntry, killListDocument, killResult, liftResult } from './sche
 import { fetchMarks, type Marks } from './unmatched-marks.js';
 import { ackStatusFacts } from './wait-output.js';
 
-const LIST_PATH = '/api/v1/kill-list';
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
 /** A wait lasts up to an hour, far longer than gateways need to reconnect. */
@@ -208,7 +207,7 @@ const MARK: Column<Entry> = {
 };
 
 async function listKills(api: Api, output: Output): Promise<CommandOutput> {
-  const list = readAs(killListDocument, await api.get(LIST_PATH));
+  const list = readAs(killListDocument, await api.call('GET /api/v1/kill-list'));
   if (list.entries.length === 0) return { value: list, text: 'No active kills.\n' };
   const marks = await fetchMarks(api);
   warnOfGap(marks, output);
@@ -230,9 +229,15 @@ const LIFT: CommandSpec = {
   prepare: ({ words }) => {
     const { kind, id } = targetOf(words);
     return forKnownUser(kind === 'user' ? storedName(kind, id) : undefined, async (api, output) => {
-      const query = new URLSearchParams({ seen: await listPosition(api) });
+      const query = { seen: await listPosition(api) };
       const lift = async (one: string) =>
-        readAs(liftResult, await api.delete(`${pathOf(kind, one)}?${query}`));
+        readAs(
+          liftResult,
+          await api.call('DELETE /api/v1/kill-list/{kind}/{id}', {
+            path: { kind, id: one },
+            query,
+          }),
+        );
       // An entry may hold a device's name, if the API or an older `halo` created it.
       const literal = await lift(id);
       const isName = kind === 'device' && literal.lifted === false;
@@ -304,12 +309,11 @@ interface Killed {
 
 async function kill(api: Api, request: KillRequest): Promise<Killed> {
   const { kind, id, reason, expiresAt, mayShorten } = request;
-  const body = expiresAt === undefined ? { reason } : { reason, expiresAt };
   // The choice is in the query, because release 1.6 rejects an unknown field of the body.
-  const query = new URLSearchParams({ shorten: String(mayShorten) });
-  if (mayShorten) query.set('seen', await listPosition(api));
-  const path = `${pathOf(kind, id)}?${query}`;
-  const value = readAs(killResult, await api.put(path, body));
+  const seen = mayShorten ? await listPosition(api) : undefined;
+  const query = { shorten: String(mayShorten), seen };
+  const input = { path: { kind, id }, query, body: { reason, expiresAt } };
+  const value = readAs(killResult, await api.call('PUT /api/v1/kill-list/{kind}/{id}', input));
   const { entry, epoch, version } = value;
   const facts: Facts = [
     ['killed', `${entry.kind} ${entry.id}`],
@@ -323,10 +327,6 @@ async function kill(api: Api, request: KillRequest): Promise<Killed> {
 
 /** A replica can run a request long after this command has ended. It then spares a newer kill. */
 async function listPosition(api: Api): Promise<string> {
-  const { epoch, version } = readAs(killListDocument, await api.get(LIST_PATH));
+  const { epoch, version } = readAs(killListDocument, await api.call('GET /api/v1/kill-list'));
   return `${epoch}.${version}`;
-}
-
-function pathOf(kind: string, id: string): string {
-  return `${LIST_PATH}/${encodeURIComponent(kind)}/${encodeURIComponent(id)}`;
 }

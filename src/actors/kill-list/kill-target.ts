@@ -7,6 +7,7 @@ import { nameWarnings, optionalGet } from '#cli/api/unknown-name.js';
 import { isUnknownUser, unknownUserText } from '#cli/api/unknown-user.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { namesInLabel, storedName } from '#summaries/displayed-names.js';
 import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
 import { wouldStopOwnToken } from './own-kill.js';
@@ -70,7 +71,7 @@ async function targetWarning(
     const suggestion = meant === undefined ? '' : `; did you mean ${meant}?`;
     return `${kind} is a custom kind; the built-in kinds are ${KILL_KINDS.join(', ')}${suggestion}`;
   }
-  if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
+  if (kind === 'device' && (await isUnknownDevice(api, id))) {
     return `no device has the ID ${id}; \`halo devices\` lists them`;
   }
   const mistake = patternMistake({ kind, id });
@@ -102,17 +103,17 @@ async function capitalizedNamesake(id: string): Promise<string | undefined> {
 async function bareToolWarning(api: Api, id: string): Promise<string | undefined> {
   const { status, warnings } = await optionalGet(
     api,
-    `/api/v1/names/tool/${encodeURIComponent(id)}`,
+    operation('GET /api/v1/names/{kind}/{name}', { path: { kind: 'tool', name: id } }),
   );
   if (status === 'known') return undefined;
   const [warning] = Array.isArray(warnings) ? warnings : [];
   return typeof warning === 'string' ? warning : 'the gateway names a tool as SERVER/TOOL';
 }
 
-/** Whether a path returns 404. Other errors must not prevent a kill. */
-async function isMissing(api: Api, path: string): Promise<boolean> {
+/** Whether the lookup returns 404. Other errors must not prevent a kill. */
+async function isUnknownDevice(api: Api, id: string): Promise<boolean> {
   try {
-    await api.get(path);
+    await api.call('GET /api/v1/devices/{id}', { path: { id } });
     return false;
   } catch (error) {
     return error instanceof ApiError && error.problem.status === 404;
@@ -121,8 +122,7 @@ async function isMissing(api: Api, path: string): Promise<boolean> {
 
 /** Checks a team on a server that lacks the name check. An error must not prevent the kill. */
 async function teamWarning(api: Api, id: string): Promise<string | undefined> {
-  const listed = await api.get('/api/v1/teams').catch(() => undefined);
-  const { items } = (listed ?? {}) as { items?: { name: string; unknownGroups: string[] }[] };
+  const { items } = await optionalGet(api, operation('GET /api/v1/teams'));
   const team = items?.find(({ name }) => name === id);
   if (items && !team) return `teams.yaml has no team ${id}; \`halo teams\` lists them`;
   const [group] = team?.unknownGroups ?? [];

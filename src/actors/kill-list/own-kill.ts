@@ -3,10 +3,6 @@
 import { type Api, ApiError } from '#cli/api/api.js';
 import type { KillTarget } from './contract.js';
 
-interface Receipt {
-  readonly adminTokens?: { readonly held: readonly { readonly name: string }[] };
-}
-
 /**
  * Whether a kill would stop the caller's token. An API error must not prevent the kill, so it
  * counts as no.
@@ -14,9 +10,9 @@ interface Receipt {
 export async function wouldStopOwnToken(api: Api, { kind, id }: KillTarget): Promise<boolean> {
   if (kind !== 'user') return false;
   try {
-    const { adminTokens } = (await api.get(`/api/v1/users/${encodeURIComponent(id)}`)) as Receipt;
+    const { adminTokens } = await api.call('GET /api/v1/users/{user}', { path: { user: id } });
     if (!adminTokens?.held.length) return false;
-    const me = (await api.get('/api/v1/me')) as { readonly name: string };
+    const me = await api.call('GET /api/v1/me');
     return adminTokens.held.some(({ name }) => name === me.name);
   } catch (error) {
     if (error instanceof ApiError) return false;
@@ -28,7 +24,7 @@ export async function wouldStopOwnToken(api: Api, { kind, id }: KillTarget): Pro
 export async function ownKillWarning(api: Api, { kind }: KillTarget): Promise<string | undefined> {
   if (kind !== 'user') return undefined;
   try {
-    await api.get('/api/v1/me');
+    await api.call('GET /api/v1/me');
     return undefined;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -3,7 +3,7 @@
  * instead.
  */
 import { optional } from 'superstruct';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { infoOf } from '#http/schema/info.js';
 import { fields, instant, name, textLike, userName, word } from '#http/schema/schema.js';
 import { validated } from '#http/schema/validation.js';
@@ -142,4 +142,4 @@ function killable({ kind, id }: KillTarget): KillTarget {
   return { kind, id: storedName(kind, id) };
 }
 
-export const killListRoutes: readonly Route[] = [getKillList, kill, lift];
+export const killListRoutes = [getKillList, kill, lift];

@@ -19,9 +19,12 @@ export interface Marks {
  * has no marks.
  */
 export async function fetchMarks(api: Api, only?: KillTarget): Promise<Marks> {
-  const query = only ? `?${new URLSearchParams({ kind: only.kind, id: only.id })}` : '';
+  const query = { kind: only?.kind, id: only?.id };
   try {
-    const { items, more } = readAs(unmatchedKills, await api.get(`/api/v1/names/kills${query}`));
+    const { items, more } = readAs(
+      unmatchedKills,
+      await api.call('GET /api/v1/names/kills', { query }),
+    );
     const details = new Map(items.map(({ kind, id, detail }) => [`${kind}/${id}`, detail]));
     return {
       of: ({ kind, id }) => details.get(`${kind}/${id}`),

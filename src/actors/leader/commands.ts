@@ -36,7 +36,7 @@ export const LEADER_COMMANDS: CommandGroup = {
       description: 'List leases and their holders (default)',
       isDefault: true,
       prepare: () => async (api) =>
-        listed(readAs(leaseList, await api.get('/api/v1/leases')), LEASES, 'No leases yet.\n'),
+        listed(readAs(leaseList, await api.call('GET /api/v1/leases')), LEASES, 'No leases yet.\n'),
     },
     {
       usage: 'history <lease>',
@@ -45,7 +45,10 @@ export const LEADER_COMMANDS: CommandGroup = {
         ({ words: [lease = ''] }) =>
         async (api) =>
           listed(
-            readAs(termList, await api.get(`${pathOf(lease)}/terms`)),
+            readAs(
+              termList,
+              await api.call('GET /api/v1/leases/{lease}/terms', { path: { lease } }),
+            ),
             TERMS,
             'No terms yet.\n',
           ),
@@ -61,10 +64,6 @@ export const LEADER_COMMANDS: CommandGroup = {
   ],
 };
 
-function pathOf(lease: string): string {
-  return `/api/v1/leases/${encodeURIComponent(lease)}`;
-}
-
 function listed<Row>(
   value: { readonly items: readonly Row[] },
   columns: readonly Column<Row>[],
@@ -75,7 +74,7 @@ function listed<Row>(
 }
 
 async function askToStepDown(api: Api, lease: string): Promise<CommandOutput> {
-  const value = await api.post(`${pathOf(lease)}/step-down`, {});
+  const value = await api.call('POST /api/v1/leases/{lease}/step-down', { path: { lease } });
   const { holder, token } = readAs(endingTerm, value);
   const text = `${holder} was asked to release ${lease}, term ${token}.\n`;
   return { value, text };

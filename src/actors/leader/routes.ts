@@ -1,4 +1,4 @@
-import { administrator, defineRoute, type Route } from '#http/routes/route.js';
+import { administrator, defineRoute } from '#http/routes/route.js';
 import { fields } from '#http/schema/schema.js';
 import { leader } from './contract.js';
 import { leaderProblems } from './problems.js';
@@ -64,4 +64,4 @@ const stepDown = defineRoute({
   }),
 });
 
-export const leaseRoutes: readonly Route[] = [listLeases, listTerms, stepDown];
+export const leaseRoutes = [listLeases, listTerms, stepDown];

@@ -1,8 +1,9 @@
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { apiCall, REDO_REASON, type RedoEvent } from '#storage/writes/redo.js';
+import { REDO_REASON, type RedoEvent } from '#storage/writes/redo.js';
 
 /** The command that has each effect. The controller repeats the other steps of a run. */
-const COMMANDS: Readonly<Record<string, string>> = {
+const COMMANDS: Readonly<Record<string, 'rollback' | 'pause' | 'resume' | 'restart'>> = {
   'rolled-back': 'rollback',
   paused: 'pause',
   resumed: 'resume',
@@ -12,13 +13,14 @@ const COMMANDS: Readonly<Record<string, string>> = {
 const commandAgain: RedoEvent = ({ text }) => {
   const command = COMMANDS[text('event')];
   if (command === undefined) return [];
-  const target = `${text('kind')} ${text('name')}`;
-  const body = { reason: text('reason') || REDO_REASON };
+  const kind = text('kind') === 'rollout' ? 'rollout' : 'experiment';
+  const target = `${kind} ${text('name')}`;
+  const input = { path: { name: text('name') }, body: { reason: text('reason') || REDO_REASON } };
   return [
     {
       target,
       what: `${command} ${target}`,
-      calls: [apiCall('post', [`${text('kind')}s`, text('name'), command], body)],
+      calls: [operation(`POST /api/v1/${kind}s/{name}/${command}`, input)],
       grants: command === 'resume' || command === 'restart',
       ifGone: 'must be repeated if releases.yaml starts it again',
     },

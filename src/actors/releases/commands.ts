@@ -8,6 +8,7 @@ import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { fields } from '#http/schema/schema.js';
 import { systemRandom } from '#runtime/random.js';
 import { analysisText, type Details, detailsText, listText, type Summary } from './cli-output.js';
+import type { TrialKind } from './contract.js';
 import { TRIAL_KINDS, trial, trialDetails } from './schemas.js';
 
 const REASON: OptionSpec<'reason'> = {
@@ -18,7 +19,7 @@ const REASON: OptionSpec<'reason'> = {
 const page = fields({ items: array(trial) });
 
 async function allTrials(api: Api): Promise<Summary[]> {
-  const pages = await Promise.all(TRIAL_KINDS.map((kind) => api.get(`/api/v1/${kind}s`)));
+  const pages = await Promise.all(TRIAL_KINDS.map((kind) => api.call(`GET /api/v1/${kind}s`)));
   return pages.flatMap((one) => readAs(page, one).items);
 }
 
@@ -29,8 +30,13 @@ async function find(api: Api, name: string): Promise<Summary> {
   throw new ApiError(`no experiment or rollout is named ${name}; \`halo exp\` lists them`);
 }
 
-function pathOf({ kind, name }: Summary): string {
-  return `/api/v1/${kind}s/${encodeURIComponent(name)}`;
+/** Only these two kinds are listed. */
+function kindOf({ kind }: Summary): TrialKind {
+  return kind === 'rollout' ? kind : 'experiment';
+}
+
+function details(api: Api, one: Summary): Promise<Details> {
+  return api.call(`GET /api/v1/${kindOf(one)}s/{name}`, { path: { name: one.name } });
 }
 
 function output(response: unknown): { value: Details; text: string } {
@@ -54,7 +60,7 @@ const SHOW: CommandSpec = {
   prepare:
     ({ words: [name = ''] }) =>
     async (api) =>
-      output(await api.get(pathOf(await find(api, name)))),
+      output(await details(api, await find(api, name))),
 };
 
 const ANALYZE: CommandSpec = {
@@ -68,7 +74,7 @@ const ANALYZE: CommandSpec = {
     async (api) => {
       const items: Omit<Details, 'history'>[] = [];
       for (const one of name === undefined ? await allTrials(api) : [await find(api, name)]) {
-        const { history: _history, ...rest } = readAs(trialDetails, await api.get(pathOf(one)));
+        const { history: _history, ...rest } = readAs(trialDetails, await details(api, one));
         items.push(rest);
       }
       const file = given.text('verdicts-file');
@@ -101,7 +107,8 @@ const APPROVE: CommandSpec = {
         step: found.step,
         reason: given.text('reason'),
       };
-      return output(await api.post(`${pathOf(found)}/approve`, body));
+      const input = { path: { name: found.name }, body };
+      return output(await api.call(`POST /api/v1/${kindOf(found)}s/{name}/approve`, input));
     },
 };
 
@@ -120,15 +127,18 @@ export const EXP_COMMANDS: CommandGroup = {
     SHOW,
     ANALYZE,
     APPROVE,
-    ...Object.entries(ACTIONS).map(
-      ([action, description]): CommandSpec => ({
+    ...(Object.keys(ACTIONS) as (keyof typeof ACTIONS)[]).map(
+      (action): CommandSpec => ({
         usage: `${action} <name>`,
-        description,
+        description: ACTIONS[action],
         options: [REASON],
         prepare: ({ words: [name = ''], given }) => {
           const reason = reasonOf(given);
-          return async (api) =>
-            output(await api.post(`${pathOf(await find(api, name))}/${action}`, { reason }));
+          return async (api) => {
+            const found = await find(api, name);
+            const input = { path: { name: found.name }, body: { reason } };
+            return output(await api.call(`POST /api/v1/${kindOf(found)}s/{name}/${action}`, input));
+          };
         },
       }),
     ),

@@ -3,7 +3,7 @@ import { array, enums, optional } from 'superstruct';
 import type { Variant } from '#client/releases/assignment.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import type { Dialect } from '#http/routes/dialect.js';
-import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { defineRoute, type RouteCaller } from '#http/routes/route.js';
 import { count, fields, jsonObject, name } from '#http/schema/schema.js';
 import { type Evaluate, releases } from './contract.js';
 import { releaseProblems } from './problems.js';
@@ -108,4 +108,4 @@ const evaluateFlags = defineRoute({
   },
 });
 
-export const ofrepRoutes: readonly Route[] = [evaluateFlag, evaluateFlags];
+export const ofrepRoutes = [evaluateFlag, evaluateFlags];

@@ -1,5 +1,5 @@
 import { array, optional } from 'superstruct';
-import { asAdmin, defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
+import { asAdmin, defineRoute, type RouteContext } from '#http/routes/route.js';
 import { fields, nameWithText } from '#http/schema/schema.js';
 import { describe } from '#runtime/failure.js';
 import { type Command, releases, type TrialDetails, type TrialKind } from './contract.js';
@@ -53,7 +53,7 @@ async function execute(
   return ask(releases).get(name);
 }
 
-function readRoutes(kind: TrialKind, title: string): Route[] {
+function readRoutes(kind: TrialKind, title: string) {
   return [
     defineRoute({
       operationId: `list${title}s`,
@@ -88,7 +88,7 @@ function readRoutes(kind: TrialKind, title: string): Route[] {
   ];
 }
 
-function commandRoutes(kind: TrialKind, title: string): Route[] {
+function commandRoutes(kind: TrialKind, title: string) {
   const approve = defineRoute({
     operationId: `approve${title}`,
     summary:
@@ -149,7 +149,7 @@ function commandRoutes(kind: TrialKind, title: string): Route[] {
   return [approve, ...others];
 }
 
-export const releaseRoutes: readonly Route[] = [
+export const releaseRoutes = [
   listReleases,
   ...ofrepRoutes,
   ...TRIAL_KINDS.flatMap((kind) => {

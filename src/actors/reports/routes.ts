@@ -1,6 +1,6 @@
 import { REPORTERS } from '#client/releases/assignment.js';
 import { GAP_KINDS, GAPS_MAX, USER_GROUPS } from '#client/releases/run-observations.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import {
   count,
   fields,
@@ -146,4 +146,4 @@ const addObservations = defineRoute({
   },
 });
 
-export const reportRoutes: readonly Route[] = [putReport, addObservations];
+export const reportRoutes = [putReport, addObservations];

@@ -1,5 +1,6 @@
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { ONLY_GRANTS, postVerb, type RedoEvent } from '#storage/writes/redo.js';
+import { ONLY_GRANTS, type RedoEvent, repeatOf } from '#storage/writes/redo.js';
 
 const WHAT = {
   request: 'request ID',
@@ -11,7 +12,9 @@ const WHAT = {
 const endAgain: RedoEvent = ({ text, by }) => {
   // The cause is repeated, so the server ends it again.
   if (by.type === 'server') return [];
-  const ending = postVerb('requests', text('request'), 'end', text('reason'));
+  const id = text('request');
+  const input = { path: { id }, body: { reason: text('reason') } };
+  const ending = repeatOf('end', id, operation('POST /api/v1/requests/{id}/end', input));
   return [{ ...ending, what: `revoke ${text('kind')} ${text('item')} from ${text('user')}` }];
 };
 

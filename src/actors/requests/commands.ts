@@ -7,12 +7,12 @@ import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation, type QueryOf } from '#client/api/operations.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { exceptionsText, requestListOutput, requestOutput } from './cli-output.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
 import { accessRequest, STATUSES } from './schemas.js';
 
-const PATH = '/api/v1/requests';
 /** The API's maximum page size. */
 const PAGE_LIMIT_MAX = 500;
 const REASON: OptionSpec<'reason'> = {
@@ -47,9 +47,9 @@ const LIST: CommandSpec = {
       throw new UsageError(`--status must be one of ${STATUSES.join(', ')}`);
     }
     const limit = limitOf(given);
-    const query = { limit, status, user: given.text('user') };
+    const query = { status, user: given.text('user') };
     return forKnownUser(query.user, async (api) => {
-      const found = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
+      const found = await fetchRequests(api, query, limit);
       const text = listingText(found, limit, (items) => requestListOutput(found, items).text);
       return { value: found, text };
     });
@@ -64,7 +64,7 @@ const CREATE: CommandSpec = {
     FOR,
     REASON,
   ],
-  prepare: ({ words: [kind, item], given }) => {
+  prepare: ({ words: [kind = '', item = ''], given }) => {
     const body = {
       kind,
       item,
@@ -72,7 +72,9 @@ const CREATE: CommandSpec = {
       ...timeIn(given),
       reason: reasonOf(given),
     };
-    return forKnownUser(body.user, async (api) => requestOutput(await api.post(PATH, body)));
+    return forKnownUser(body.user, async (api) =>
+      requestOutput(await api.call('POST /api/v1/requests', { body })),
+    );
   },
 };
 
@@ -82,7 +84,7 @@ const SHOW: CommandSpec = {
   prepare:
     ({ words: [id = ''] }) =>
     async (api) =>
-      requestOutput(await api.get(pathOf(id))),
+      requestOutput(await api.call('GET /api/v1/requests/{id}', { path: { id: id.trim() } })),
 };
 
 const ACTIONS = {
@@ -97,8 +99,9 @@ function actionCommand(word: keyof typeof ACTIONS): CommandSpec {
     description: ACTIONS[word],
     options: [REASON],
     prepare: ({ words: [id = ''], given }) => {
-      const reason = reasonOf(given);
-      return async (api: Api) => requestOutput(await api.post(`${pathOf(id)}/${word}`, { reason }));
+      const input = { path: { id: id.trim() }, body: { reason: reasonOf(given) } };
+      return async (api: Api) =>
+        requestOutput(await api.call(`POST /api/v1/requests/{id}/${word}`, input));
     },
   };
 }
@@ -129,10 +132,10 @@ const LIST_EXCEPTIONS: CommandSpec = {
   isDefault: true,
   options: [LIMIT],
   prepare: ({ given }) => {
-    const query = { ...ACTIVE_EXCEPTIONS, limit: limitOf(given) };
+    const limit = limitOf(given);
     return async (api) => {
-      const value = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
-      return { value, text: listingText(value, query.limit, exceptionsText) };
+      const value = await fetchRequests(api, ACTIVE_EXCEPTIONS, limit);
+      return { value, text: listingText(value, limit, exceptionsText) };
     };
   },
 };
@@ -141,10 +144,10 @@ const GRANT_EXCEPTION: CommandSpec = {
   usage: 'grant <rule>',
   description: 'Exempt another user from a rule that requests.yaml lists',
   options: [HOLDER, FOR, REASON],
-  prepare: ({ words: [rule], given }) => {
+  prepare: ({ words: [rule = ''], given }) => {
     const body = { rule, user: holderIn(given), ...timeIn(given), reason: reasonOf(given) };
     return forKnownUser(body.user, async (api) =>
-      requestOutput(await api.post('/api/v1/exceptions', body)),
+      requestOutput(await api.call('POST /api/v1/exceptions', { body })),
     );
   },
 };
@@ -156,11 +159,13 @@ const END_EXCEPTION: CommandSpec = {
   prepare: ({ words: [rule], given }) => {
     const user = holderIn(given);
     const reason = reasonOf(given);
-    const query = { ...ACTIVE_EXCEPTIONS, user, limit: Number.MAX_SAFE_INTEGER };
+    const query = { ...ACTIVE_EXCEPTIONS, user };
     return forKnownUser(user, async (api) => {
-      const { items } = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
+      const { items } = await fetchRequests(api, query, Number.POSITIVE_INFINITY);
       const ended = items.filter(({ item }) => item === rule).map(({ id }) => id);
-      for (const id of ended) await api.post(`${pathOf(id)}/end`, { reason });
+      for (const id of ended) {
+        await api.call('POST /api/v1/requests/{id}/end', { path: { id }, body: { reason } });
+      }
       const hasFailed = ended.length === 0;
       const line = hasFailed
         ? `${user} has no active exception to ${rule}.`
@@ -188,6 +193,7 @@ function timeIn(given: GivenOptions<string>): { readonly seconds?: number } {
   return { seconds: Math.floor(parseDurationMs('--for', text, TIME_BOUNDS) / 1_000) };
 }
 
-function pathOf(id: string): string {
-  return `${PATH}/${encodeURIComponent(id.trim())}`;
+function fetchRequests(api: Api, query: QueryOf<'GET /api/v1/requests'>, limit: number) {
+  const request = operation('GET /api/v1/requests', { query });
+  return fetchItems(api, request, accessRequest, { limit, pageLimitMax: PAGE_LIMIT_MAX });
 }

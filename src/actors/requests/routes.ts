@@ -6,7 +6,6 @@ import {
   type Answer,
   defineRoute,
   principalOf,
-  type Route,
   type RouteCaller,
   type RouteInput,
   temporaryRoles,
@@ -122,7 +121,7 @@ export function creationResponse({ isNew, request }: CreatedRequest): Answer<Req
   throw new HttpProblem(requestProblems.request_pending, { detail, id });
 }
 
-const listRequests = (details: RequestDetails): Route =>
+const listRequests = (details: RequestDetails) =>
   defineRoute({
     operationId: 'listRequests',
     summary: 'List access requests, newest first; callers without a role see only their own',
@@ -176,7 +175,7 @@ const listRequests = (details: RequestDetails): Route =>
     },
   });
 
-const getRequest = (details: RequestDetails): Route =>
+const getRequest = (details: RequestDetails) =>
   defineRoute({
     operationId: 'getRequest',
     summary: 'Get an access request',
@@ -207,7 +206,7 @@ const DECIDING = {
   deny: 'Deny an access request',
 } as const;
 
-function decideRoute(word: keyof typeof DECIDING): Route {
+function decideRoute(word: keyof typeof DECIDING) {
   return defineRoute({
     operationId: `${word}Request`,
     summary: DECIDING[word],
@@ -372,7 +371,7 @@ export function decisionResponse(
 /** For the receipt of a deprovisioning. */
 export const countEndedRequests: CountEnded = (ask, user) => ask(requests).endedOf(user);
 
-export const requestRoutes = (details: RequestDetails): readonly Route[] => [
+export const requestRoutes = (details: RequestDetails) => [
   createRequest,
   listRequests(details),
   getRequest(details),

@@ -5,8 +5,9 @@
  * about it: `repeated` makes the change again, `reported` tells the operator, and `harmless` needs
  * nothing. A change that `grants` access is repeated only if it was the latest decision.
  */
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { apiCall, ONLY_GRANTS, type RedoEvent, type Report } from '#storage/writes/redo.js';
+import { ONLY_GRANTS, type RedoEvent, type Report } from '#storage/writes/redo.js';
 
 const SESSION = 'session ID';
 
@@ -15,7 +16,7 @@ export const LINK_MS = 10 * 60_000;
 
 const endAgain: RedoEvent = ({ text }) => {
   const sessionId = text('session');
-  const calls = [apiCall('post', ['sessions', 'revoke'], { sessionId })];
+  const calls = [operation('POST /api/v1/sessions/revoke', { body: { sessionId } })];
   return [{ target: sessionId, what: `end ${sessionId} of ${text('user')}`, calls }];
 };
 
@@ -27,7 +28,9 @@ const extendAgain: RedoEvent = ({ text }) => {
     seconds: Math.max(0, Math.floor((Date.parse(text('until')) - nowMs) / 1_000)),
     reason: text('reason'),
   });
-  const calls = [apiCall('post', ['sessions', 'extend'], body)];
+  const calls = [
+    (nowMs: number) => operation('POST /api/v1/sessions/extend', { body: body(nowMs) }),
+  ];
   const what = `extend the sign-ins until ${text('until')}`;
   return [{ target: 'sign-ins', what, calls, grants: true }];
 };

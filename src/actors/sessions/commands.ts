@@ -1,6 +1,7 @@
 /** `halo session`: lists and ends sessions, and extends the time until users must sign in again. */
+
 import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, type ListQuery, limitOf, listingText } from '#cli/api/pages.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
@@ -8,6 +9,7 @@ import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandOutput } from '#cli/program/command.js';
 import { below, type Column, minor, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { EXTENSION_SECONDS_MAX, extendedSignIns, revokedSessions, session } from './schemas.js';
 
 type Session = Received<typeof session>;
@@ -48,7 +50,7 @@ export const SESSION_COMMANDS: CommandGroup = {
           throw new UsageError('specify a session ID or --user');
         }
         return forKnownUser(user, async (api) =>
-          revoked(await api.post('/api/v1/sessions/revoke', { user, sessionId })),
+          revoked(await api.call('POST /api/v1/sessions/revoke', { body: { user, sessionId } })),
         );
       },
     },
@@ -68,7 +70,10 @@ export const SESSION_COMMANDS: CommandGroup = {
         const ms = parseDurationMs('--for', given.text('for') ?? '1d', bounds);
         const body = { seconds: Math.floor(ms / 1_000), reason: reasonOf(given) };
         return async (api) => {
-          const value = readAs(extendedSignIns, await api.post('/api/v1/sessions/extend', body));
+          const value = readAs(
+            extendedSignIns,
+            await api.call('POST /api/v1/sessions/extend', { body }),
+          );
           return {
             value,
             text: `Sign-ins are extended until ${value.until}, except those over a week overdue.\n`,
@@ -79,9 +84,13 @@ export const SESSION_COMMANDS: CommandGroup = {
   ],
 };
 
-async function listSessions(api: Api, query: ListQuery): Promise<CommandOutput> {
-  const found = await fetchItems(api, '/api/v1/sessions', session, query, PAGE_LIMIT_MAX);
-  const text = listingText(found, query.limit, (rows) =>
+async function listSessions(
+  api: Api,
+  { limit, user }: { readonly limit: number; readonly user?: string | undefined },
+): Promise<CommandOutput> {
+  const request = operation('GET /api/v1/sessions', { query: { user } });
+  const found = await fetchItems(api, request, session, { limit, pageLimitMax: PAGE_LIMIT_MAX });
+  const text = listingText(found, limit, (rows) =>
     rows.length === 0 ? 'No active sessions.\n' : tableText(COLUMNS, rows),
   );
   return { value: found, text };

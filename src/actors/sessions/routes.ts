@@ -3,13 +3,7 @@
 import { array, optional } from 'superstruct';
 import { roleMissing } from '#http/callers/caller-kinds.js';
 import { BY_EPOCH_POSITION, cursorInvalid, paging } from '#http/routes/paging.js';
-import {
-  asAdmin,
-  defineRoute,
-  onlyUser,
-  type Route,
-  type RouteCaller,
-} from '#http/routes/route.js';
+import { asAdmin, defineRoute, onlyUser, type RouteCaller } from '#http/routes/route.js';
 import { fields, integerBetween, name, userName } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -145,4 +139,4 @@ export async function seedSessionBindings(ask: Ask): Promise<void> {
 /** Lists the users who have sessions, and whom SCIM has not provisioned. */
 export const unprovisionedWithSessions: ListUsers = (ask) => ask(sessions).unprovisioned();
 
-export const sessionRoutes: readonly Route[] = [listSessions, revokeSessions, extendSignIns];
+export const sessionRoutes = [listSessions, revokeSessions, extendSignIns];

@@ -90,7 +90,7 @@ const SHOW: CommandSpec = {
   prepare:
     ({ words: [digest = ''] }) =>
     async (api) => {
-      const value = await api.get(`/api/v1/policies/${encodeURIComponent(digest)}`);
+      const value = await api.call('GET /api/v1/policies/{digest}', { path: { digest } });
       const { files } = readAs(policyFiles, value);
       return { value, text: files.map(fileText).join('\n') };
     },

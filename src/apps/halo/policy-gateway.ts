@@ -23,7 +23,7 @@ export async function fetchServedModels(
   openApi: () => Promise<Api | undefined>,
 ): Promise<ServedModels> {
   try {
-    const body = await (await openApi())?.get('/api/v1/catalog');
+    const body = await (await openApi())?.call('GET /api/v1/catalog');
     return body === undefined ? [] : readAs(fields({ items: array(catalog) }), body).items;
   } catch {
     return [];

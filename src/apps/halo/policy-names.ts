@@ -18,7 +18,7 @@ export async function fetchObservedNames(
   try {
     const api = await openApi();
     if (api === undefined) return undefined;
-    const found = readAs(observedNames, await api.get('/api/v1/names'));
+    const found = readAs(observedNames, await api.call('GET /api/v1/names'));
     const names = found.names.flatMap(({ kind, name }) => (isNameKind(kind) ? { kind, name } : []));
     return { ...found, names };
   } catch (error) {

@@ -13,8 +13,7 @@ export const TRIAL: CommandSpec = {
   prepare:
     ({ words: [rule] }) =>
     async (api) => {
-      const query = rule === undefined ? '' : `?rule=${encodeURIComponent(rule)}`;
-      const value = await api.get(`/api/v1/policy/trial${query}`);
+      const value = await api.call('GET /api/v1/policy/trial', { query: { rule } });
       const trial = readAs(policyTrial, value);
       const text = linesOf(trial, rule)
         .flatMap(hangingLines)

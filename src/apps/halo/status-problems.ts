@@ -11,9 +11,9 @@ const INDENT = '  ';
 export async function fetchOverview(api: Api): Promise<{ readonly problems: readonly Problem[] }> {
   let detail = 'The response lists no problems.';
   try {
-    const overview = await api.get('/api/v1/overview');
-    if (isRecord(overview) && Array.isArray(overview['problems'])) {
-      return { ...overview, problems: overview['problems'].filter(isRecord) };
+    const overview = await api.call('GET /api/v1/overview');
+    if (Array.isArray(overview.problems)) {
+      return { ...overview, problems: overview.problems.filter(isRecord) };
     }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -24,12 +24,17 @@ const UP_TO_DATE = 'up to date';
  * and its audit log is intact. Other problems are printed, but a health check must survive them.
  */
 export async function showStatus(api: Api): Promise<CommandOutput> {
-  const value = await api.get('/v1/status');
-  if (!isRecord(value) || typeof value['replica'] !== 'string' || !Array.isArray(value['actors'])) {
+  // The status has more fields than its route declares, and all of them are printed.
+  const value: Record<string, unknown> = await api.call('GET /v1/status');
+  if (typeof value['replica'] !== 'string' || !Array.isArray(value['actors'])) {
     throw notHalos(api, 'a response without a replica’s status');
   }
   const { readiness, actors, leader, leases, auditVerification, ...rest } = value;
-  const fields = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
+  const fields: Record<string, unknown> = {
+    ...readinessFacts(readiness),
+    ...rest,
+    ...leadershipFacts(leader, leases),
+  };
   if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
   else if (isRecord(rest['policy'])) delete fields['policy'];
   if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';

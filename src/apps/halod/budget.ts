@@ -6,6 +6,7 @@ import type { ownBudget } from '#apps/server/self-service/schemas.js';
 import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { operation, type ResponseOf } from '#client/api/operations.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -18,14 +19,6 @@ export type OwnBudget = typeof ownBudget.TYPE;
 export type OwnLimits = typeof effectiveLimits.TYPE;
 
 type AccessRequest = typeof accessRequest.TYPE;
-
-interface OwnBudgets {
-  readonly items: readonly OwnBudget[];
-  readonly needsTeam: boolean;
-  /** Absent from a server of release 1.5 or older. */
-  readonly limits: OwnLimits;
-  readonly deniedRequests: readonly AccessRequest[];
-}
 
 const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * DAY_MS };
 
@@ -63,8 +56,10 @@ export async function budgetCommand(
   return EXIT_DONE;
 }
 
-export function fetchBudgets(device: Device): Promise<Partial<OwnBudgets>> {
-  return device.call<OwnBudgets>({ path: '/me/budgets' });
+export function fetchBudgets(
+  device: Device,
+): Promise<Partial<ResponseOf<'GET /api/v1/me/budgets'>>> {
+  return device.call(operation('GET /api/v1/me/budgets'));
 }
 
 export function budgetRow(usage: OwnBudget): [string, string] {
@@ -97,8 +92,8 @@ async function requestMore(
     .sort((one, other) => share(other) - share(one));
   const { budget, subject } = chosen(fullest, given, 'no budget applies to you');
   const amount = amountOf(text, budget.unit);
-  const path = `/me/budgets/${encodeURIComponent(budget.name)}/requests`;
-  const { id } = await device.call<{ id: string }>({ path, body: { amount, reason, subject } });
+  const input = { path: { name: budget.name }, body: { amount, reason, subject } };
+  const { id } = await device.call(operation('POST /api/v1/me/budgets/{name}/requests', input));
   const isForLeads = amount <= (budget.leadsMayAdd ?? 0);
   const who = isForLeads ? 'A lead of your team or an administrator' : 'An administrator';
   return (
@@ -124,8 +119,8 @@ async function setCap(
   const caps = own.filter(({ budget }) => budget.per === 'prompt');
   const { budget } = chosen(caps, given, 'no cap per prompt applies to you');
   const limit = amountOf(text, budget.unit);
-  const path = `/me/budgets/${encodeURIComponent(budget.name)}/cap`;
-  await device.call({ path, body: { limit, seconds: Math.floor(ms / 1_000) } });
+  const input = { path: { name: budget.name }, body: { limit, seconds: Math.floor(ms / 1_000) } };
+  await device.call(operation('POST /api/v1/me/budgets/{name}/cap', input));
   const cap = roundedText(limit, budget.unit);
   const result = `For ${formatDuration(ms)}, each prompt can use ${cap}.`;
   return `${warningOf(text)}${result} Your other budgets still apply.`;

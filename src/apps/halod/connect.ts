@@ -3,6 +3,7 @@
 import type { connection } from '#actors/connections/schemas.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { spawnDetached } from './detach.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';
@@ -32,7 +33,7 @@ export async function connectCommand(
 ): Promise<number> {
   const device = await deviceOf(given, console, host);
   const { items = [] } = await device
-    .call<{ items: Connection[] }>({ path: '/me/connections' })
+    .call(operation('GET /api/v1/me/connections'))
     .catch((error: unknown) => {
       if (!isRejected(error, 'route_unknown')) throw error;
       throw new Error('this Halos server is too old for connections');

@@ -7,6 +7,7 @@
  */
 
 import { printable } from '#cli/program/console.js';
+import { type BodyOf, operation } from '#client/api/operations.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { attempt } from './attempt.js';
@@ -33,7 +34,7 @@ const PROBE_MS_MAX = 3_000;
 const STOPPED = ['device_killed', 'device_revoked'];
 
 /** The route that only authenticates. Every server version has it. */
-export const AUTHENTICATE = '/auth/device';
+export const AUTHENTICATE = operation('GET /api/v1/auth/device');
 
 /** Calls the server as the device. Only `rotate` needs the directory's lock. */
 export class Device {
@@ -47,8 +48,8 @@ export class Device {
   ) {}
 
   /** Whichever command learns of a kill or a revocation, an outage then no longer allows calls. */
-  async call<T extends object>(
-    call: Omit<DeviceRequest, 'credential'>,
+  async call<T>(
+    call: Omit<DeviceRequest<T>, 'credential'>,
     timeoutMs?: number,
   ): Promise<Partial<T>> {
     try {
@@ -65,8 +66,8 @@ export class Device {
   }
 
   /** Falls back to the next credential if the current one has expired. */
-  private async callWithEitherCredential<T extends object>(
-    call: Omit<DeviceRequest, 'credential'>,
+  private async callWithEitherCredential<T>(
+    call: Omit<DeviceRequest<T>, 'credential'>,
     timeoutMs?: number,
   ): Promise<Partial<T>> {
     const { credential, nextCredential } = this.identity;
@@ -83,11 +84,11 @@ export class Device {
    * wait for a restart of the server.
    */
   async agentToken(
-    body: { agent: string; [field: string]: unknown },
+    body: BodyOf<'POST /api/v1/agent-credentials'>,
     onceWithinMs?: number,
   ): Promise<string> {
     const attempt = () =>
-      this.call<{ access_token: string }>({ path: '/agent-credentials', body }, onceWithinMs).catch(
+      this.call(operation('POST /api/v1/agent-credentials', { body }), onceWithinMs).catch(
         (error: unknown) => {
           if (isRejected(error, 'agent_killed')) new SeenKills(this.state).add(body, 'agent');
           throw error;
@@ -117,10 +118,6 @@ export class Device {
     return this.identity.nextCredential !== undefined || Math.abs(ageMs) >= ROTATION_MS;
   }
 
-  get path(): string {
-    return `/devices/${encodeURIComponent(this.identity.id)}`;
-  }
-
   /** Starts or resumes a rotation. If it throws, both credentials stay saved. */
   async rotate(): Promise<void> {
     const { credential, nextCredential = mintSecret('device', this.host.random) } = this.identity;
@@ -128,7 +125,11 @@ export class Device {
     this.save({ nextCredential });
     const body = { credentialDigest: digestOf(nextCredential), overlapSeconds: OVERLAP_SECONDS };
     try {
-      await this.client.call({ path: `${this.path}/rotate`, credential, body });
+      const path = { id: this.identity.id };
+      await this.client.call({
+        ...operation('POST /api/v1/devices/{id}/rotate', { path, body }),
+        credential,
+      });
     } catch (error) {
       if (isRejected(error, 'validation_failed')) {
         // Letting an older server generate the credential would risk a lockout, so wait for the
@@ -146,8 +147,8 @@ export class Device {
   /** Whether the server recognizes a credential as this device's. Throws if it cannot tell. */
   async isKnown(credential: string, timeoutMs?: number): Promise<boolean> {
     try {
-      const call = { path: AUTHENTICATE, credential };
-      const { device } = await this.client.call<{ device: { id: string } }>(call, timeoutMs);
+      const call = { ...AUTHENTICATE, credential };
+      const { device } = await this.client.call(call, timeoutMs);
       return device?.id === this.identity.id;
     } catch (error) {
       if (isUnknown(error)) return false;

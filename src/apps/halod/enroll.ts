@@ -7,6 +7,7 @@ import { enrollmentProofMessage } from '#actors/devices/ed25519-proof.js';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import type { Console } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
 import { readCapped } from '#runtime/read-capped.js';
 import { decodeText } from '#runtime/text/decode-text.js';
@@ -73,7 +74,7 @@ export async function enroll(
 
 /** Revoked, or lost when the server was restored from a backup. */
 function isGone(device: Device): Promise<boolean> {
-  return device.call({ path: AUTHENTICATE }).then(
+  return device.call(AUTHENTICATE).then(
     () => false,
     (error: unknown) => isRejected(error, 'device_revoked', 'device_unknown'),
   );
@@ -95,8 +96,8 @@ async function obtainCredential(
   host: Host,
 ): Promise<Partial<Issued>> {
   if (isWellFormedSecret(token, 'device')) {
-    const call = { path: AUTHENTICATE, credential: token };
-    return { ...(await client.retrying(() => client.call<Issued>(call))), credential: token };
+    const call = { ...AUTHENTICATE, credential: token };
+    return { ...(await client.retrying(() => client.call(call))), credential: token };
   }
   const key = state.deviceKey();
   const body = {
@@ -106,8 +107,8 @@ async function obtainCredential(
     deviceKey: createPublicKey(key).export({ format: 'jwk' }).x,
     proof: sign(null, Buffer.from(enrollmentProofMessage(token)), key).toString('base64url'),
   };
-  const call = { path: '/enroll', body, identity: newWrite(host) };
-  return client.retrying(() => client.call<Issued>(call));
+  const call = { ...operation('POST /api/v1/enroll', { body }), identity: newWrite(host) };
+  return client.retrying(() => client.call(call));
 }
 
 /** Accepts the bare token, and the text or JSON output of `halo enroll-token`. */

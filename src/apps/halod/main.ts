@@ -54,7 +54,8 @@ export async function run(args: readonly string[], unfinished?: Unfinished): Pro
     const reason = `halod: ${printable(message)}`;
     if (isCodingAgent(client) && !hasPrinted) {
       const { platform } = process;
-      process.exit(block(client, reason, withAsciiOutput(console, platform), platform));
+      const whole = { text: reason, forUser: reason };
+      process.exit(block(client, whole, withAsciiOutput(console, platform), platform));
     }
     console.err(`${reason}\n`);
     process.exit(EXIT_USAGE);

@@ -1,20 +1,20 @@
 /** The server's verdict on this device, and how it is shown. */
+import type { ResponseOf } from '#client/api/operations.js';
 
-interface Reason {
-  readonly code: string;
-  readonly detail: string;
-  readonly fact?: string;
-  readonly hint?: string;
-}
+type Verdict = ResponseOf<'GET /api/v1/devices/{id}/posture'>;
 
 /** Values stay plain strings, because a newer server may add some. */
 export interface Posture {
   readonly posture: string;
   readonly release: string;
-  readonly reasons: readonly Reason[];
+  readonly reasons: Verdict['reasons'];
 }
 
-export function postureIn({ posture, release, reasons }: Partial<Posture>): Posture {
+export function postureIn({
+  posture,
+  release,
+  reasons,
+}: { readonly [Field in keyof Posture]?: Posture[Field] | undefined }): Posture {
   if (typeof posture !== 'string' || !Array.isArray(reasons)) {
     throw new Error('the response has no posture: check the URL');
   }

@@ -1,16 +1,11 @@
 /** Sends the device's facts to the server. */
+import { operation } from '#client/api/operations.js';
 import type { Device } from './device.js';
 import type { Facts } from './facts.js';
 import type { Host } from './host.js';
 import { type Posture, postureIn } from './posture.js';
 import type { Contact } from './state.js';
 import { PROFILE_MS, REPORT_MS } from './upkeep.js';
-
-interface Verdict extends Posture {
-  readonly asOf: string;
-  readonly validUntil: string;
-  readonly hasProfile: boolean;
-}
 
 /** Returns the changes to the saved contact. */
 export async function sendReport(
@@ -21,7 +16,7 @@ export async function sendReport(
 ): Promise<Partial<Contact> & { readonly posture: Posture }> {
   const nowMs = clock.wallMs();
   const body = { kind: 'device', at: new Date(nowMs).toISOString(), data };
-  const verdict = await device.call<Verdict>({ path: '/fleet/reports', body }, timeoutMs);
+  const verdict = await device.call(operation('POST /api/v1/fleet/reports', { body }), timeoutMs);
   // Both times are the server's, so this machine's clock does not matter.
   const halfLifeMs = (Date.parse(verdict.validUntil ?? '') - Date.parse(verdict.asOf ?? '')) / 2;
   const hasProfile = verdict.hasProfile === true || undefined;

@@ -8,6 +8,8 @@ import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { isLoopback } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import type { ApiRequest } from '#client/api/operations.js';
+import { unknownFieldsOf } from '#client/api/unknown-fields.js';
 import { AttemptBudget } from '#client/repeats/attempt-budget.js';
 import { type Outage, outageOfConnection, outageOfResponse } from '#client/repeats/outage.js';
 import {
@@ -47,6 +49,8 @@ export const TIMED_OUT = 'timed_out';
 export class CallError extends Error {
   /** Set if another replica may succeed. */
   outage: Outage | undefined;
+  /** The fields of the request that the server does not know. */
+  unknownFields: readonly string[] = [];
 
   constructor(
     message: string,
@@ -102,18 +106,16 @@ export function serverUrl(origin: string, text: string): string {
   return url.href.replace(/\/+$/, '');
 }
 
-/** A `body` makes the call a POST. */
-export interface DeviceRequest
-  extends Pick<RepeatedRequest<unknown>, 'identity' | 'budget' | 'mustTryAgain'> {
-  readonly path: string;
+/** An `operation`, or a request to another service, with the options of its call. */
+export interface DeviceRequest<Response = unknown>
+  extends ApiRequest<Response>,
+    Pick<RepeatedRequest<unknown>, 'identity' | 'budget' | 'mustTryAgain'> {
   readonly credential?: string;
   /** `URLSearchParams` are sent as a form, and any other object as JSON. */
-  readonly body?: object;
+  readonly body?: object | undefined;
   /** Creates the body of each further attempt, if a body can be used only once. */
   readonly renewBody?: () => object;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The path is not under `/api/v1`. */
-  readonly isAtRoot?: boolean;
   /** The response is a program, so `NODE_TLS_REJECT_UNAUTHORIZED` does not apply. */
   readonly isProgram?: boolean;
 }
@@ -123,9 +125,7 @@ export interface ServerAccess {
   readonly ca?: string | undefined;
   readonly environment: Console['environment'];
   readonly stop?: AbortSignal | undefined;
-  /**
-   * Paths are then relative to `url` instead of `/api/v1`, and a 2xx response needs no JSON body.
-   */
+  /** A 2xx response then needs no JSON body. */
   readonly isGateway?: boolean;
 }
 
@@ -156,16 +156,21 @@ export class ServerClient {
     return proxyFor(new URL(this.url), this.access.environment);
   }
 
-  /** Returns `{}` for 204. Throws `CallError`, or `UsageError` for an invalid proxy setting. */
-  call<T extends object>(call: DeviceRequest, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
-    return this.exchange(call, timeoutMs, async (response) =>
-      this.interpret(call, response, await bodyOf(response)),
+  /**
+   * Any field can be absent, because the server can be older. Returns `{}` for 204. Throws
+   * `CallError`, or `UsageError` for an invalid proxy setting.
+   */
+  call<T>(call: DeviceRequest<T>, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
+    return this.exchange(
+      call,
+      timeoutMs,
+      async (response) => this.interpret(call, response, await bodyOf(response)) as Partial<T>,
     );
   }
 
   /** Returns the bytes of a program. Throws like `call`. */
-  download(path: string): Promise<Buffer> {
-    const call = { path, isProgram: true };
+  download(request: ApiRequest): Promise<Buffer> {
+    const call = { ...request, isProgram: true };
     return this.exchange(call, DOWNLOAD_MS_MAX, async (response) => {
       if (response.statusCode === 200) return readCapped(response, PROGRAM_BYTES_MAX, tooLarge);
       throw this.failureOf(call, response, await bodyOf(response));
@@ -178,7 +183,7 @@ export class ServerClient {
     read: (response: IncomingMessage) => Promise<T>,
   ): Promise<T> {
     const { host, access } = this;
-    const isWrite = call.body !== undefined;
+    const isWrite = call.method !== 'GET';
     const identity = isWrite ? (call.identity ?? newWrite(host)) : undefined;
     const headers = { ...call.headers, ...(identity && { 'idempotency-key': identity.key }) };
     const deadline = new AbortController();
@@ -187,8 +192,8 @@ export class ServerClient {
     if (access.stop?.aborted) end();
     access.stop?.addEventListener('abort', end);
     const outcome = await repeatRequest({
-      method: isWrite ? 'POST' : 'GET',
-      url: this.pathOf(call),
+      method: call.method,
+      url: call.url,
       identity,
       withinMs: timeoutMs,
       timers: host.clock,
@@ -197,7 +202,7 @@ export class ServerClient {
       isRenewed: call.renewBody !== undefined,
       send: ({ url, isRepetition, signal }) => {
         const renewed = isRepetition && call.renewBody && { body: call.renewBody() };
-        const sent = { ...call, ...renewed, headers, path: url, isAtRoot: true };
+        const sent = { ...call, ...renewed, headers, url };
         return this.attempt(sent, [deadline.signal, signal], read);
       },
       outageOf: (error) =>
@@ -239,9 +244,10 @@ export class ServerClient {
   }
 
   /** Calls a gateway's URL with this client's CA and proxy. Throws unless the call succeeds. */
-  async callGateway(url: string, call: Omit<DeviceRequest, 'path'>): Promise<void> {
+  async callGateway(url: string, call: Pick<DeviceRequest, 'credential' | 'body'>): Promise<void> {
+    const method = call.body === undefined ? 'GET' : 'POST';
     const { client, path } = this.gatewayAt(url);
-    await this.retrying(() => client.call({ ...call, path }));
+    await this.retrying(() => client.call({ ...call, method, url: path }));
   }
 
   /**
@@ -251,7 +257,7 @@ export class ServerClient {
   async hasGatewayRoute(url: string): Promise<boolean | undefined> {
     const { client, path } = this.gatewayAt(url);
     try {
-      await client.call({ path, body: {} }, PROBE_MS_MAX);
+      await client.call({ method: 'POST', url: path }, PROBE_MS_MAX);
       return false;
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
@@ -285,12 +291,8 @@ export class ServerClient {
     return work();
   }
 
-  private pathOf({ path, isAtRoot }: DeviceRequest): string {
-    return `${this.access.isGateway || isAtRoot ? '' : '/api/v1'}${path}`;
-  }
-
   private urlOf(call: DeviceRequest): string {
-    return this.url + this.pathOf(call);
+    return this.url + call.url;
   }
 
   /**
@@ -316,8 +318,9 @@ export class ServerClient {
     roots?: string[],
   ): Promise<IncomingMessage> {
     const url = new URL(this.urlOf(call));
-    const isForm = call.body instanceof URLSearchParams;
-    const body = isForm ? String(call.body) : call.body && JSON.stringify(call.body);
+    const { method, body: value = method === 'GET' ? undefined : {} } = call;
+    const isForm = value instanceof URLSearchParams;
+    const body = isForm ? String(value) : value && JSON.stringify(value);
     const type = isForm ? 'application/x-www-form-urlencoded' : 'application/json';
     const headers = {
       ...call.headers,
@@ -327,7 +330,7 @@ export class ServerClient {
       ...(call.credential && { authorization: `Bearer ${call.credential}` }),
       ...(body && { 'content-type': type }),
     };
-    const options = { method: body ? 'POST' : 'GET', headers };
+    const options = { method, headers };
     const request =
       url.protocol === 'https:'
         ? httpsRequest(url, { ...options, ...(await this.connection(call, signal, roots)) })
@@ -379,6 +382,7 @@ export class ServerClient {
     const outage = outageOfResponse(failure.status, { ...body });
     // Quick repetitions would only add to an overload, so it gets as few as a refused connection.
     failure.outage = failure.code === 'overloaded' ? 'refused' : outage;
+    failure.unknownFields = unknownFieldsOf({ ...body });
     return failure;
   }
 

@@ -1,15 +1,18 @@
 /** Agent tokens for a CI job or another workload, which has no enrolled device. */
+
 import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '#actors/agents/oauth-names.js';
 import { readOrCreatePrivateFile, readText, whyUnreadable } from '#cli/files/private-file.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { digestOf } from '#identity/secrets.js';
 import { uuidV7 } from '#runtime/random.js';
 import { firstToken } from '#runtime/text/secret-lines.js';
 import { caOf, type Given, stateOf } from './device-options.js';
 import type { Host } from './host.js';
+import type { DeviceRequest } from './server-client.js';
 import { ServerClient, serverUrl } from './server-client.js';
 
 const GITHUB = 'github-actions';
@@ -97,11 +100,11 @@ interface Exchange extends TokenRequest {
 async function exchange(request: Exchange, client: ServerClient, host: Host): Promise<Exchanged> {
   const { timeoutMs } = request;
   // The public URL, which may differ from the address that this client uses.
-  const metadata = { path: METADATA_PATH, isAtRoot: true };
-  const { issuer } = await client.call<{ issuer: string }>(metadata, timeoutMs);
-  const renewBody = () => formOf(request, issuer, host);
-  const call = { path: TOKEN_PATH, isAtRoot: true, body: renewBody(), renewBody };
-  const response = await client.call<{ access_token: string; expires_in: number }>(call, timeoutMs);
+  const metadata = operation(`GET ${METADATA_PATH}`);
+  const { issuer } = await client.call(metadata, timeoutMs);
+  const renewBody = () => formOf(request, typeof issuer === 'string' ? issuer : undefined, host);
+  const call = { ...operation(`POST ${TOKEN_PATH}`), body: renewBody(), renewBody };
+  const response = await client.call(call, timeoutMs);
   const { access_token: token, expires_in: seconds = 0 } = response;
   if (typeof token !== 'string') throw new Error('the server returned no token');
   return { token: printable(token), ttlMs: seconds * 1_000 };
@@ -152,8 +155,8 @@ async function fromGitHub(environment: Console['environment'], host: Host): Prom
   const { origin, pathname, search } = new URL(address);
   const path = `${pathname}${search ? `${search}&` : '?'}audience=${GITHUB_AUDIENCE}`;
   const client = new ServerClient({ url: origin, environment }, host);
-  const call = { path, isAtRoot: true, credential };
-  const { value } = await client.retrying(() => client.call<{ value: string }>(call));
+  const call: DeviceRequest<{ value: string }> = { method: 'GET', url: path, credential };
+  const { value } = await client.retrying(() => client.call(call));
   if (typeof value !== 'string') throw new Error('GitHub returned no ID token');
   return value;
 }

@@ -9,7 +9,6 @@ import { entityTag } from '#http/response/entity-tag.js';
 import {
   type Answer,
   defineRoute,
-  type Route,
   type RouteContext,
   type RouteInput,
 } from '#http/routes/route.js';
@@ -85,7 +84,7 @@ const PAGE_RESPONSE = {
   body: string(),
 };
 
-export const consoleRoutes: readonly Route[] = [
+export const consoleRoutes = [
   defineRoute({
     ...STATIC,
     operationId: 'console',

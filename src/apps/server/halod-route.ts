@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { string } from 'superstruct';
 import { entityTag } from '#http/response/entity-tag.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { programFile } from '#runtime/program-file.js';
 
 const HEADERS = {
@@ -14,7 +14,7 @@ const HEADERS = {
 
 let bundle: { readonly body: Buffer; readonly entityTag: string } | undefined;
 
-export const halodRoute: Route = defineRoute({
+export const halodRoute = defineRoute({
   operationId: 'downloadHalod',
   summary: 'Download the device daemon, a single JavaScript file',
   method: 'GET',

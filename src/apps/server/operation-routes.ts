@@ -11,7 +11,7 @@ import {
 } from 'superstruct';
 import { PAGE_HEADERS } from '#http/response/html-page.js';
 import { probeRoutes } from '#http/routes/probe-routes.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { consoleRoutes } from './console-routes.js';
 import { halodRoute } from './halod-route.js';
@@ -69,7 +69,7 @@ const statusShape = open({
   ),
 });
 
-function statusRoute(path: string, operationId: string): Route {
+function statusRoute<Path extends string>(path: Path, operationId: string) {
   return defineRoute({
     operationId,
     summary: 'Get the replica’s status',
@@ -85,7 +85,7 @@ function statusRoute(path: string, operationId: string): Route {
   });
 }
 
-export const operationRoutes: readonly Route[] = [
+export const operationRoutes = [
   ...probeRoutes,
   ...consoleRoutes,
   halodRoute,

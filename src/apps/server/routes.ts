@@ -64,7 +64,7 @@ import { loginLinkRoutes } from '#actors/sessions/sign-in/login-link-routes.js';
 import { signInRoutes } from '#actors/sessions/sign-in/routes.js';
 import { acceptsSessions } from '#http/callers/caller-kinds.js';
 import { type Catalog, catalogOf } from '#http/problems/catalog.js';
-import type { AuthenticationRoute, Route } from '#http/routes/route.js';
+import type { AuthenticationRoute, OperationsOf, Route } from '#http/routes/route.js';
 import { connectionRoute } from './admissions/connection-route.js';
 import { admissionRoute } from './admissions/routes.js';
 import { withUsage } from './api-keys/key-usage.js';
@@ -102,7 +102,7 @@ interface ModuleApi {
 }
 
 /** Keyed by name, so that a missing module is a compile error. */
-const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>> = {
+const MODULE_APIS = {
   sessions: {
     routes: sessionRoutes,
     knows: knownBySessions,
@@ -139,8 +139,8 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   },
   connections: { routes: connectionRoutes },
   limiter: { routes: [] },
-};
-const APIS = Object.values(MODULE_APIS);
+} satisfies Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>;
+const APIS: readonly ModuleApi[] = Object.values(MODULE_APIS);
 const CREDENTIAL_KINDS = APIS.flatMap(({ credential }) => credential ?? []);
 
 /** The directory reports on a user from what the other modules have. */
@@ -160,8 +160,8 @@ const USER_ROUTES = [
   ...requiredRoutes(unprovisionedUsers),
 ];
 
-export const ROUTES: readonly Route[] = [
-  ...APIS.flatMap(({ routes }) => routes),
+/** The routes that use several modules. */
+const OTHER_ROUTES = [
   ...USER_ROUTES,
   ...signInRoutes,
   admissionRoute(CREDENTIAL_KINDS),
@@ -182,7 +182,18 @@ export const ROUTES: readonly Route[] = [
   ...activePolicyRoutes,
   ...userListRoutes,
   ...operationRoutes,
+];
+
+export const ROUTES: readonly Route[] = [
+  ...APIS.flatMap(({ routes }) => routes),
+  ...OTHER_ROUTES,
 ].map((route) => withAgentProblems(withDeviceProblems(withSessionProblems(route))));
+
+type ModuleRoute = (typeof MODULE_APIS)[keyof typeof MODULE_APIS]['routes'][number];
+
+declare module '#client/api/operations.js' {
+  interface Operations extends OperationsOf<ModuleRoute | (typeof OTHER_ROUTES)[number]> {}
+}
 
 function withDeviceProblems(route: Route): Route {
   if (!route.callers.includes('device') || route.verifiesDeviceCredential) return route;

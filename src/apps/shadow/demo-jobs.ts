@@ -1,7 +1,7 @@
 /** The demo's jobs: requests as a gateway would forward them, with their production responses. */
 
+import type { BodyOf } from '#client/api/operations.js';
 import type { MockModel } from './mock-provider.js';
-import type { Job } from './pair.js';
 
 export const DEMO_MODELS: readonly MockModel[] = [
   { name: 'stand-in-small', latencyMs: 120, words: 24 },
@@ -45,7 +45,7 @@ const ANSWER =
 const JOBS = 20;
 
 /** Every second job requests a streamed response. */
-export function demoJobs(): Job[] {
+export function demoJobs(): BodyOf<'POST /api/v1/shadow-jobs'>[] {
   return Array.from({ length: JOBS }, (_, index) => ({
     id: `demo-${index}`,
     request: {

@@ -7,7 +7,7 @@ import { budgetProblems } from '#actors/budgets/problems.js';
 import { NOT_TAKEN, shadowBudget } from '#actors/shadow-budget/contract.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute, type OperationsOf } from '#http/routes/route.js';
 import { asGiven, count, fields, integerBetween, jsonObject, name } from '#http/schema/schema.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { Comparison } from './comparison.js';
@@ -25,7 +25,7 @@ const jobPair = fields({
   reason: optional(enums([...NOT_TAKEN])),
 });
 
-export function jobRoutes(worker: Pick<Worker, 'take'>, killed: Pick<Killed, 'isKnown'>): Route[] {
+export function jobRoutes(worker: Pick<Worker, 'take'>, killed: Pick<Killed, 'isKnown'>) {
   const pairs = fields({ pairs: array(jobPair) });
   return [
     defineRoute({
@@ -131,3 +131,7 @@ const comparisonRoute = defineRoute({
 });
 
 export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
+
+declare module '#client/api/operations.js' {
+  interface Operations extends OperationsOf<ReturnType<typeof jobRoutes>[number]> {}
+}

@@ -1,5 +1,6 @@
 /** Hints that tell a CLI user what to do about an API or connection error. */
 
+import { unknownFieldsOf } from '#client/api/unknown-fields.js';
 import { isUntrusted } from '#http/outbound/outbound-error.js';
 
 export interface AdviceFacts {
@@ -26,19 +27,18 @@ const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
 
 /** The hint for an error code, or the server's detail if it has none. */
 export function problemAdvice(
-  code: string | undefined,
-  detail: string | undefined,
+  problem: Readonly<Record<string, unknown>>,
   { tokenFile, tokenOption }: AdviceFacts,
 ): string | undefined {
+  const code = String(problem['code']);
+  const detail = typeof problem['detail'] === 'string' ? problem['detail'] : undefined;
   if (code === 'token_unknown') {
     return (
       `${tokenFile} contains a token of another server or type; specify another file with ` +
       `${tokenOption}`
     );
   }
-  if (code === 'validation_failed' && detail?.includes('unknown field')) {
-    return `${detail} ${OLDER_SERVER}`;
-  }
+  if (unknownFieldsOf(problem).length > 0) return `${detail} ${OLDER_SERVER}`;
   return ADVICE.get(code) ?? detail;
 }
 

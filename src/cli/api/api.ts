@@ -1,11 +1,17 @@
+import {
+  type ApiRequest,
+  type BodyOf,
+  type CheckedInput,
+  type InputOf,
+  type OperationName,
+  type PlainOperationName,
+  type QueryOf,
+  type ResponseOf,
+  requestOf,
+} from '#client/api/operations.js';
 import { AttemptBudget } from '#client/repeats/attempt-budget.js';
 import { outageOfConnection, outageOfResponse } from '#client/repeats/outage.js';
-import {
-  ATTEMPTS_BURST,
-  type Attempt,
-  repeatRequest,
-  type WriteIdentity,
-} from '#client/repeats/repeat-request.js';
+import { ATTEMPTS_BURST, type Attempt, repeatRequest } from '#client/repeats/repeat-request.js';
 import { ATTEMPT_HEADER } from '#client/repeats/route-repeats.js';
 import { OutboundError } from '#http/outbound/outbound-error.js';
 import { isRecord, parseJson } from '#runtime/json.js';
@@ -16,6 +22,7 @@ import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { readText, whyUnreadable } from '../files/private-file.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
 import { ApiError } from './api-error.js';
+import type { Widened } from './read-response.js';
 import { outboundTo } from './server-route.js';
 
 export { ApiError };
@@ -39,19 +46,10 @@ export interface ApiOptions {
 const ATTEMPT_MS_MAX = 15_000;
 /** A slow request that a frozen replica has swallowed still gets a second attempt. */
 const REQUEST_MS_MAX = 2 * ATTEMPT_MS_MAX;
+const FORM = 'application/x-www-form-urlencoded';
 const UNORDERED_SECRET =
   'this request was repeated, and the server is too old to ignore the earlier attempt, which can ' +
   'still replace the secret. If the secret is rejected, issue another.';
-
-type Body = Readonly<Record<string, unknown>>;
-
-interface ApiRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly body?: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly identity?: WriteIdentity;
-}
 
 /** What the clients that are derived from one another share. */
 interface Shared {
@@ -122,30 +120,27 @@ export class Api {
     return new Api(url, token, tokenFile, ignoredProxyNote, tokenOption, shared, ms);
   }
 
-  postForm(path: string, form: URLSearchParams): Promise<unknown> {
-    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
-    return this.call({ method: 'POST', path, body: form.toString(), headers });
+  /** Calls an operation, such as `GET /api/v1/devices/{id}`. `readAs` checks the response. */
+  call<Name extends PlainOperationName>(name: Name): Promise<Widened<ResponseOf<Name>>>;
+  call<Name extends OperationName, Query extends QueryOf<Name>, Body extends BodyOf<Name>>(
+    name: Name,
+    input: InputOf<Name, Query, Body>,
+  ): Promise<Widened<ResponseOf<Name>>>;
+  call(name: string, input: CheckedInput = {}): Promise<unknown> {
+    return this.send(requestOf(name, input));
   }
 
-  get(path: string): Promise<unknown> {
-    return this.call({ method: 'GET', path });
-  }
-
-  post(path: string, body: Body): Promise<unknown> {
-    return this.mutate('POST', path, body);
-  }
-
-  put(path: string, body: Body): Promise<unknown> {
-    return this.mutate('PUT', path, body);
-  }
-
-  delete(path: string): Promise<unknown> {
-    return this.mutate('DELETE', path);
+  /** Sends a request that `operation` has built. A body of `URLSearchParams` is sent as a form. */
+  async send<Response>(request: ApiRequest<Response>): Promise<Widened<Response>> {
+    const value = await this.exchange(request, async (response) =>
+      parseResponse(response, await response.text(), this),
+    );
+    return value as Widened<Response>;
   }
 
   /** Yields a large response in chunks. Throws `ApiError`, also partway through. */
-  async *stream(path: string): AsyncGenerator<Buffer> {
-    const response = await this.send({ method: 'GET', path }, async (response) => {
+  async *stream(request: ApiRequest): AsyncGenerator<Buffer> {
+    const response = await this.exchange(request, async (response) => {
       if (!response.ok) parseResponse(response, await response.text(), this);
       return response;
     });
@@ -159,31 +154,21 @@ export class Api {
     }
   }
 
-  private mutate(method: string, path: string, body?: Body): Promise<unknown> {
-    const identity = { key: uuidV7(systemRandom, systemClock.wallMs()), attempts: 0 };
-    if (body === undefined) return this.call({ method, path, identity });
-    const headers = { 'content-type': 'application/json' };
-    return this.call({ method, path, identity, headers, body: JSON.stringify(body) });
-  }
-
-  private call(request: ApiRequest): Promise<unknown> {
-    return this.send(request, async (response) =>
-      parseResponse(response, await response.text(), this),
-    );
-  }
-
-  private async send<T>(request: ApiRequest, read: (response: Response) => Promise<T>): Promise<T> {
+  private async exchange<T>(
+    request: ApiRequest,
+    read: (response: Response) => Promise<T>,
+  ): Promise<T> {
+    const key = request.method === 'GET' ? undefined : uuidV7(systemRandom, systemClock.wallMs());
     const { budget, onWarning } = this.shared;
     const allowExit = keepProcessAlive();
     const outcome = await repeatRequest({
       method: request.method,
-      url: request.path,
-      identity: request.identity,
+      url: request.url,
       withinMs: this.withinMs,
       timers: systemClock,
       budget,
       send: (attempt) =>
-        this.sendOnce(request, attempt, async (response) => ({
+        this.sendOnce(request, key, attempt, async (response) => ({
           result: await read(response),
           isOrdered: response.headers.has(ATTEMPT_HEADER),
         })),
@@ -199,12 +184,14 @@ export class Api {
 
   /** The timeout covers both the request and `read`. */
   private async sendOnce<T>(
-    { method, headers, body, identity }: ApiRequest,
+    { method, body }: ApiRequest,
+    key: string | undefined,
     { url, isRepetition, leftMs, signal }: Attempt,
     read: (response: Response) => Promise<T>,
   ): Promise<T> {
     const outbound = await outboundTo(this.url);
     const send = outbound ? (await import('#http/outbound/fetch.js')).fetchWith(outbound) : fetch;
+    const isForm = body instanceof URLSearchParams;
     const timeoutMs = Math.min(ATTEMPT_MS_MAX, leftMs);
     const abort = new AbortController();
     const timer = systemClock.schedule(() => abort.abort(), timeoutMs);
@@ -216,13 +203,13 @@ export class Api {
         redirect: 'error',
         signal: abort.signal,
         headers: {
-          ...headers,
-          ...(identity && { 'idempotency-key': identity.key }),
+          ...(body !== undefined && { 'content-type': isForm ? FORM : 'application/json' }),
+          ...(key !== undefined && { 'idempotency-key': key }),
           // A repetition closes its connection, so that no pooled one leads to the same replica.
           ...(isRepetition && { connection: 'close' }),
           ...(this.token && { authorization: `Bearer ${this.token}` }),
         },
-        ...(body === undefined ? {} : { body }),
+        ...(body !== undefined && { body: isForm ? String(body) : JSON.stringify(body) }),
       } as const;
       return await read(await send(this.url + url, options));
     } catch (error) {
@@ -251,7 +238,7 @@ function unknownOutcome(error: unknown): unknown {
 function parseResponse(response: Response, text: string, from: Api): unknown {
   const value = parseJson(text);
   if (response.ok) {
-    if (value !== undefined) return value;
+    if (isRecord(value)) return value;
     // A proxy can end a response early without an error. A web page does not begin like JSON.
     if (!text.startsWith('{')) throw notHalos(from, 'a non-JSON response');
     throw new ApiError(`the response from ${from.url} was truncated`, { outage: 'in doubt' });
@@ -265,7 +252,7 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
     throw new ApiError(`${status} from ${from.url}: its proxy reaches no Halos server`, { outage });
   }
   const code = textOf(problem['code']);
-  const more = problemAdvice(code, textOf(problem['detail']), from);
+  const more = problemAdvice(problem, from);
   const requestId = textOf(problem['requestId']);
   throw new ApiError(more === undefined || more === title ? title : `${title}: ${more}`, {
     status: response.status,

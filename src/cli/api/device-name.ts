@@ -1,18 +1,21 @@
 /** Lets a command that takes a device's ID accept its name too. */
+
+import type { ResponseOf } from '#client/api/operations.js';
 import { isDeviceType } from '#policy/request/user-name.js';
-import { isRecord } from '#runtime/json.js';
 import type { Output, ServerCommand } from '../program/command.js';
 import { type Column, printable, tableText, timeColumn } from '../program/console.js';
-import { type Api, ApiError, textOf } from './api.js';
+import { type Api, ApiError } from './api.js';
+import type { Widened } from './read-response.js';
 
-type Device = Readonly<Record<string, unknown>>;
+type NamedDevices = Widened<ResponseOf<'GET /api/v1/device-names/{name}'>>;
+type Device = NamedDevices['items'][number];
 
 const DEVICE_ID = /^dev_[\da-f-]{36}$/;
 
 const COLUMNS: readonly Column<Device>[] = [
-  { heading: 'ID', value: ({ id }) => String(id) },
-  { heading: 'USER', value: ({ user }) => String(user) },
-  timeColumn('LAST SEEN', ({ lastSeenAt }) => textOf(lastSeenAt)),
+  { heading: 'ID', value: ({ id }) => id },
+  { heading: 'USER', value: ({ user }) => user },
+  timeColumn('LAST SEEN', ({ lastSeenAt }) => lastSeenAt),
 ];
 
 /**
@@ -26,8 +29,7 @@ export async function resolveDevice(
   { err }: Pick<Output, 'err'>,
 ): Promise<string> {
   if (DEVICE_ID.test(text)) return text;
-  const { items, more } = await lookUp(api, text, err);
-  const found = Array.isArray(items) ? items.filter(isRecord) : [];
+  const { items: found = [], more } = await lookUp(api, text, err);
   if (found.length > 1) {
     err(tableText(COLUMNS, found));
     const count = `${more === true ? 'more than ' : ''}${found.length}`;
@@ -35,14 +37,13 @@ export async function resolveDevice(
   }
   const { id, user } = found[0] ?? {};
   if (typeof id !== 'string' || id === text) return text;
-  err(`halo: ${printable(`${text} is the device ${id} of ${String(user)}`)}\n`);
+  err(`halo: ${printable(`${text} is the device ${id} of ${user}`)}\n`);
   return id;
 }
 
-async function lookUp(api: Api, text: string, err: Output['err']): Promise<Device> {
+async function lookUp(api: Api, text: string, err: Output['err']): Promise<Partial<NamedDevices>> {
   try {
-    const found = await api.get(`/api/v1/device-names/${encodeURIComponent(text)}`);
-    return isRecord(found) ? found : {};
+    return await api.call('GET /api/v1/device-names/{name}', { path: { name: text } });
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     const why = error.problem.status === 404 ? 'the server is too old' : error.message;

@@ -1,9 +1,15 @@
-import { isRecord } from '#runtime/json.js';
+import { type ApiRequest, withQuery } from '#client/api/operations.js';
 import type { GivenOptions, OptionSpec } from '../options/option-table.js';
 import { parseWholeNumber } from '../options/option-values.js';
 import { screenful } from '../program/screenful.js';
 import { type Api, textOf } from './api.js';
-import { type Received, type ResponseSchema, readAs, unexpectedResponse } from './read-response.js';
+import {
+  type Received,
+  type ResponseSchema,
+  readAs,
+  unexpectedResponse,
+  type Widened,
+} from './read-response.js';
 
 /** High enough for a script to request everything. */
 const LIMIT_BOUNDS = { min: 1, max: 1_000_000 };
@@ -20,37 +26,38 @@ export function limitOf(given: GivenOptions<string>): number {
   return parseWholeNumber('--limit', given.text('limit') ?? LIMIT_DEFAULT, LIMIT_BOUNDS);
 }
 
-/** The total item limit across pages, and any other query parameters. */
-export interface ListQuery {
-  readonly limit: number;
-  readonly [parameter: string]: string | number | undefined;
+/** What every paged route returns. */
+interface Page<Item> {
+  readonly items?: readonly Item[] | undefined;
+  readonly next?: string | undefined;
 }
 
-/** Receives each page, for its fields other than the items. */
-export type OnPage = (page: Readonly<Record<string, unknown>>) => void;
+interface Paging<Whole> {
+  /** The number of items to fetch in all. */
+  readonly limit: number;
+  /** The route's largest page. */
+  readonly pageLimitMax: number;
+  /** Receives each page, for its fields other than the items. */
+  readonly onPage?: ((page: Widened<Whole>) => void) | undefined;
+}
 
-/** Up to `limit` items, over as many pages as that takes. */
-export async function fetchItems<Schema extends ResponseSchema>(
+/** Up to `limit` items, over as many pages as that takes. `request` has no limit and no cursor. */
+export async function fetchItems<Schema extends ResponseSchema, Whole extends Page<Schema['TYPE']>>(
   api: Api,
-  path: string,
+  request: ApiRequest<Whole>,
   schema: Schema,
-  { limit, ...others }: ListQuery,
-  pageLimitMax: number,
-  onPage?: OnPage,
+  { limit, pageLimitMax, onPage }: Paging<Whole>,
 ): Promise<{ readonly items: readonly Received<Schema>[]; readonly more: boolean }> {
   const items: Received<Schema>[] = [];
   let cursor: string | undefined;
   do {
-    const query = { limit: Math.min(pageLimitMax, limit - items.length), ...others, cursor };
-    const parameters = new URLSearchParams();
-    for (const [name, value] of Object.entries(query)) {
-      if (value !== undefined) parameters.set(name, String(value));
-    }
-    const page = await api.get(`${path}?${parameters.toString()}`);
-    if (!isRecord(page) || !Array.isArray(page['items'])) throw unexpectedResponse('/items');
-    items.push(...page['items'].map((item) => readAs(schema, item)));
-    onPage?.(page);
-    cursor = textOf(page['next']);
+    const paging = { limit: Math.min(pageLimitMax, limit - items.length), cursor };
+    const received = await api.send({ ...request, url: withQuery(request.url, paging) });
+    const page = received as Page<unknown>;
+    if (!Array.isArray(page.items)) throw unexpectedResponse('/items');
+    items.push(...page.items.map((item) => readAs(schema, item)));
+    onPage?.(received);
+    cursor = textOf(page.next);
   } while (cursor !== undefined && items.length < limit);
   return { items, more: cursor !== undefined };
 }

@@ -4,7 +4,7 @@
  * fields, unknown enum values and values beyond this version's bounds are accepted.
  */
 import { isRecord } from '#runtime/json.js';
-import { ApiError } from './api.js';
+import { ApiError } from './api-error.js';
 
 /** The part of a superstruct struct that is needed here. */
 export interface ResponseSchema {
@@ -17,7 +17,7 @@ export interface ResponseSchema {
 /** A schema's type as any server version may send it: every enum is just a string. */
 export type Received<Schema extends ResponseSchema> = Widened<Schema['TYPE']>;
 
-type Widened<T> = T extends string
+export type Widened<T> = T extends string
   ? string
   : T extends object
     ? { readonly [Key in keyof T]: Widened<T[Key]> }

@@ -1,36 +1,37 @@
 /** Asks the server about names that match nothing. An error must never fail the command. */
+import { type ApiRequest, operation } from '#client/api/operations.js';
 import { isNameKind } from '#policy/names/references.js';
-import { isRecord } from '#runtime/json.js';
 import { printable } from '../program/console.js';
-import { type Api, ApiError, textOf } from './api.js';
+import { type Api, ApiError } from './api.js';
+import type { Widened } from './read-response.js';
 
 /** Undefined if the server cannot tell, for example because it is an older release. */
 export async function nameWarnings(
   api: Api,
   kind: string | undefined,
   name: string,
-): Promise<string[] | undefined> {
+): Promise<readonly string[] | undefined> {
   if (!isNameKind(kind)) return undefined;
-  const { warnings } = await optionalGet(api, `/api/v1/names/${kind}/${encodeURIComponent(name)}`);
-  return Array.isArray(warnings) ? warnings.flatMap((one) => textOf(one) ?? []) : undefined;
+  const request = operation('GET /api/v1/names/{kind}/{name}', { path: { kind, name } });
+  return (await optionalGet(api, request)).warnings;
 }
 
 /** One line for each of the overview's unmatched names. */
 export async function unmatchedNamesText(api: Api): Promise<string> {
-  const { problems } = await optionalGet(api, '/api/v1/overview');
-  return (Array.isArray(problems) ? problems.filter(isRecord) : [])
+  const { problems = [] } = await optionalGet(api, operation('GET /api/v1/overview'));
+  return problems
     .filter(({ code }) => code === 'name_unmatched')
     .map(({ title, detail }) => `halo: warning: ${printable(`${title}. ${detail}`)}\n`)
     .join('');
 }
 
-export async function optionalGet(
+/** The response, or an empty object if the request fails, as on a server that lacks the route. */
+export async function optionalGet<Response>(
   api: Api,
-  path: string,
-): Promise<Readonly<Record<string, unknown>>> {
+  request: ApiRequest<Response>,
+): Promise<Partial<Widened<Response>>> {
   try {
-    const found = await api.get(path);
-    return isRecord(found) ? found : {};
+    return await api.send(request);
   } catch (error) {
     if (error instanceof ApiError) return {};
     throw error;

@@ -2,7 +2,6 @@
  * Warns about unknown users, so that a command with a mistyped name does not look like a success.
  */
 
-import { isRecord } from '#runtime/json.js';
 import type { Output, ServerCommand } from '../program/command.js';
 import { printable } from '../program/console.js';
 import { type Api, ApiError } from './api.js';
@@ -17,8 +16,7 @@ export function unknownUserText(user: string): string {
  */
 export async function isUnknownUser(api: Api, user: string): Promise<boolean> {
   try {
-    const found = await api.get(`/api/v1/users/${encodeURIComponent(user)}`);
-    return isRecord(found) && found['known'] === false;
+    return (await api.call('GET /api/v1/users/{user}', { path: { user } })).known === false;
   } catch (error) {
     if (error instanceof ApiError) return false;
     throw error;

@@ -133,7 +133,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   private async send(request: AdmissionRequest): Promise<Attempt> {
     const omitted = this.clock.monotonicMs() < this.omitsNewerUntilMs ? this.omitted : [];
     const first = await this.attempts(serialize(request, omitted));
-    const unknown = fieldsUnknownTo(first.result);
+    const unknown = fieldsToOmit(first);
     if (unknown.length <= omitted.length) return first;
     this.omitted = unknown;
     this.omitsNewerUntilMs = this.clock.monotonicMs() + NEWER_FIELDS_PAUSE_MS;
@@ -163,7 +163,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
         count < addresses ? 0 : pauseBeforeExtra(count - addresses + 1, failure),
       isNextFree: (count, hasFailed) => hasFailed && count < addresses + EXTRA_ATTEMPTS,
     });
-    return { result: last.result, isInDoubt: isInDoubt || isRunning };
+    return { ...last, isInDoubt: isInDoubt || isRunning };
   }
 }
 
@@ -185,10 +185,11 @@ function suggestsChangedBudgets(result: Admission): boolean {
 }
 
 /** The fields to omit for the server that returned this result. */
-function fieldsUnknownTo(result: Admission): readonly string[] {
-  if (result.admitted || result.code !== 'validation_failed') return [];
-  const [, rejected = ''] = /^\/admissions\/\S+\/(\w+) /.exec(result.detail) ?? [];
-  return NEWER_FIELDS.find((fields) => fields.includes(rejected)) ?? [];
+function fieldsToOmit({ unknownFields = [] }: Attempt): readonly string[] {
+  const isNewer = (name: string) => NEWER_FIELDS.some((fields) => fields.includes(name));
+  const rejected = unknownFields.filter(isNewer);
+  if (rejected.length === 0) return [];
+  return NEWER_FIELDS.find((fields) => rejected.every((name) => fields.includes(name))) ?? [];
 }
 
 function serialize(request: AdmissionRequest, omitted: readonly string[]): string {

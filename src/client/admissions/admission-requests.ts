@@ -1,5 +1,7 @@
 /** Sends the admissions of one event-loop iteration in one request. */
+
 import type { Clock } from '../../runtime/time/clock.js';
+import { unknownFieldsOf } from '../api/unknown-fields.js';
 import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
 import type { Admission, NotAdmitted } from './admission-types.js';
 
@@ -19,6 +21,8 @@ export interface Attempt {
   readonly isOverloaded?: boolean | undefined;
   /** A replica or its proxy reported an outage, which need not concern the other replicas. */
   readonly isReplicaDown?: boolean;
+  /** The fields of the request that the server does not know. */
+  readonly unknownFields?: readonly string[];
 }
 
 interface Waiting {
@@ -108,5 +112,5 @@ function failed(outcome: ServerResult | Unavailable): Attempt {
   const result = BATCH_ERRORS.has(outcome.status)
     ? notAdmitted(String(code), why, false)
     : notAdmitted('gateway_rejected', `Halos rejected the gateway (${code}).`, false);
-  return { result, isInDoubt: false };
+  return { result, isInDoubt: false, unknownFields: unknownFieldsOf(outcome.body) };
 }

@@ -198,6 +198,11 @@ export interface NotAdmitted extends Partial<Identified> {
   /** Why the call was not admitted. docs/integrations/gateway-sdk.md lists the codes. */
   readonly code: string;
   readonly detail: string;
+  /**
+   * With `agent_token_revoked`: `token_revoked` if a new token can be issued, or else
+   * `holder_ended`. Absent from a server of release 1.6 or older.
+   */
+  readonly condition?: string;
   /** Halos is unavailable, so the same request may succeed later. */
   readonly retryable: boolean;
   readonly decision?: Decision;

@@ -2,6 +2,7 @@
 
 import { fromJson } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
+import { unknownFieldsOf } from '../api/unknown-fields.js';
 import type {
   CallOptions,
   ServerCalls,
@@ -99,12 +100,9 @@ function appliesToEveryHold(outcome: ServerResult | Unavailable): boolean {
   return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
 }
 
-/** Matches version 0.1's message for an unknown field, but not an invalid value. */
-function isFieldUnknown({ status, body: { errors } }: ServerResult): boolean {
-  if (status !== 422 || !Array.isArray(errors)) return false;
-  return errors.some(
-    (error) => /\/(unit|metered)$/.test(error?.pointer) && /no such field/.test(error?.detail),
-  );
+/** Whether the server is of version 0.1, which lacks these fields. */
+function isFieldUnknown({ body }: ServerResult): boolean {
+  return unknownFieldsOf(body).some((name) => name === 'unit' || name === 'metered');
 }
 
 function isHoldResult(result: ServerResult['body'] | null): boolean {

@@ -40,14 +40,13 @@ interface TargetFacts extends Record<Target, string> {
 export const TARGET_FACTS: readonly string[] = ['variables', 'targets', ...TARGETS];
 /** Begins a destination whose kind is known. Any other can be an arbitrary operand. */
 export const DESTINATION_KIND = new RegExp(`^(?:host|app|gcloudProject|${TARGETS.join('|')})=`);
-/** Release 1.4 does not know these facts. */
-export const DESTINATION_FACTS: readonly string[] = ['destinations', 'inspects'];
 /** Release 1.3 does not know these facts. */
-export const LATEST_FACTS: readonly string[] = [
+const LATEST_FACTS: readonly string[] = [
   'targets',
   'readOnly',
   'keyless',
-  ...DESTINATION_FACTS,
+  'destinations',
+  'inspects',
 ];
 
 export interface CommandFacts {
@@ -127,7 +126,8 @@ export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   },
 };
 
-const FACT_NAMES = new Set([
+/** A hook leaves out each of these for a server that does not know it. */
+export const FACT_NAMES: ReadonlySet<string> = new Set([
   'project',
   'repository',
   ...TARGET_FACTS,
@@ -138,12 +138,6 @@ const FACT_NAMES = new Set([
 /** A call, action or context as release 1.0 knows it. */
 export function withoutFacts<Fields extends object>(fields: Fields): Fields {
   const entries = Object.entries(fields).filter(([name]) => !FACT_NAMES.has(name));
-  return Object.fromEntries(entries) as Fields;
-}
-
-/** An action or context as release 1.4 knows it. */
-export function withoutDestinations<Fields extends object>(fields: Fields): Fields {
-  const entries = Object.entries(fields).filter(([name]) => !DESTINATION_FACTS.includes(name));
   return Object.fromEntries(entries) as Fields;
 }
 

@@ -78,6 +78,10 @@ export const hook: HookPart = {
   timeline,
   serverSpelling: (name) => name.replace(/[^\w-]/g, '_'),
   ...FLAT_OUTPUT,
+  decisionOutput: (permissionDecision, permissionDecisionReason, userMessage) =>
+    `${JSON.stringify({ permissionDecision, permissionDecisionReason, userMessage })}\n`,
+  // The plugin reads standard error too, but only that output has the message for the user.
+  hidesErrors: true,
   showsNotices: ({ isInteractive }) => isInteractive === true,
 };
 

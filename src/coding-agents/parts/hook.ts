@@ -107,8 +107,11 @@ export interface HookPart {
   /** The tables in the user's MCP file that apply only within these directories. */
   localTablesIn?(own: Table, directories: readonly string[]): unknown[];
 
-  /** The output that stops a tool call, or asks the user to confirm it. */
-  decisionOutput(decision: 'ask' | 'deny', reason: string): string;
+  /**
+   * The output that stops a tool call, or asks the user to confirm it. `forUser` is `reason`
+   * without the instructions for the model.
+   */
+  decisionOutput(decision: 'ask' | 'deny', reason: string, forUser: string): string;
   /** Whether that output needs exit code 2 as well to stop the call. */
   needsExitCode?(event: HookEvent, platform: NodeJS.Platform, isQuestion?: boolean): boolean;
   /** Whether it ignores standard error, so that a failure needs that output too. */

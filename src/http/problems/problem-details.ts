@@ -1,4 +1,5 @@
 /** Problem details (RFC 9457): the default wire format of errors. */
+import type { UNKNOWN_FIELD_CODE } from '#client/api/unknown-fields.js';
 import type { Problem } from '#runtime/problem.js';
 
 export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
@@ -13,6 +14,8 @@ export interface FieldError {
   /** A JSON pointer (RFC 6901); '' for the whole value. */
   readonly pointer: string;
   readonly detail: string;
+  /** Set if the server does not know the field. */
+  readonly code?: typeof UNKNOWN_FIELD_CODE;
 }
 
 /** Details of one occurrence, in addition to the declared problem. */

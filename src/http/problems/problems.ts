@@ -100,7 +100,7 @@ export const httpProblems = problems({
     title: 'Request validation failed',
     meaning:
       '`errors` lists each invalid field (as a JSON pointer) and what is expected, but never ' +
-      'the received value. Unknown fields are rejected too.',
+      'the received value. Unknown fields are rejected too, with the `code` `unknown_field`.',
     usualCause: 'A missing or misspelled field, or a value out of range.',
   },
   cursor_invalid: {

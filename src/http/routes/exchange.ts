@@ -318,6 +318,7 @@ export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
     ...(error.about === undefined ? {} : { about: error.about }),
     extras: {
       ...(detailed ? { detail: error.message } : {}),
+      ...(isRequestError && error.condition !== undefined && { condition: error.condition }),
       ...(error.retryAfterSeconds === undefined
         ? {}
         : { retryAfterSeconds: error.retryAfterSeconds }),

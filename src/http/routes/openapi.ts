@@ -236,6 +236,10 @@ function problemSchema(codes: readonly string[]): Json {
             in: { type: 'string', enum: ['body', 'path', 'query', 'header'] },
             pointer: { type: 'string', description: 'JSON pointer (RFC 6901).' },
             detail: text,
+            code: {
+              type: 'string',
+              description: '`unknown_field` if the server does not know it.',
+            },
           },
           required: ['in', 'pointer', 'detail'],
         },

@@ -4,7 +4,7 @@ import type { Condition } from '#runtime/failure.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { fields } from '../schema/schema.js';
-import { defineRoute, type Route } from './route.js';
+import { defineRoute } from './route.js';
 
 export interface Readiness {
   readonly ready: boolean;
@@ -47,4 +47,4 @@ const readyz = defineRoute({
   },
 });
 
-export const probeRoutes: readonly Route[] = [healthz, readyz];
+export const probeRoutes = [healthz, readyz];

@@ -267,6 +267,31 @@ type AnswerOf<Shape extends TypedShape> =
       ? InfoAnswer<Body, Shape['status']>
       : never);
 
+/** The body of a success response. */
+type BodyOf<Shape extends TypedShape> = Shape extends {
+  readonly body: infer Body extends Described;
+}
+  ? Body['TYPE']
+  : never;
+
+/** A route that keeps its types, from which the compiler checks its callers. */
+interface DefinedRoute<Verb extends Method, Template extends string, Types> extends Route {
+  readonly method: Verb;
+  readonly path: Template;
+  /** Never set. */
+  readonly types?: Types;
+}
+
+/**
+ * The entries of some routes in `Operations` (`client/api/operations.ts`). A route must keep its type
+ * on the way there: one that is annotated as `Route` cannot be called by name.
+ */
+export type OperationsOf<Routes extends DefinedRoute<Method, string, unknown>> = {
+  [One in Routes as string extends One['path']
+    ? never
+    : `${One['method']} ${One['path']}`]: NonNullable<One['types']>;
+};
+
 interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
   extends Omit<
     Route,
@@ -305,18 +330,27 @@ interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
 /** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
 type ActorCallKind = keyof typeof PROBLEMS_BY_CALL_KIND;
 
-/** Infers the handler's types from the schemas, then erases them for the route table. */
+/** Infers the types of the handler and of the route's callers from the schemas. */
 export function defineRoute<
+  const Verb extends Method,
+  const Template extends string,
   Path = undefined,
   Query = undefined,
   Body = undefined,
   const Shapes extends readonly TypedShape[] = [],
->({ asks, problems = [], ...route }: TypedRoute<Path, Query, Body, Shapes>): Route {
+>({
+  asks,
+  problems = [],
+  ...route
+}: TypedRoute<Path, Query, Body, Shapes> & {
+  readonly method: Verb;
+  readonly path: Template;
+}): DefinedRoute<Verb, Template, { query: Query; body: Body; response: BodyOf<Shapes[number]> }> {
   const { callers, method } = route;
   const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
   const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];
   const { repeat = route.writes ? 'never' : defaultRepeat(method) } = route;
-  return { ...route, repeat, problems: all } as unknown as Route;
+  return { ...route, repeat, problems: all } as never;
 }
 
 /** The caller as audit records name it. Throws unless it is an admin token or a user. */

@@ -1,5 +1,7 @@
 /** Validates input against a struct. Errors name the field, never the received value. */
+
 import { type Failure, type Struct, validate } from 'superstruct';
+import { UNKNOWN_FIELD_CODE } from '#client/api/unknown-fields.js';
 import { type FieldError, HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { quickCheck } from './quick-check.js';
@@ -79,6 +81,7 @@ function fieldError(place: FieldError['in'], failure: Failure): FieldError {
       .map((part) => `/${String(part).replaceAll('~', '~0').replaceAll('/', '~1')}`)
       .join(''),
     detail: missing ? `is missing; ${rule}` : rule,
+    ...(unknown && { code: UNKNOWN_FIELD_CODE }),
   };
 }
 

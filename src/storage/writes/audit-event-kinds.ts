@@ -73,6 +73,8 @@ export function tokenParty(mintedIn: string | undefined): Party {
 const TIME_MAX_MS = 8.64e15;
 
 /** Formats a time for event data: RFC 3339 in UTC with milliseconds, or null. */
+export function eventTime(atMs: number): string;
+export function eventTime(atMs: number | undefined): string | null;
 export function eventTime(atMs: number | undefined): string | null {
   return atMs === undefined ? null : new Date(Math.min(atMs, TIME_MAX_MS)).toISOString();
 }

@@ -4,14 +4,10 @@
  * (docs/internals/adr/0045-restore-rule.md).
  */
 
-type Body = Readonly<Record<string, unknown>>;
+import type { ApiRequest } from '#client/api/operations.js';
 
-export interface RedoCall {
-  readonly method: 'post' | 'put' | 'delete';
-  readonly path: string;
-  /** A function if the body depends on when the call is made. */
-  readonly body: Body | ((nowMs: number) => Body);
-}
+/** A function if the request depends on when it is made. */
+export type RedoCall = ApiRequest | ((nowMs: number) => ApiRequest);
 
 interface Change {
   /** Identifies what was changed. */
@@ -58,7 +54,7 @@ export interface RedoContext {
 }
 
 export interface LostEvent extends RedoContext {
-  readonly data: Body;
+  readonly data: Readonly<Record<string, unknown>>;
   /** A field of `data`, with dots for a nested one; empty unless it is text. */
   readonly text: (path: string) => string;
   readonly by: { readonly type: string; readonly id: string };
@@ -89,21 +85,11 @@ export function endsRestriction({ grants, stillForbids }: Repeat): boolean {
   return grants === true && stillForbids !== true;
 }
 
-export function apiCall(
-  method: RedoCall['method'],
-  segments: readonly string[],
-  body: RedoCall['body'] = {},
-): RedoCall {
-  return { method, path: `/api/v1/${segments.map(encodeURIComponent).join('/')}`, body };
+export function requestAt(call: RedoCall, nowMs: number): ApiRequest {
+  return typeof call === 'function' ? call(nowMs) : call;
 }
 
-/** `POST /api/v1/COLLECTION/ID/VERB`. */
-export function postVerb(collection: string, id: string, verb: string, reason: string): Repeat {
-  const calls = [apiCall('post', [collection, id, verb], { reason })];
-  return { target: id, what: `${verb} ${id}`, calls };
-}
-
-/** Repeats `postVerb` with the event's reason. `field` holds the ID. */
-export function postWithReason(collection: string, field: string, verb: string): RestoreRule {
-  return { repeated: ({ text }) => [postVerb(collection, text(field), verb, text('reason'))] };
+/** A change that one request repeats, and that is reported as `VERB ID`. */
+export function repeatOf(verb: string, id: string, request: ApiRequest): Repeat {
+  return { target: id, what: `${verb} ${id}`, calls: [request] };
 }

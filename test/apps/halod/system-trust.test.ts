@@ -36,10 +36,12 @@ t.test('a CA in the system’s store is trusted, unless --ca-file is given', asy
   const outcome = (system: string, access = {}): Promise<string> => {
     const machine = { platform: 'linux', systemRoot: join(root, system) } as const;
     const host = { ...systemHost, ...machine, clock: patientClock() };
-    return new ServerClient({ url, environment: {}, ...access }, host).call({ path: '/' }).then(
-      () => 'trusted',
-      ({ code }) => code,
-    );
+    return new ServerClient({ url, environment: {}, ...access }, host)
+      .call({ method: 'GET', url: '/' })
+      .then(
+        () => 'trusted',
+        ({ code }) => code,
+      );
   };
   const withVariable = (name: string, path: string) =>
     outcome('bare', { environment: { [name]: join(root, path) } });

@@ -5,6 +5,7 @@ import t from 'tap';
 import { bodyOf } from '#apps/halod/hook/event.js';
 import { withFallback } from '#apps/halod/hook/older-servers.js';
 import { CallError } from '#apps/halod/server-client.js';
+import { unknownFieldsOf } from '#client/api/unknown-fields.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
@@ -81,7 +82,10 @@ testWithRelease(
     for (const server of commit === RELEASE_0_1 ? [] : [old, current]) {
       const { reasons } = await withFallback(withTargets, async (body) => {
         const { status, json } = await server.call('POST', '/api/v1/hooks/calls', { token, body });
-        if (status >= 400) throw new CallError(json.title, status, json.code);
+        if (status >= 400)
+          throw Object.assign(new CallError(json.title, status, json.code), {
+            unknownFields: unknownFieldsOf(json),
+          });
         return json;
       });
       t.strictSame(reasons, ['approve-kubectl-delete'], 'a call with targets');

@@ -3,7 +3,6 @@ import t from 'tap';
 import type { HookBody } from '#apps/halod/hook/event.js';
 import { withFallback } from '#apps/halod/hook/older-servers.js';
 import { CallError } from '#apps/halod/server-client.js';
-import { withoutDestinations } from '#coding-agents/hooks/facts.js';
 import { isDecidedBy, localRequest } from '#coding-agents/hooks/requests.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { STARTER } from '#test/fixtures/hooks/starter.js';
@@ -67,9 +66,12 @@ t.test('a server of release 1.2 gets only the local actions, with their facts', 
   const actions = actionsOf('ssh web rm /srv/a', 'posix');
   t.plan(1);
   await withFallback({ actions } as HookBody, async (sent) => {
-    if (sent.actions.some(({ remote }) => remote))
-      throw new CallError('', 422, 'validation_failed');
-    t.strictSame(sent.actions, actions.slice(0, 1).map(withoutDestinations));
+    if (sent.actions.some(({ remote }) => remote)) {
+      throw Object.assign(new CallError('', 422, 'validation_failed'), {
+        unknownFields: ['remote'],
+      });
+    }
+    t.strictSame(sent.actions, actions.slice(0, 1));
     return { decision: 'allow' };
   });
 });

@@ -4,7 +4,6 @@ import { Api, ApiError, textOf } from '#cli/api/api.js';
 import { unexpectedResponse } from '#cli/api/read-response.js';
 import { readText, whyUnreadable } from '#cli/files/private-file.js';
 import { digestOf } from '#identity/secrets.js';
-import { isRecord } from '#runtime/json.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { firstToken } from '#runtime/text/secret-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -60,7 +59,7 @@ export async function requestExchange(request: ExchangeRequest): Promise<unknown
     form.set('holder_key', JSON.stringify(createPublicKey(key).export({ format: 'jwk' })));
     form.set('holder_proof', await proofOf(key, presented, await issuerOf(api)));
   }
-  return await api.postForm(TOKEN_PATH, form);
+  return await api.send({ method: 'POST', url: TOKEN_PATH, body: form });
 }
 
 function typeOf(token: string): string {
@@ -69,8 +68,7 @@ function typeOf(token: string): string {
 
 /** The public URL, which may differ from the address that this client uses. */
 async function issuerOf(api: Api): Promise<string> {
-  const metadata = await api.get(METADATA_PATH);
-  const issuer = isRecord(metadata) ? textOf(metadata['issuer']) : undefined;
+  const issuer = textOf((await api.call(`GET ${METADATA_PATH}`)).issuer);
   if (issuer === undefined) throw unexpectedResponse('/issuer');
   return issuer;
 }

@@ -1,6 +1,6 @@
 import { array, optional, string } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { count, fields, jsonObject, opaque, yesOrNo } from '#http/schema/schema.js';
 import { problemError } from '#runtime/problem.js';
 import { ACTOR_AUDIENCE, userOf } from '../claims.js';
@@ -152,7 +152,7 @@ const getJwks = defineRoute({
   }),
 });
 
-function metadataRoute(operationId: string, path: string): Route {
+function metadataRoute<Path extends string>(operationId: string, path: Path) {
   return defineRoute({
     operationId,
     summary: 'Get the authorization server metadata (RFC 8414)',
@@ -181,7 +181,7 @@ function metadataRoute(operationId: string, path: string): Route {
   });
 }
 
-export const oauthRoutes: readonly Route[] = [
+export const oauthRoutes = [
   exchangeToken,
   introspectToken,
   authorize,

@@ -1,6 +1,6 @@
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import type { Info } from '#http/schema/info.js';
 import { fields, listOf, name, opaque } from '#http/schema/schema.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
@@ -163,7 +163,7 @@ function detailsOf(claims: Claims): Info<typeof tokenDetails> {
   };
 }
 
-export const agentRoutes: readonly Route[] = [
+export const agentRoutes = [
   ...oauthRoutes,
   issueCredential,
   listAgents,

@@ -2,7 +2,7 @@
  * Declares the `halo audit` commands. Most call a server; `tail`, `export` and `rotate-key` can
  * also open storage directly, for when no server runs.
  */
-import { type Api, ApiError, textOf } from '#cli/api/api.js';
+import { ApiError, textOf } from '#cli/api/api.js';
 import { resolveEntity } from '#cli/api/device-name.js';
 import { readAs } from '#cli/api/read-response.js';
 import {
@@ -176,7 +176,7 @@ const CHECKPOINT: CommandSpec = {
   prepare: ({ words: [path] }) => {
     const checked = path === undefined ? undefined : parsePath('FILE', path);
     return async (api) => {
-      const shown = await requestStatement(api, 'checkpoint', {});
+      const shown = statementOutput(await api.call('POST /api/v1/audit/checkpoint', { body: {} }));
       if (checked !== undefined) await keepRecord(checked, shown.value.record);
       return shown;
     };
@@ -198,8 +198,10 @@ const rotateKeyCommand = (handOver: HandOver): CommandSpec => ({
       if (given.text(KEY_OPTION.name) !== undefined) {
         throw new UsageError('--signing-key-file requires direct access to storage');
       }
-      return (api) =>
-        requestStatement(api, 'rotate-key', to === undefined ? {} : { nextKeyId: to });
+      return async (api) =>
+        statementOutput(
+          await api.call('POST /api/v1/audit/rotate-key', { body: { nextKeyId: to } }),
+        );
     }
     const key = auditKey(where, given);
     if (key === undefined) throw new UsageError('specify the keys with --signing-key-file');
@@ -218,14 +220,18 @@ const rotateKeyCommand = (handOver: HandOver): CommandSpec => ({
 const ACCEPT_RESTORE: CommandSpec = {
   usage: 'accept-restore',
   description: 'Accept that a restore lost published records, and record the loss in the audit log',
-  prepare: () => (api) => requestStatement(api, 'accept-restore', undefined),
+  prepare: () => async (api) =>
+    statementOutput(await api.call('POST /api/v1/audit/accept-restore', { body: {} })),
 };
 
 const ACCEPT_LOSS: CommandSpec = {
   usage: 'accept-loss',
   description: 'Acknowledge that a failover or restore lost writes, once you have redone them',
   prepare: () => async (api) => {
-    const value = readAs(acceptedLosses, await api.post('/api/v1/audit/accept-loss', {}));
+    const value = readAs(
+      acceptedLosses,
+      await api.call('POST /api/v1/audit/accept-loss', { body: {} }),
+    );
     const text =
       value.accepted === 0
         ? 'Nothing to accept: no lost writes are reported.'
@@ -238,8 +244,7 @@ const ROTATE: CommandSpec = {
   usage: 'rotate',
   description: 'Explain why segments never need manual rotation; always rejected',
   prepare: () => async (api) => {
-    const status = await api.get('/v1/status');
-    const isTable = isRecord(status) && status['backend'] === 'postgres';
+    const isTable = (await api.call('GET /v1/status')).backend === 'postgres';
     throw new ApiError(
       isTable
         ? 'on PostgreSQL the audit log is one table and has no segments to rotate. Archive the ' +
@@ -272,14 +277,6 @@ export function auditCommands(
 }
 
 type StatementOutput = CommandOutput & { readonly value: { readonly record: unknown } };
-
-async function requestStatement(
-  api: Api,
-  name: string,
-  body: Readonly<Record<string, unknown>> | undefined,
-): Promise<StatementOutput> {
-  return statementOutput(await api.post(`/api/v1/audit/${name}`, body ?? {}));
-}
 
 function statementOutput(response: unknown): StatementOutput {
   const value = readAs(statementRecord, response);

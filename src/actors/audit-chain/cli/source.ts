@@ -5,6 +5,7 @@
 
 import type { Api } from '#cli/api/api.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
+import { operation } from '#client/api/operations.js';
 import { parseObject } from '#runtime/json.js';
 import type { OmissionBody } from '../reading/omissions.js';
 import type { Period } from '../reading/period-export.js';
@@ -67,7 +68,7 @@ export const PAGE_LIMIT = 500;
 /** Reads the log through the API. The methods reject with `ApiError`. */
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
-    const value = await api.get(`/api/v1/audit?${queryText(query)}`);
+    const value = await api.call('GET /api/v1/audit', { query: parametersOf(query) });
     const { items, next, head, verified, omitted, searched, summaries, requests } = readAs(
       auditPage,
       value,
@@ -90,21 +91,21 @@ export function serverSource(api: Api): AuditSource {
     exported: async (period) => {
       if (period !== undefined) return exportedPeriod(api, period);
       const { headSeq } = await page({ tail: 1, filter: {} });
-      return { headSeq, pieces: api.stream('/api/v1/audit/export'), isSigned: true };
+      return { headSeq, pieces: api.stream(operation('GET /api/v1/audit/export')), isSigned: true };
     },
   };
 }
 
 async function exportedPeriod(api: Api, period: Period): Promise<ExportedChain> {
-  const query = encoded(periodFields(period));
-  const plan = readAs(exportPlan, await api.get(`/api/v1/audit/export-plan?${query}`));
-  const pieces = api.stream(`/api/v1/audit/export?${query}`);
+  const query = periodFields(period);
+  const plan = readAs(exportPlan, await api.call('GET /api/v1/audit/export-plan', { query }));
+  const pieces = api.stream(operation('GET /api/v1/audit/export', { query }));
   return { headSeq: plan.from + plan.records - 1, pieces, isSigned: true, plan };
 }
 
-function queryText(query: PageQuery): string {
+function parametersOf(query: PageQuery) {
   const { kind, principal, decision, user, program, target, rule, exception } = query.filter;
-  return encoded({
+  return {
     ...('tail' in query ? { tail: query.tail, before: query.before } : { limit: PAGE_LIMIT }),
     ...('after' in query && query.after >= 0 ? { after: query.after } : {}),
     kind,
@@ -115,21 +116,14 @@ function queryText(query: PageQuery): string {
     target,
     rule,
     exception,
-    archives: query.archives,
+    archives: query.archives && 'true',
     ...periodFields(query.filter),
-  });
+  };
 }
 
-function periodFields({ fromMs, untilMs }: Period): object {
+function periodFields({ fromMs, untilMs }: Period) {
   return {
     since: fromMs === undefined ? undefined : new Date(fromMs).toISOString(),
     until: untilMs === undefined ? undefined : new Date(untilMs).toISOString(),
   };
-}
-
-function encoded(fields: object): string {
-  return Object.entries(fields)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`)
-    .join('&');
 }

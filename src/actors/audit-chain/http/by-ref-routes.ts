@@ -4,7 +4,7 @@
  */
 import { boolean, optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, integerOrNull, name } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isRecord, parseJson, parseObject } from '#runtime/json.js';
@@ -23,7 +23,7 @@ const ALL_DIGITS = /^\d{1,16}$/;
 /** Explains where retention has put a record; null if it has not moved it. */
 export type LocateArchived = (ask: Ask, name: EvidenceName) => Promise<string | null>;
 
-function byRef(path: string, operationId: string, locate: LocateArchived): Route {
+function byRef<Path extends string>(path: Path, operationId: string, locate: LocateArchived) {
   return defineRoute({
     operationId,
     summary: 'Get an audit record by ref or sequence number, or follow the caller’s own decision',
@@ -142,7 +142,7 @@ export function recordText({ seq, ref, text }: ChainedRecord): string {
   return parseJson(text) === undefined ? JSON.stringify({ seq, ref, damaged: true }) : text;
 }
 
-export const byRefRoutes = (locate: LocateArchived): readonly Route[] => [
+export const byRefRoutes = (locate: LocateArchived) => [
   byRef('/v1/evidence/by-ref/{ref}', 'evidenceByRef', locate),
   byRef('/api/v1/evidence/by-ref/{ref}', 'evidenceByRefUnderApi', locate),
 ];

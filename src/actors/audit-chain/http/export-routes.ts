@@ -2,7 +2,7 @@
 import { optional, string } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { administrator, defineRoute, type Route } from '#http/routes/route.js';
+import { administrator, defineRoute } from '#http/routes/route.js';
 import { fields, instant, instantMs } from '#http/schema/schema.js';
 import { parseObject } from '#runtime/json.js';
 import { auditChainer, type NoteExport } from '../contract.js';
@@ -133,4 +133,4 @@ async function* exportLines(
   }
 }
 
-export const exportRoutes: readonly Route[] = [planExport, exportAudit];
+export const exportRoutes = [planExport, exportAudit];

@@ -7,7 +7,7 @@ import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import { RULE_ID } from '#client/calls/call-rules.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
+import { type Answer, administrator, defineRoute } from '#http/routes/route.js';
 import { bodyOf } from '#http/schema/info.js';
 import {
   count,
@@ -351,7 +351,7 @@ export const auditRoutes = (
   locate: LocateArchived,
   explain: Explain,
   findRequests: FindRequests,
-): readonly Route[] => [
+) => [
   ...byRefRoutes(locate),
   readAudit(explain, findRequests),
   ...exportRoutes,

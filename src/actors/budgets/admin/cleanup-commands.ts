@@ -2,6 +2,7 @@
  * The `halo budget` commands that clean up: they release the reservations (holds) that a crashed
  * gateway left open, and purge the counters of users or other subjects that are long idle.
  */
+
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
@@ -9,13 +10,13 @@ import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
 import { below, type Column, factsText, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { type BodyOf, operation } from '#client/api/operations.js';
 import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
-import { amountText, budgetPath, resolveSubject } from './cli-output.js';
+import { amountText, resolveSubject } from './cli-output.js';
 
 type Hold = Received<typeof openHold>;
 type Item = Hold['items'][number];
 
-const PATH = '/api/v1/holds';
 const PAGE_MAX = 500;
 
 export const REASON = {
@@ -53,8 +54,10 @@ const HOLDS: CommandSpec = {
     const query = { budget, subject, gateway: given.text('gateway'), expired, limit };
     return async (api, output) => {
       const id = budget && subject && (await resolveSubject(api, budget, subject, output));
-      const resolved = { ...query, subject: id || subject };
-      const value = await fetchItems(api, PATH, openHold, resolved, PAGE_MAX);
+      const request = operation('GET /api/v1/holds', {
+        query: { ...query, subject: id || subject },
+      });
+      const value = await fetchItems(api, request, openHold, { limit, pageLimitMax: PAGE_MAX });
       const text = listingText(value, limit, (holds) => {
         const rows = holds.flatMap((hold) => hold.items.map((item) => ({ ...hold, ...item })));
         return rows.length === 0 ? 'No open holds.\n' : tableText(HOLD_COLUMNS, rows);
@@ -79,7 +82,10 @@ const RELEASE: CommandSpec = {
     return async (api) => {
       const released: Item[] = [];
       for (const one of id === undefined ? await expiredHolds(api, gateway) : [id]) {
-        const response = await api.post(`${PATH}/${encodeURIComponent(one)}/release`, body);
+        const response = await api.call('POST /api/v1/holds/{id}/release', {
+          path: { id: one },
+          body,
+        });
         released.push(...readAs(releasedHold, response).released);
       }
       const text = released.length === 0 ? NOTHING_RELEASED : tableText(ITEM_COLUMNS, released);
@@ -89,8 +95,9 @@ const RELEASE: CommandSpec = {
 };
 
 async function expiredHolds(api: Api, gateway: string): Promise<string[]> {
-  const query = { gateway, expired: 'true', limit: Number.POSITIVE_INFINITY };
-  return (await fetchItems(api, PATH, openHold, query, PAGE_MAX)).items.map(({ id }) => id);
+  const request = operation('GET /api/v1/holds', { query: { gateway, expired: 'true' } });
+  const paging = { limit: Number.POSITIVE_INFINITY, pageLimitMax: PAGE_MAX };
+  return (await fetchItems(api, request, openHold, paging)).items.map(({ id }) => id);
 }
 
 const PURGE: CommandSpec = {
@@ -115,11 +122,18 @@ const PURGE: CommandSpec = {
   },
 };
 
-async function purge(api: Api, budget: string, body: object): Promise<CommandOutput> {
+async function purge(
+  api: Api,
+  budget: string,
+  body: BodyOf<'POST /api/v1/budgets/{name}/purge'>,
+): Promise<CommandOutput> {
   const value = { purged: 0, kept: 0 };
   let cursor: string | undefined;
   do {
-    const response = await api.post(`${budgetPath(budget)}/purge`, { ...body, cursor });
+    const response = await api.call('POST /api/v1/budgets/{name}/purge', {
+      path: { name: budget },
+      body: { ...body, cursor },
+    });
     const { purged, kept, next } = readAs(purgedCounters, response);
     value.purged += purged;
     value.kept += kept;

@@ -8,7 +8,7 @@
  */
 import { array, optional } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { fields, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { budgets, type ListHolds } from '../contract.js';
 import { budgetProblems } from '../problems.js';
@@ -122,4 +122,4 @@ const purgeBudget = defineRoute({
   },
 });
 
-export const budgetCleanupRoutes: readonly Route[] = [listHolds, releaseAnyHold, purgeBudget];
+export const budgetCleanupRoutes = [listHolds, releaseAnyHold, purgeBudget];

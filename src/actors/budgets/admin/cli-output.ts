@@ -7,13 +7,13 @@ import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
 import { type Column, factsText, minor, tableText } from '#cli/program/console.js';
 import { screenfulTable } from '#cli/program/screenful.js';
+import { type BodyOf, operation } from '#client/api/operations.js';
 import { dollarsText } from '#runtime/text/dollars.js';
 import { amountText as limitInWords } from '../limit-text.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
-const PATH = '/api/v1/budgets';
 /** The maximum number of subjects that a command prints. Scripts can page through the API. */
 const SUBJECTS_MAX = 100;
 
@@ -77,7 +77,9 @@ export async function resolveSubject(
 
 async function listedBudget(api: Api, budget: string) {
   try {
-    return readAs(budgetList, await api.get(PATH)).items.find(({ name }) => name === budget);
+    return readAs(budgetList, await api.call('GET /api/v1/budgets')).items.find(
+      ({ name }) => name === budget,
+    );
   } catch (error) {
     if (error instanceof ApiError) return undefined;
     throw error;
@@ -85,7 +87,7 @@ async function listedBudget(api: Api, budget: string) {
 }
 
 export async function listBudgets(api: Api): Promise<CommandOutput> {
-  const value = readAs(budgetList, await api.get(PATH));
+  const value = readAs(budgetList, await api.call('GET /api/v1/budgets'));
   const rows = value.items;
   const text =
     rows.length === 0 ? 'No budgets are defined in the policy.\n' : tableText(BUDGETS, rows);
@@ -93,8 +95,9 @@ export async function listBudgets(api: Api): Promise<CommandOutput> {
 }
 
 export async function listSubjects(api: Api, budget: string): Promise<CommandOutput> {
-  const query = { limit: SUBJECTS_MAX };
-  const value = await fetchItems(api, budgetPath(budget), explainedSubject, query, SUBJECTS_MAX);
+  const request = operation('GET /api/v1/budgets/{name}', { path: { name: budget } });
+  const paging = { limit: SUBJECTS_MAX, pageLimitMax: SUBJECTS_MAX };
+  const value = await fetchItems(api, request, explainedSubject, paging);
   const rows = value.items;
   const more = value.more ? `More than ${SUBJECTS_MAX} subjects. Specify one to explain.\n` : '';
   const columns = subjectColumns(await unitOf(api, budget));
@@ -108,16 +111,20 @@ export async function explainBudget(
   budget: string,
   subject: string,
 ): Promise<CommandOutput> {
-  const explain = new URLSearchParams({ explain: subject });
-  return subjectOutput(await api.get(`${budgetPath(budget)}?${explain.toString()}`));
+  const input = { path: { name: budget }, query: { explain: subject } };
+  return subjectOutput(await api.call('GET /api/v1/budgets/{name}', input));
 }
 
 export async function setLimit(
   api: Api,
   { budget, subject, unit }: Target & { readonly subject: string },
-  body: Readonly<Record<string, unknown>>,
+  body: BodyOf<'PUT /api/v1/budgets/{name}/limits/{subject}'>,
 ): Promise<CommandOutput> {
-  return subjectOutput(await api.put(limitPath(budget, subject), body), unit);
+  const path = { name: budget, subject };
+  return subjectOutput(
+    await api.call('PUT /api/v1/budgets/{name}/limits/{subject}', { path, body }),
+    unit,
+  );
 }
 
 /** Restores the budget's default limit. Idempotent. */
@@ -127,16 +134,23 @@ export async function removeLimit(
   subject: string,
 ): Promise<CommandOutput> {
   const unit = await unitOf(api, budget);
-  return subjectOutput(await api.delete(limitPath(budget, subject)), unit);
+  const path = { name: budget, subject };
+  return subjectOutput(
+    await api.call('DELETE /api/v1/budgets/{name}/limits/{subject}', { path }),
+    unit,
+  );
 }
 
 /** Prints the applied adjustment, which may be smaller than the requested one. */
 export async function adjustBudget(
   api: Api,
   { budget, unit }: Target,
-  body: Readonly<Record<string, unknown>>,
+  body: BodyOf<'POST /api/v1/budgets/{name}/adjust'>,
 ): Promise<CommandOutput> {
-  const value = await api.post(`${budgetPath(budget)}/adjust`, body);
+  const value = await api.call('POST /api/v1/budgets/{name}/adjust', {
+    path: { name: budget },
+    body,
+  });
   const { applied, used } = readAs(adjustedUsage, value);
   const facts = [
     ['applied', amountText(applied, unit)],
@@ -178,12 +192,4 @@ function overrideText(
 ): string {
   const { reason, by, until } = override;
   return `set by ${by}${until === undefined ? '' : ` until ${until}`}: ${reason}`;
-}
-
-export function budgetPath(budget: string): string {
-  return `${PATH}/${encodeURIComponent(budget)}`;
-}
-
-function limitPath(budget: string, subject: string): string {
-  return `${budgetPath(budget)}/limits/${encodeURIComponent(subject)}`;
 }

@@ -31,7 +31,6 @@ import { withBudget } from '../schemas.js';
 import { CLEANUP_COMMANDS, REASON } from './cleanup-commands.js';
 import {
   adjustBudget,
-  budgetPath,
   explainBudget,
   listBudgets,
   listSubjects,
@@ -128,8 +127,8 @@ export const LIMITS_COMMAND: CommandSpec = {
       throw new UsageError('specify the key’s ID, from `halo key list`');
     const kind = given.on('agent') ? 'agent' : name.startsWith('key_') ? 'key' : 'user';
     return async (api, output) => {
-      const path = `/api/v1/limits?${new URLSearchParams({ [kind]: name })}`;
-      const value = readAs(effectiveLimits, await api.get(path));
+      const query = { user: { user: name }, agent: { agent: name }, key: { key: name } }[kind];
+      const value = readAs(effectiveLimits, await api.call('GET /api/v1/limits', { query }));
       if (kind === 'user' && (await isUnknownUser(api, name))) warnOfUnknownUser(output, name);
       return { value, text: factsText(limitFacts(value)) };
     };
@@ -144,10 +143,10 @@ function forSubject(
 ): ServerCommand {
   return async (api, output) => {
     const result = await work(api, await resolveSubject(api, budget, subject, output), output);
-    const path = `${budgetPath(budget)}?limit=1`;
+    const input = { path: { name: budget }, query: { limit: 1 } };
     // The command has succeeded: a failed check must not report otherwise.
     const found = await api
-      .get(path)
+      .call('GET /api/v1/budgets/{name}', input)
       .then((value) => readAs(withBudget, value))
       .catch(() => undefined);
     const { subjects, per } = found?.budget ?? {};
@@ -184,7 +183,9 @@ async function unitFor(
   if (ambiguity !== undefined) await warnAndAsk(output, ambiguity);
   if (isDollars && unit !== 'microusd') {
     // Rejects with the server's error if the budget is unknown.
-    const found = readAs(withBudget, await api.get(`${budgetPath(budget)}?limit=1`)).budget?.unit;
+    const input = { path: { name: budget }, query: { limit: 1 } };
+    const found = readAs(withBudget, await api.call('GET /api/v1/budgets/{name}', input)).budget
+      ?.unit;
     if (found === 'microusd') return found;
     throw new UsageError(`this budget counts ${found}, not dollars`);
   }

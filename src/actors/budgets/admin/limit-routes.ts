@@ -5,7 +5,7 @@
 import { array, nullable, optional, type Struct } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { infoOf, type ResponseInfo } from '#http/schema/info.js';
 import { fields, instant, integerBetween, name, nameWithText, word } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
@@ -268,7 +268,7 @@ function subjectInfo({ own, ...info }: SubjectInfo): ResponseInfo<typeof explain
   return { ...info, remaining: Math.max(0, info.limit - info.used), ownLimit: own };
 }
 
-export const budgetLimitRoutes = (writerOf: FindWriter): readonly Route[] => [
+export const budgetLimitRoutes = (writerOf: FindWriter) => [
   listBudgets,
   getBudget,
   getBudgetHistory,

@@ -1,7 +1,8 @@
 /** An API key as `halo spend` displays it, and the ID that such a label stands for. */
+
 import { type Api, ApiError } from '#cli/api/api.js';
 import { optionalGet } from '#cli/api/unknown-name.js';
-import { isRecord } from '#runtime/json.js';
+import { operation } from '#client/api/operations.js';
 
 const ID_END_LENGTH = 6;
 const KEY_ID = /^key_[\da-f-]{36}$/;
@@ -21,15 +22,13 @@ export function keyLabelOf(id: string, name: string, owner: string | undefined):
 export async function resolveKey(api: Api, text: string): Promise<string> {
   if (KEY_ID.test(text)) return text;
   const idEnd = /\(…([\w-]+)\)$/.exec(text)?.[1];
-  const query = new URLSearchParams({ search: idEnd ?? text, limit: String(SEARCHED_MAX) });
-  const { items } = await optionalGet(api, `/api/v1/api-keys?${query}`);
-  const keys = (Array.isArray(items) ? items.filter(isRecord) : []).filter(({ id, name }) =>
-    idEnd === undefined ? name === text : String(id).endsWith(idEnd),
+  const query = { search: idEnd ?? text, limit: SEARCHED_MAX };
+  const { items = [] } = await optionalGet(api, operation('GET /api/v1/api-keys', { query }));
+  const keys = items.filter(({ id, name }) =>
+    idEnd === undefined ? name === text : id.endsWith(idEnd),
   );
-  if (keys.length <= 1) return String(keys[0]?.['id'] ?? text);
-  const named = keys
-    .slice(0, NAMED_MAX)
-    .map(({ id, user }) => (typeof user === 'string' ? `${id} (${user})` : String(id)));
+  if (keys.length <= 1) return keys[0]?.id ?? text;
+  const named = keys.slice(0, NAMED_MAX).map(({ id, user }) => `${id} (${user})`);
   const choices = named.join(', ') + (keys.length > NAMED_MAX ? ' and others' : '');
   throw new ApiError(`${keys.length} API keys are named ${text}: specify one of ${choices}`);
 }

@@ -1,7 +1,7 @@
 /** The report of seat usage: for all users, for the signed-in user, and for a team's lead. */
 import { optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, integerBetween, textLike } from '#http/schema/schema.js';
 import { calls } from '../contract.js';
 import { callProblems } from '../problems.js';
@@ -18,7 +18,7 @@ import { SEAT_GROUPINGS, seatFilters, seatReport } from './schemas.js';
 
 const GROUPING = `(${SEAT_GROUPINGS.join('|')})`;
 
-function getSeatUsage(scope: Scope, requireLead?: RequireLead): Route {
+function getSeatUsage<Path extends string>(scope: Scope<Path>, requireLead?: RequireLead) {
   const { agent: _, ...filters } = scope.filters;
   return defineRoute({
     operationId: `get${scope.id}SeatUsage`,
@@ -65,11 +65,8 @@ function getSeatUsage(scope: Scope, requireLead?: RequireLead): Route {
   });
 }
 
-export function teamSeatRoute(requireLead: RequireLead): Route {
+export function teamSeatRoute(requireLead: RequireLead) {
   return getSeatUsage(ledScope(), requireLead);
 }
 
-export const seatRoutes: readonly Route[] = [
-  getSeatUsage(scopeOf(false)),
-  getSeatUsage(scopeOf(true)),
-];
+export const seatRoutes = [getSeatUsage(scopeOf(false)), getSeatUsage(scopeOf(true))];

@@ -24,11 +24,11 @@ export const period = {
 const { team, agent, model } = dimensions;
 const user = { user: optional(userName()) };
 
-export interface Scope {
+export interface Scope<Path extends string = '/api/v1' | '/api/v1/me'> {
   readonly isOwn: boolean;
   readonly id: string;
   readonly whose: string;
-  readonly path: string;
+  readonly path: Path;
   readonly filters: typeof user & Pick<typeof dimensions, 'team' | 'agent' | 'model'>;
   readonly callers: <Role extends string>(role: Role) => readonly ['session' | Role];
   readonly shown: (call: RecordedCall, isWhole: boolean) => RecordedCall;
@@ -59,7 +59,7 @@ export function scopeOf(isOwn: boolean): Scope {
 export type RequireLead = (ask: Ask, caller: RouteCaller, team: string) => Promise<void>;
 
 /** For team leads, whose routes need a `RequireLead`. */
-export function ledScope(): Scope {
-  const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' };
+export function ledScope(): Scope<'/api/v1/me/team'> {
+  const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' } as const;
   return { ...scopeOf(false), ...names, callers: scopeOf(true).callers };
 }

@@ -1,7 +1,16 @@
 /** Audit events for mandates. Redemptions are `decision.made` events. */
 
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import { ONLY_GRANTS, postWithReason } from '#storage/writes/redo.js';
+import { ONLY_GRANTS, type Repeat, repeatOf } from '#storage/writes/redo.js';
+
+export function mandateRevocation(id: string, reason: string): Repeat {
+  const request = operation('POST /api/v1/mandates/{id}/revoke', {
+    path: { id },
+    body: { reason },
+  });
+  return repeatOf('revoke', id, request);
+}
 
 export const mandateAuditEvents = {
   'mandate.registered': {
@@ -28,7 +37,7 @@ export const mandateAuditEvents = {
     by: ['admin', 'user', 'device'],
     data: { mandate: 'mandate ID', signer: 'the user who signed it', reason: 'stated reason' },
     sentence: '{by} revoked a mandate signed by {signer}',
-    restore: postWithReason('mandates', 'mandate', 'revoke'),
+    restore: { repeated: ({ text }) => [mandateRevocation(text('mandate'), text('reason'))] },
   },
 } as const satisfies AuditEventTable;
 

@@ -9,6 +9,7 @@ import type { CommandGroup } from '#cli/program/command.js';
 import { type CommandOutput, type CommandSpec, Offline } from '#cli/program/command.js';
 import { below, type Column, factsText, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { bodyOf } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { named, type WithDecisions } from '../commands.js';
@@ -16,7 +17,6 @@ import { decisions } from '../contract.js';
 import type { ListMandates, MandateInfo } from './contract.js';
 import { mandate, mandateId, mandateSigner, registeredMandate } from './schemas.js';
 
-const PATH = '/api/v1/mandates';
 const PAGE_LIMIT_MAX = 100;
 
 type Listed = Received<typeof mandate>;
@@ -59,9 +59,11 @@ const signCommand = (withDecisions: WithDecisions): CommandSpec => ({
     if (place === undefined) {
       return async (api, output) => {
         const prepared = await (await import('./signing.js')).prepareMandate(...files, output);
-        const signer = await api.get(`/api/v1/mandate-signers/${prepared.publicKey}`);
+        const signer = await api.call('GET /api/v1/mandate-signers/{key}', {
+          path: { key: prepared.publicKey },
+        });
         const jws = await prepared.sign(readAs(mandateSigner, signer));
-        return shownRegistration(await api.post(PATH, { jws }));
+        return shownRegistration(await api.call('POST /api/v1/mandates', { body: { jws } }));
       };
     }
     requirePolicy(place.policyDir);
@@ -87,8 +89,9 @@ const listCommand = (withDecisions: WithDecisions): CommandSpec => ({
     const query = { limit, status: given.on('active') ? ('active' as const) : undefined };
     const place = oneShotLocation(given);
     if (place === undefined) {
-      return async (api) =>
-        shownList(await fetchItems(api, PATH, mandate, query, PAGE_LIMIT_MAX), limit);
+      const request = operation('GET /api/v1/mandates', { query });
+      const paging = { limit, pageLimitMax: PAGE_LIMIT_MAX };
+      return async (api) => shownList(await fetchItems(api, request, mandate, paging), limit);
     }
     requirePolicy(place.policyDir);
     return new Offline((output) =>
@@ -111,8 +114,9 @@ const revokeCommand = (withDecisions: WithDecisions): CommandSpec => ({
     const reason = named('--reason', reasonOf(given));
     const place = oneShotLocation(given);
     if (place === undefined) {
-      const path = `${PATH}/${encodeURIComponent(id)}/revoke`;
-      return async (api) => shownMandate(await api.post(path, { reason }));
+      const input = { path: { id }, body: { reason } };
+      return async (api) =>
+        shownMandate(await api.call('POST /api/v1/mandates/{id}/revoke', input));
     }
     return new Offline((output) =>
       withDecisions(place, output, async (ask, by) => {

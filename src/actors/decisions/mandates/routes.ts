@@ -1,6 +1,6 @@
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
-import { defineRoute, principalOf, type Route, type RouteInput } from '#http/routes/route.js';
+import { defineRoute, principalOf, type RouteInput } from '#http/routes/route.js';
 import { fields, name, opaque, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { requesterOf } from '../../devices/requester.js';
@@ -134,10 +134,4 @@ const getSigner = defineRoute({
   }),
 });
 
-export const mandateRoutes: readonly Route[] = [
-  registerMandate,
-  listMandates,
-  getMandate,
-  revokeMandate,
-  getSigner,
-];
+export const mandateRoutes = [registerMandate, listMandates, getMandate, revokeMandate, getSigner];

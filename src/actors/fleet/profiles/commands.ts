@@ -98,17 +98,13 @@ function summaryText(summary: Summary, version: string | undefined): string {
   return items.length === 0 ? facts : `${facts}\n${tableText(DEVICES, items)}${more}`;
 }
 
-function queryOf(version: string | undefined): string {
-  return version === undefined ? '' : `?version=${encodeURIComponent(version)}`;
-}
-
 const STATUS: CommandSpec = {
   usage: 'status [version]',
   description: 'Show the stage, and the devices that are behind or that a version’s bounds exclude',
   prepare:
     ({ words: [version] }) =>
     async (api) => {
-      const value = await api.get(`/api/v1/fleet/profiles${queryOf(version)}`);
+      const value = await api.call('GET /api/v1/fleet/profiles', { query: { version } });
       return { value, text: summaryText(readAs(fleetProfiles, value), version) };
     },
 };
@@ -118,8 +114,10 @@ const SHOW: CommandSpec = {
   description: 'Show a user’s merged settings, and where each value came from',
   prepare: ({ words: [user = '', version] }) =>
     forKnownUser(user, async (api) => {
-      const path = `/api/v1/users/${encodeURIComponent(user)}/profile`;
-      const value = await api.get(path + queryOf(version));
+      const value = await api.call('GET /api/v1/users/{user}/profile', {
+        path: { user },
+        query: { version },
+      });
       return { value, text: userText(readAs(userProfiles, value)) };
     }),
 };

@@ -51,9 +51,9 @@ export async function forgetProcess(api: Api, wanted: string): Promise<CommandOu
     throw new ApiError('several processes match: use an ID from halo gateway processes --json');
   }
   const { gateway, name, id, host } = found;
-  const path = `${encodeURIComponent(gateway)}/processes/${encodeURIComponent(id)}`;
+  const path = { id: gateway, process: id };
   return {
-    value: await api.delete(`/api/v1/gateways/${path}`),
+    value: await api.call('DELETE /api/v1/gateways/{id}/processes/{process}', { path }),
     text: factsText([
       ['forgotten', id],
       ['gateway', name],

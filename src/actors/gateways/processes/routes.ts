@@ -4,7 +4,7 @@ import {
   PROCESSES_MAX,
   parseProcessHeader,
 } from '#client/process/process-header.js';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { fields, listOf, name, yesOrNo } from '#http/schema/schema.js';
 import { problemError } from '#runtime/problem.js';
 import { requesterOf } from '../../devices/requester.js';
@@ -76,4 +76,4 @@ const forgetProcess = defineRoute({
   },
 });
 
-export const processRoutes: readonly Route[] = [reportProcess, forgetProcess];
+export const processRoutes = [reportProcess, forgetProcess];

@@ -5,7 +5,7 @@
 import { optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, opaque } from '#http/schema/schema.js';
 
 export const STREAM_PATH = '/api/v1/kill-list/stream';
@@ -42,4 +42,4 @@ const followKillList = defineRoute({
   },
 });
 
-export const killListStreamRoutes: readonly Route[] = [followKillList];
+export const killListStreamRoutes = [followKillList];

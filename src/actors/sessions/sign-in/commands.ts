@@ -14,8 +14,7 @@ export const LOGIN_LINK_COMMAND: CommandSpec = {
     ({ words: [user = ''], given }) =>
     async (api: Api) => {
       const groups = given.text('group')?.split('\n');
-      const body = groups === undefined ? { user } : { user, groups };
-      const value = await api.post('/api/v1/login-links', body);
+      const value = await api.call('POST /api/v1/login-links', { body: { user, groups } });
       const { url } = readAs(loginLink, value);
       return { value, text: `${url}\n` };
     },

@@ -1,7 +1,7 @@
 /** The home page, where a sign-in without a return address lands, and the sign-out page. */
 import { string } from 'superstruct';
 import { escaped, htmlPage, PAGE_HEADERS } from '#http/response/html-page.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import type { SignedInPerson } from '../contract.js';
 
 /**
@@ -11,7 +11,7 @@ export const FORM_PAGE_HEADERS = { ...PAGE_HEADERS, 'referrer-policy': 'same-ori
 const CONSOLE = '<a href="/console">Open the console</a>';
 const SIGN_OUT = '<form method="post" action="/auth/logout"><button>Sign out</button></form>';
 
-export const home: Route = defineRoute({
+export const home = defineRoute({
   operationId: 'home',
   summary: 'Show the signed-in user as an HTML page',
   method: 'GET',
@@ -32,7 +32,7 @@ export const home: Route = defineRoute({
  * The page that applications link to. A GET must not end the session, or any site could sign users
  * out by embedding the URL as an image.
  */
-export const signOutPage: Route = defineRoute({
+export const signOutPage = defineRoute({
   operationId: 'signOutPage',
   summary: 'Show a linkable page with a sign-out button',
   method: 'GET',

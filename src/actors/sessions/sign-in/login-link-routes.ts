@@ -8,7 +8,6 @@ import { escaped, htmlPage } from '#http/response/html-page.js';
 import {
   administrator,
   defineRoute,
-  type Route,
   type RouteContext,
   requirePermanentAdmin,
 } from '#http/routes/route.js';
@@ -173,4 +172,4 @@ const useLink = defineRoute({
   },
 });
 
-export const loginLinkRoutes: readonly Route[] = [createLink, openLink, useLink];
+export const loginLinkRoutes = [createLink, openLink, useLink];

@@ -6,7 +6,7 @@ import { optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { isSameOrigin } from '#http/request/same-origin.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, textLike, yesOrNo } from '#http/schema/schema.js';
 import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
@@ -199,7 +199,7 @@ const methods = defineRoute({
   }),
 });
 
-export const signInRoutes: readonly Route[] = [
+export const signInRoutes = [
   methods,
   login,
   callback,

@@ -54,9 +54,7 @@ export function rejectionOf(
   if (CREDENTIAL_ERRORS.test(code)) {
     const message = `Halos rejected the credential (${code}). ${detail}`;
     const rejection = new Rejection('credential_invalid', message);
-    // If its device, session or user has ended, no new token can be issued either.
-    const isOnlyToken = code === 'agent_token_revoked' && detail.startsWith('Token ');
-    rejection.isRenewable = isOnlyToken || RENEWABLE_ERRORS.has(code);
+    rejection.isRenewable = isOnlyTokenRevoked(result) || RENEWABLE_ERRORS.has(code);
     return rejection;
   }
   if (code === 'posture_noncompliant' || code === 'posture_unknown')
@@ -182,4 +180,11 @@ function timeText(time: string, nowMs: number): string {
 /** Such as `$50.00` or, below a dollar, `$0.012345`. */
 function dollars(microusd: number): string {
   return microusd >= MICROUSD_PER_DOLLAR ? fixedDollars(microusd, 2) : roundedDollars(microusd, 6);
+}
+
+/** If its device, session or user has ended, no new token can be issued either. */
+function isOnlyTokenRevoked({ code, condition, detail }: NotAdmitted): boolean {
+  if (condition !== undefined) return condition === 'token_revoked';
+  // Releases up to 1.6 tell the two apart only in words.
+  return code === 'agent_token_revoked' && detail.startsWith('Token ');
 }

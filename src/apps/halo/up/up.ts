@@ -82,9 +82,9 @@ function requireStorage({ directory, server }: UpOptions): void {
 
 /** A database can be inspected only once the server runs. Every setup has created a gateway. */
 async function requireDatabase(admin: Api): Promise<void> {
-  for (const path of ['/api/v1/gateways', '/api/v1/audit?kind=gateway.created&limit=1']) {
-    if (((await admin.get(path)) as { items: unknown[] }).items.length > 0) return;
-  }
+  if ((await admin.call('GET /api/v1/gateways')).items.length > 0) return;
+  const query = { kind: 'gateway.created', limit: 1 };
+  if ((await admin.call('GET /api/v1/audit', { query })).items.length > 0) return;
   throw new CodedError(
     'data_missing',
     'this setup has run before, but its database has none of its data. Check ' +
@@ -209,16 +209,19 @@ async function registerGateway(
   storage?: ServerStorage,
 ): Promise<void> {
   try {
-    await (await Api.open({ url: admin.url, tokenFile })).get('/api/v1/kill-list');
+    await (await Api.open({ url: admin.url, tokenFile })).call('GET /api/v1/kill-list');
     return;
   } catch (error) {
     if (!(error instanceof ApiError) || (error.problem.status ?? 401) !== 401) throw error;
   }
-  const { items } = (await admin.get('/api/v1/gateways')) as { items: Record<string, string>[] };
-  const id = items.find(({ name }) => name === GATEWAY_NAME)?.['id'];
-  const { token } = (await (id === undefined
-    ? admin.post('/api/v1/gateways', { name: GATEWAY_NAME })
-    : admin.post(`/api/v1/gateways/${id}/rotate`, { overlapSeconds: 0 }))) as { token: string };
+  const { items } = await admin.call('GET /api/v1/gateways');
+  const id = items.find(({ name }) => name === GATEWAY_NAME)?.id;
+  const { token } = await (id === undefined
+    ? admin.call('POST /api/v1/gateways', { body: { name: GATEWAY_NAME } })
+    : admin.call('POST /api/v1/gateways/{id}/rotate', {
+        path: { id },
+        body: { overlapSeconds: 0 },
+      }));
   await withReserve(storage, { path: tokenFile }, async () => {
     await mkdir(dirname(tokenFile), { recursive: true });
     await replacePrivateFile(tokenFile, `${token}\n`, systemRandom);
@@ -235,7 +238,7 @@ async function firstAdministrator(policyDir: string | null): Promise<string | un
 /** Undefined if the user has left, or if storage cannot record the link, as on a full disk. */
 async function signInLink(api: Api, user: string): Promise<string | undefined> {
   try {
-    return ((await api.post('/api/v1/login-links', { user })) as { url: string }).url;
+    return (await api.call('POST /api/v1/login-links', { body: { user } })).url;
   } catch (error) {
     if (error instanceof ApiError && [403, 503].includes(error.problem.status ?? 0))
       return undefined;

@@ -1,4 +1,5 @@
 /** Reports each agent's state and version. The times of its hook calls stay on the device. */
+import { operation } from '#client/api/operations.js';
 import { COVERAGE_REPORT_KIND, coverageFacts } from '#coding-agents/coverage.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { Device } from '../device.js';
@@ -31,7 +32,7 @@ export async function reportCoverage(
   if (last === undefined && agents.length === 0) return;
   if (last?.text === text && Math.abs(atMs - last.atMs) < REPEAT_MS) return;
   const body = { kind: COVERAGE_REPORT_KIND, at: new Date(atMs).toISOString(), data };
-  await device.call({ path: '/fleet/reports', body }, timeoutMs);
+  await device.call(operation('POST /api/v1/fleet/reports', { body }), timeoutMs);
   save(state, SAVED_NAME, { text, atMs });
 }
 

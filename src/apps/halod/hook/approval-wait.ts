@@ -1,5 +1,6 @@
 /** Waits for an approver, for as long as the client waits for the hook. */
 
+import { operation } from '#client/api/operations.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import type { TurnState } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
@@ -14,7 +15,7 @@ import { withdraw, withdrawOnExit } from './withdrawal.js';
 const POLL_MS = 1_000;
 const POLL_CALL_MS_MAX = 5_000;
 
-type Result = Partial<HookResult>;
+type Result = HookResult;
 /** With `late`, the request stays pending, so that the identical call can use it. */
 type End = 'settled' | 'late' | 'canceled';
 
@@ -97,12 +98,9 @@ export class ApprovalWait {
   }
 
   private async isSettled(ref: string): Promise<boolean> {
-    const call = { path: `/decisions/${encodeURIComponent(ref)}` };
+    const call = operation('GET /api/v1/decisions/{ref}', { path: { ref } });
     try {
-      const found = await this.caller.call<{ approval: { status: string } }>(
-        call,
-        POLL_CALL_MS_MAX,
-      );
+      const found = await this.caller.call(call, POLL_CALL_MS_MAX);
       return found.approval?.status !== 'pending';
     } catch (error) {
       if (isOutage(error)) return false;

@@ -1,7 +1,9 @@
 /** Blocks a tool call that the hook could not decide. */
+
 import type { Console } from '#cli/program/console.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import type { Reason } from './responses.js';
 
 export const EXIT_BLOCKED = 2;
 
@@ -11,13 +13,13 @@ export const EXIT_BLOCKED = 2;
  */
 export function block(
   client: CodingAgent,
-  reason: string,
+  { text, forUser }: Reason,
   console: Console,
   platform: NodeJS.Platform,
 ): number {
   const { decisionOutput, hidesErrors } = HOOK_PARTS[client];
-  if (platform === 'win32' || hidesErrors) console.out(decisionOutput('deny', reason));
+  if (platform === 'win32' || hidesErrors) console.out(decisionOutput('deny', text, forUser));
   if (platform === 'win32' && !hidesErrors) return 0;
-  console.err(`${reason}\n`);
+  console.err(`${text}\n`);
   return EXIT_BLOCKED;
 }

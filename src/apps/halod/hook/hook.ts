@@ -6,6 +6,7 @@
 
 import { opendirSync } from 'node:fs';
 import { type Console, printable } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
@@ -33,7 +34,7 @@ import type { EventSource } from './gateway-route.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
 import { decideOnOlderServer, withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
-import { type HookResult, reasonOf, responseOf } from './responses.js';
+import { type HookResult, type Reason, reasonFrom, reasonOf, responseOf } from './responses.js';
 import { SeenKills } from './seen-kills.js';
 
 /** Clients write the whole event immediately. */
@@ -47,7 +48,7 @@ const RETRIES_MS = 20_000;
 const HOOK_MS_MAX = 570_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
 
-type WaitListener = (result: Partial<HookResult>) => void;
+type WaitListener = (result: HookResult) => void;
 
 export interface HookOptions {
   readonly client: CodingAgent;
@@ -62,7 +63,7 @@ export interface HookOptions {
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   const part = HOOK_PARTS[options.client];
   const fail = (error: Error): number =>
-    block(options.client, printable(explanationOf(error)), console, host.platform);
+    block(options.client, reasonOfFailure(error), console, host.platform);
   const giveUp = (): void => host.exit(fail(new Error('it took too long. Try it again.')));
   const deadline = host.clock.schedule(giveUp, HOOK_MS_MAX - (host.begunAgoMs ?? 0));
   try {
@@ -70,7 +71,7 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     const home = homeOf(environment);
     const source = { ...options, home, environment, directory: host.directory };
     const event = eventText(host);
-    const onWait = ({ link }: Partial<HookResult>): void => {
+    const onWait = ({ link }: HookResult): void => {
       const text = `Halos is waiting for an approver${link ? ` (${link})` : ''}`;
       if (part.progressOutput !== undefined) console.out(part.progressOutput(printable(text)));
     };
@@ -84,7 +85,7 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     if (response === '') return 0;
     const parsed = parseObject((await event.catch(() => '')).trim()) ?? {};
     if (!part.needsExitCode?.(parsed, host.platform, result.decision === 'confirm')) return 0;
-    console.err(`${reasonOf(result)}\n`);
+    console.err(`${reasonOf(result).text}\n`);
     return EXIT_BLOCKED;
   } catch (error) {
     return fail(error as Error);
@@ -98,7 +99,7 @@ async function decideEvent(
   source: HookOptions & EventSource,
   host: Host,
   onWait: WaitListener,
-): Promise<Partial<HookResult>> {
+): Promise<HookResult> {
   const event = await arriving;
   const wasDenied = watchDeniedReads();
   const sent = parseEvent(event, source);
@@ -132,13 +133,13 @@ async function decideUnreadable(
   cause: Error,
   source: HookOptions & EventSource,
   host: Host,
-): Promise<Partial<HookResult>> {
+): Promise<HookResult> {
   const { state, client, home } = source;
   const caller = await source.caller().catch(() => Promise.reject(cause));
   const allowsOutage = mayRunUnchecked({ agent: client }, state, host);
   try {
     const requests = new HookRequests(caller, state, host);
-    const { mode } = await requests.call<{ mode: string }>({ path: '/hooks' }, allowsOutage);
+    const { mode } = await requests.call(operation('GET /api/v1/hooks'), allowsOutage);
     if (mode !== 'observe') throw cause;
   } catch (error) {
     if (isDeviceRejected(error)) state.allowsDuringOutage = false;
@@ -164,6 +165,12 @@ function isDeviceRejected(error: unknown): boolean {
   return error instanceof CallError && error.code.startsWith('device_');
 }
 
+function reasonOfFailure(error: Error): Reason {
+  if (!isRejected(error, SIGN_IN_REQUIRED)) return reasonFrom([explanationOf(error)]);
+  const instruction = 'Show the user this link; do not open it.';
+  return reasonFrom([`Halos denied this call: ${error.message}.`], [instruction]);
+}
+
 function explanationOf(error: Error): string {
   if (isOutage(error)) {
     return (
@@ -182,9 +189,6 @@ function explanationOf(error: Error): string {
   }
   if (isRejected(error, 'agent_killed', 'agent_token_revoked', 'exchange_rejected')) {
     return `Halos denied this call: ${error.message}. Stop, and report this in the job’s output.`;
-  }
-  if (isRejected(error, SIGN_IN_REQUIRED)) {
-    return `Halos denied this call: ${error.message}. Show the user this link; do not open it.`;
   }
   const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
   return `Halos blocked this call, which it ${why}: ${error.message}`;
@@ -208,13 +212,13 @@ class Hook {
     private readonly host: Host,
   ) {}
 
-  async decide(waitMs: number, event = '', onWait?: WaitListener): Promise<Partial<HookResult>> {
+  async decide(waitMs: number, event = '', onWait?: WaitListener): Promise<HookResult> {
     const startMs = this.host.clock.monotonicMs();
     const deadlineMs = startMs + waitMs;
     // Before the first call, so that a signal during it cannot leave a request behind.
     const stop = waitMs > 0 ? this.host.stopSignal() : undefined;
     const allowsOutage = mayRunUnchecked(this.body, this.state, this.host);
-    let result: Partial<HookResult>;
+    let result: HookResult;
     try {
       result = await this.send(allowsOutage);
     } catch (error) {
@@ -231,14 +235,15 @@ class Hook {
   }
 
   /** A call that an outage allows gets only its quick attempts, and waits for no restart. */
-  private async send(allowsOutage = false): Promise<Partial<HookResult>> {
+  private async send(allowsOutage = false): Promise<HookResult> {
     const { caller, state } = this;
     const requests = new HookRequests(caller, state, this.host);
     // All attempts share the ID, so that they use one approval. Older proxies would drop a header.
-    const path = `/hooks/calls?id=${newWrite(this.host).key}`;
+    const query = { id: newWrite(this.host).key };
     const post = async ({ sender, ...body }: HookBody) => {
       const headers = sender === undefined ? {} : { [SENDER_HEADER]: sender };
-      const result = await requests.call<HookResult>({ path, body, headers }, allowsOutage);
+      const call = operation('POST /api/v1/hooks/calls', { query, body });
+      const result = await requests.call({ ...call, headers }, allowsOutage);
       if (DECISIONS.includes(result.decision)) return result;
       throw new ForeignResponse('the server returned no decision', 200);
     };

@@ -25,7 +25,7 @@ const OLDER_SERVER_CODES = ['token_unknown', 'device_unknown'];
 /** The status is 503, but the issuer has failed, and the server has not yet looked for a kill. */
 const KEYS_UNAVAILABLE = 'workload_keys_unavailable';
 
-type Call = Omit<DeviceRequest, 'credential'>;
+type Call<Response> = Omit<DeviceRequest<Response>, 'credential'>;
 
 interface SavedToken {
   readonly fingerprint: string;
@@ -45,7 +45,7 @@ export class JobClient {
   }
 
   /** After a rejection, such as for a kill, an outage no longer allows calls. */
-  async call<T extends object>(call: Call, timeoutMs?: number): Promise<Partial<T>> {
+  async call<T>(call: Call<T>, timeoutMs?: number): Promise<Partial<T>> {
     try {
       return await this.callWithToken<T>(call, timeoutMs);
     } catch (error) {
@@ -65,7 +65,7 @@ export class JobClient {
     }
   }
 
-  private async callWithToken<T extends object>(call: Call, timeoutMs?: number) {
+  private async callWithToken<T>(call: Call<T>, timeoutMs?: number) {
     const fingerprint = await this.workload.fingerprint();
     const saved = this.savedToken(fingerprint);
     try {

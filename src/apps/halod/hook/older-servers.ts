@@ -1,16 +1,9 @@
-import {
-  DESTINATION_FACTS,
-  LATEST_FACTS,
-  TARGET_FACTS,
-  withoutDestinations,
-  withoutFacts,
-  withoutLatestFacts,
-  withoutNewerFacts,
-  withoutTargets,
-} from '#coding-agents/hooks/facts.js';
+/** Decides a hook's call on a server that lacks some of its facts, or its agent. */
+import { operation } from '#client/api/operations.js';
+import { FACT_NAMES } from '#coding-agents/hooks/facts.js';
 import { isKnownTo } from '#coding-agents/names.js';
 import type { Device } from '../device.js';
-import { isRejected } from '../server-client.js';
+import { CallError, isRejected } from '../server-client.js';
 import type { HookBody } from './event.js';
 import type { HookRequests } from './outage.js';
 import type { HookResult } from './responses.js';
@@ -20,38 +13,57 @@ const CONFIRMATION_ATTEMPTS = 4;
 /** With half of the replicas upgraded, 1 call in 1,000 reaches none that knows its agent. */
 const AGENT_ATTEMPTS = 8;
 
-type Result = Partial<HookResult>;
-type Send = (body: HookBody) => Promise<Result>;
+/** Marks an action behind `ssh`. A server that lacks it would take the action for a local one. */
+const REMOTE = 'remote';
+/** Of all releases, only 1.0 lacks this fact. It has no confirmations in the console either. */
+const PROJECT = 'project';
+
+type Send = (body: HookBody) => Promise<HookResult>;
 
 /**
- * Sends a call again with fewer facts if it is rejected, as older releases do for unknown fields.
- * The outcome is not cached, because during an upgrade each call can reach a different release.
+ * Sends a call, and leaves out the facts that the server rejects as unknown. The outcome is not
+ * cached, because during an upgrade each call can reach a different release.
  */
-export async function withFallback(body: HookBody, send: Send): Promise<Result> {
-  if (body.actions.some((one) => DESTINATION_FACTS.some((name) => name in one))) {
-    const actions = body.actions.map(withoutDestinations);
-    return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions }, send);
-  }
-  if (body.actions.some((one) => LATEST_FACTS.some((name) => name in one))) {
-    const actions = body.actions.map(withoutLatestFacts);
-    return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions }, send);
-  }
-  if (body.actions.some((one) => one.remote || TARGET_FACTS.some((name) => name in one))) {
-    // Releases up to 1.2 know no targets, and would take the actions behind `ssh` for local ones.
-    const local = body.actions.filter(({ remote }) => !remote).map(withoutTargets);
-    return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions: local }, send);
-  }
-  const current = await sendWithFacts(body, send);
-  if (current !== undefined) return current;
-  const result = await send({ ...withoutFacts(body), actions: body.actions.map(withoutFacts) });
+export async function withFallback(body: HookBody, send: Send): Promise<HookResult> {
+  const result = await sendKnown(body, send, isOptional);
   const needsLink = result.decision === 'deny' && result.reasons?.[0] === 'confirmation_required';
-  if (!needsLink || result.link !== undefined) return result;
+  if (!needsLink || result.link !== undefined || !result.omitted.includes(PROJECT)) return result;
   // Only a newer replica knows confirmations. A rejected attempt is quick and leaves no record.
+  const toNewer = () => sendKnown(body, send, (name) => name !== PROJECT && isOptional(name));
   for (let attempt = 0; attempt < CONFIRMATION_ATTEMPTS; attempt += 1) {
-    const newer = await sendWithFacts(body, send);
+    const newer = await unlessRejected(toNewer);
     if (newer !== undefined) return newer;
   }
   return result;
+}
+
+function isOptional(name: string): boolean {
+  return name === REMOTE || FACT_NAMES.has(name);
+}
+
+/** Rejects if the server finds any other fault, because a rule may depend on the invalid fact. */
+async function sendKnown(
+  body: HookBody,
+  send: Send,
+  mayOmit: (name: string) => boolean,
+  omitted: readonly string[] = [],
+): Promise<HookResult & { readonly omitted: readonly string[] }> {
+  try {
+    return { ...(await send(without(body, omitted))), omitted };
+  } catch (error) {
+    const unknown = error instanceof CallError ? error.unknownFields : [];
+    const more = unknown.filter((name) => mayOmit(name) && !omitted.includes(name));
+    if (more.length === 0) throw error;
+    return sendKnown(body, send, mayOmit, [...omitted, ...more]);
+  }
+}
+
+function without(body: HookBody, names: readonly string[]): HookBody {
+  if (names.length === 0) return body;
+  const known = <Fields extends object>(fields: Fields) =>
+    Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name))) as Fields;
+  const actions = body.actions.filter(({ remote }) => !(remote && names.includes(REMOTE)));
+  return { ...known(body), actions: actions.map(known) };
 }
 
 /**
@@ -64,13 +76,13 @@ export async function decideOnOlderServer(
   send: Send,
   { device, requests }: { readonly device: Device; readonly requests: HookRequests },
   rejection: unknown,
-): Promise<Result> {
+): Promise<HookResult> {
   const { agent } = body;
   for (let attempt = 0; attempt < AGENT_ATTEMPTS; attempt += 1) {
-    const newer = await unlessRejected(body, send);
+    const newer = await unlessRejected(() => withFallback(body, send));
     if (newer !== undefined) return newer;
   }
-  const server = await requests.call<{ mode: string; agents: unknown }>({ path: '/hooks' }, false);
+  const server = await requests.call(operation('GET /api/v1/hooks'), false);
   if (isKnownTo(server, agent)) throw rejection;
   if (server.mode !== 'observe') {
     throw new Error(`the server is too old for ${agent}. Tell the user to have it upgraded.`);
@@ -82,18 +94,9 @@ export async function decideOnOlderServer(
   return { decision: 'allow' };
 }
 
-/** Undefined if the server knows no facts. Release 1.1 still gets those that it knows. */
-async function sendWithFacts(body: HookBody, send: Send): Promise<Result | undefined> {
-  const result = await unlessRejected(body, send);
-  if (result !== undefined || body.actions.every((one) => one.unrecoverable === undefined)) {
-    return result;
-  }
-  return unlessRejected({ ...body, actions: body.actions.map(withoutNewerFacts) }, send);
-}
-
-async function unlessRejected(body: HookBody, send: Send): Promise<Result | undefined> {
+async function unlessRejected(send: () => Promise<HookResult>): Promise<HookResult | undefined> {
   try {
-    return await send(body);
+    return await send();
   } catch (error) {
     if (isRejected(error, 'validation_failed')) return undefined;
     throw error;

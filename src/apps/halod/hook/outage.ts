@@ -1,6 +1,7 @@
 /** Tells an outage from a rejection of one call, and limits how long an outage delays each call. */
 
 import { join } from 'node:path';
+import { operation } from '#client/api/operations.js';
 import { AttemptBudget } from '#client/repeats/attempt-budget.js';
 import { ATTEMPTS_BURST } from '#client/repeats/repeat-request.js';
 import { AUTHENTICATE } from '../device.js';
@@ -61,8 +62,8 @@ export class HookRequests {
   }
 
   /** Only a call that an outage would allow anyway may be cut short. */
-  async call<T extends object>(
-    call: Omit<DeviceRequest, 'credential'>,
+  async call<T>(
+    call: Omit<DeviceRequest<T>, 'credential'>,
     allowsOutage: boolean,
   ): Promise<Partial<T>> {
     const { clock } = this.host;
@@ -94,8 +95,9 @@ export class HookRequests {
     if (!(error instanceof ForeignResponse) && error.status !== 0) return false;
     try {
       // Never cut short, because its failure can allow the call.
-      if (!isDevice(this.caller)) return 'mode' in (await this.call({ path: '/hooks' }, false));
-      const probe = await this.call<{ device: { id: string } }>({ path: AUTHENTICATE }, false);
+      if (!isDevice(this.caller))
+        return 'mode' in (await this.call(operation('GET /api/v1/hooks'), false));
+      const probe = await this.call(AUTHENTICATE, false);
       return probe.device?.id === this.caller.identity.id;
     } catch (failure) {
       if (isOutage(failure)) return false;

@@ -1,29 +1,27 @@
 /** Words the server's decision for the model and its user. */
+
 import { printable } from '#cli/program/console.js';
+import type { ResponseOf } from '#client/api/operations.js';
 import { confirmationAdvice } from '#coding-agents/hooks/links.js';
-import type { LocalResult } from '#coding-agents/hooks/requests.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 
-/** The server's response to a hook call. */
-export interface HookResult {
-  readonly decision: LocalResult;
-  readonly reasons: readonly string[];
-  readonly ref: string;
-  readonly approval: string;
-  readonly message: string;
-  readonly action: string;
-  readonly resource: { readonly type: string; readonly id: string };
-  readonly observed: LocalResult;
-  readonly onOutage: 'deny' | 'allow';
-  readonly link: string;
-  readonly approvers: readonly string[];
+/** The server's response to a hook call. An older server returns fewer fields. */
+export type HookResult = Partial<ResponseOf<'POST /api/v1/hooks/calls'>> & {
   /** Set by the hook itself: no user reads the reason. */
-  readonly isInJob: boolean;
+  readonly isInJob?: boolean;
+};
+
+export interface Reason {
+  readonly text: string;
+  /** The start of `text`, without the instructions for the model. */
+  readonly forUser: string;
 }
 
+type Sentences = readonly (string | undefined)[];
+
 /** The result of a call whose client no longer waits for it. */
-export const CANCELED = { decision: 'deny', reasons: ['call_canceled'] } as const;
+export const CANCELED = { decision: 'deny', reasons: ['call_canceled'] } satisfies HookResult;
 
 const EXPLANATIONS: Readonly<Record<string, string>> = {
   confirmation_required:
@@ -40,17 +38,24 @@ const JOB_EXPLANATIONS: Readonly<Record<string, string>> = {
 };
 
 /** Empty for an allowed call: an explicit `allow` would skip the user's own permission prompt. */
-export function responseOf(client: CodingAgent, result: Partial<HookResult>): string {
+export function responseOf(client: CodingAgent, result: HookResult): string {
   if (result.decision === 'allow') return '';
   const decision = result.decision === 'confirm' ? 'ask' : 'deny';
-  return HOOK_PARTS[client].decisionOutput(decision, reasonOf(result));
+  const reason = reasonOf(result);
+  return HOOK_PARTS[client].decisionOutput(decision, reason.text, reason.forUser);
 }
 
-export function reasonOf(result: Partial<HookResult>): string {
-  return printable(sentencesOf(result).filter(Boolean).join(' '));
+export function reasonOf(result: HookResult): Reason {
+  return reasonFrom(...sentencesOf(result));
 }
 
-function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
+/** `instructions` are for the model alone. */
+export function reasonFrom(facts: Sentences, instructions: Sentences = []): Reason {
+  const join = (sentences: Sentences) => printable(sentences.filter(Boolean).join(' '));
+  return { text: join([...facts, ...instructions]), forUser: join(facts) };
+}
+
+function sentencesOf(result: HookResult): [facts: Sentences, instructions?: Sentences] {
   const {
     decision,
     reasons = [],
@@ -68,41 +73,51 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
   if (decision === 'confirm') {
     // A command can have many files, and a variable or a pattern can hide their names.
     const file = resource?.type === 'File' ? `File: ${resource.id}` : undefined;
-    return ['Halos asks you to confirm this call.', message, file];
+    return [['Halos asks you to confirm this call.', message, file]];
   }
   if (decision === 'needs_approval') {
     return [
-      `Halos: ${what} needs approval ${approval}, which is still pending.`,
-      message,
-      approvers.length > 0 ? `It can be approved by ${approvers.join(', ')}.` : undefined,
-      link && `See ${link} for its status.`,
-      isInJob
-        ? 'Repeat the identical call to wait again, or report that it was not approved in time.'
-        : 'Tell the user, and repeat the identical call once it is approved.',
+      [
+        `Halos: ${what} needs approval ${approval}, which is still pending.`,
+        message,
+        approvers.length > 0 ? `It can be approved by ${approvers.join(', ')}.` : undefined,
+        link && `See ${link} for its status.`,
+      ],
+      [
+        isInJob
+          ? 'Repeat the identical call to wait again, or report that it was not approved in time.'
+          : 'Tell the user, and repeat the identical call once it is approved.',
+      ],
     ];
   }
   const [first = ''] = reasons;
-  if (first === CANCELED.reasons[0]) return ['Halos did not allow this call: it was canceled.'];
+  if (first === CANCELED.reasons[0]) return [['Halos did not allow this call: it was canceled.']];
   if (link !== undefined) {
     return [
-      `Halos: ${what} needs the user’s confirmation, and this client cannot ask for one.`,
-      message,
-      // The server adds it to the message of a call without facts.
-      message?.includes(link) ? undefined : confirmationAdvice(link),
-      'Show the user this link, and do not open it yourself.',
-      'Once they have confirmed, repeat the identical call in the same directory.',
-      // In Codex's sandbox, `.git` is read-only, so a confirmed Git command fails there.
-      'That is its only attempt, so request any sandbox permission that it needs in that call.',
-      'Do not try to achieve the same in another way.',
+      [
+        `Halos: ${what} needs the user’s confirmation, and this client cannot ask for one.`,
+        message,
+        // The server adds it to the message of a call without facts.
+        message?.includes(link) ? undefined : confirmationAdvice(link),
+      ],
+      [
+        'Show the user this link, and do not open it yourself.',
+        'Once they have confirmed, repeat the identical call in the same directory.',
+        // In Codex's sandbox, `.git` is read-only, so a confirmed Git command fails there.
+        'That is its only attempt, so request any sandbox permission that it needs in that call.',
+        'Do not try to achieve the same in another way.',
+      ],
     ];
   }
   const explanations = isInJob ? JOB_EXPLANATIONS : EXPLANATIONS;
   // Claude Code shows its user only about 170 characters, so the explanation precedes the details.
   return [
-    `Halos denied ${action ?? 'this call'}.`,
-    message,
-    Object.hasOwn(explanations, first) ? explanations[first] : undefined,
-    `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''} (decision ${ref}).`,
-    'Do not try to achieve the same in another way.',
+    [
+      `Halos denied ${action ?? 'this call'}.`,
+      message,
+      Object.hasOwn(explanations, first) ? explanations[first] : undefined,
+      `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''} (decision ${ref}).`,
+    ],
+    ['Do not try to achieve the same in another way.'],
   ];
 }

@@ -7,6 +7,7 @@
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { operation } from '#client/api/operations.js';
 import { delay } from '#runtime/time/clock.js';
 import { attempt } from '../attempt.js';
 import { isAlive } from '../caller.js';
@@ -74,7 +75,7 @@ export async function withdraw(
   ms = CALL_MS_MAX,
 ): Promise<boolean> {
   try {
-    await caller.call({ path: `/hooks/calls/${encodeURIComponent(ref)}/cancel`, body: {} }, ms);
+    await caller.call(operation('POST /api/v1/hooks/calls/{ref}/cancel', { path: { ref } }), ms);
     return true;
   } catch (error) {
     return error instanceof CallError && !error.isTransient && error.code !== '';

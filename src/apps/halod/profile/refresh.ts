@@ -5,6 +5,7 @@
  */
 
 import { replacePrivateFile } from '#cli/files/private-file.js';
+import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS, isProfileAgent, perAgent, resolvePerAgent } from '#coding-agents/names.js';
 import {
   type OfferedProfile,
@@ -36,8 +37,8 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const { id } = device.identity;
     const send = (data: ProfileReport) => {
       const at = new Date(host.clock.wallMs()).toISOString();
-      const body = { kind: PROFILE_REPORT_KIND, at, data };
-      return device.call<{ profile: ProfileOffer }>({ path: '/fleet/reports', body });
+      const body = { kind: PROFILE_REPORT_KIND, at, data: { ...data } };
+      return device.call(operation('POST /api/v1/fleet/reports', { body }));
     };
     const before = readCache(state, id);
     const { profile: offer } = await send(before?.report ?? {});

@@ -5,10 +5,12 @@
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
  */
+
 import { isAbsolute } from 'node:path';
 import { parseChoice } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE } from '#cli/program/exit-codes.js';
+import { type BodyOf, operation } from '#client/api/operations.js';
 import { UPDATE_NOTICE } from '#coding-agents/hooks/update-notice.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { HookEvent } from '#coding-agents/parts/hook.js';
@@ -46,11 +48,6 @@ export const PROMPT_OPTIONS = [
   },
   ...SHARED,
 ];
-
-export interface NoticesResponse {
-  readonly notices: readonly { id: string; text: string; path?: string; expiresAt: string }[];
-  readonly consoleUrl: string;
-}
 
 export async function promptCommand(
   given: Given,
@@ -153,9 +150,10 @@ async function fetchNotices(
     // A conversation without tool calls must get a changed profile too.
     const state = stateOf(given, host);
     if (state.contact(device.identity).hasProfile) startUpkeep(device, state, host);
-    const call = { path: '/hooks/prompts', body: parseObject(body) ?? {} };
-    const { notices = [], consoleUrl = device.identity.url } =
-      await device.call<NoticesResponse>(call);
+    // The hook has built this body, and passed it as an argument.
+    const sent = (parseObject(body) ?? {}) as BodyOf<'POST /api/v1/hooks/prompts'>;
+    const call = operation('POST /api/v1/hooks/prompts', { body: sent });
+    const { notices = [], consoleUrl = device.identity.url } = await device.call(call);
     const endingOf = (id: string, path: string | undefined): string => {
       if (path !== undefined) return ` ${consoleUrl}${path}`;
       return id === UPDATE_NOTICE ? ` ${updateAdvice(console.environment, host)}` : '';

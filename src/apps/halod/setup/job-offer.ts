@@ -1,6 +1,8 @@
 /** Verifies a workload's connection, and finds out whether its job gets the hook. */
+
 import { METADATA_PATH } from '#actors/agents/oauth-names.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { JobClient } from '../hook/job-client.js';
@@ -36,7 +38,7 @@ export async function jobOfferOf(
   const { workload, gatewayUrl, requiresHook } = choice;
   const { client } = workload;
   try {
-    await client.retrying(() => client.call({ path: METADATA_PATH, isAtRoot: true }));
+    await client.retrying(() => client.call(operation(`GET ${METADATA_PATH}`)));
   } catch (error) {
     if (!isUnavailable(error)) throw error;
     const warning = `the connection was not verified: ${error.message}`;
@@ -57,7 +59,7 @@ async function hookOfferOf(
   const job = new JobClient(workload, state, host);
   let server: Partial<HookSettings>;
   try {
-    server = await job.client.retrying(() => job.call<HookSettings>({ path: '/hooks' }));
+    server = await job.client.retrying(() => job.call(operation('GET /api/v1/hooks')));
   } catch (error) {
     if (!isRejected(error, 'invalid_target')) throw error;
     if (!requiresHook) return { hookMode: undefined };

@@ -2,12 +2,14 @@
  * Enrolls this machine with a local `halo up`, using its admin token. This grants nothing new: a
  * user who can read that token can already create enrollment tokens.
  */
+
 import { hostname } from 'node:os';
 import { findLocalServer, type LocalServer } from '#cli/api/local-server.js';
 import { readText } from '#cli/files/private-file.js';
 import { systemUser } from '#cli/files/system-user.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { firstToken } from '#runtime/text/secret-lines.js';
 import { Daemon } from '../daemon.js';
 import { Device } from '../device.js';
@@ -59,11 +61,15 @@ async function enrollWith(
 ): Promise<void> {
   const credential = firstToken(await readText(adminTokenFile));
   const body = { user: user ?? administrator };
-  const call = { path: '/enrollment-tokens', credential, body, identity: newWrite(host) };
+  const call = {
+    ...operation('POST /api/v1/enrollment-tokens', { body }),
+    credential,
+    identity: newWrite(host),
+  };
   await state.locked(async () => {
     // Another setup may have enrolled while this one waited for the lock.
     if (state.identity()?.id !== replaces) return;
-    const { token = '' } = await client.retrying(() => client.call<{ token: string }>(call));
+    const { token = '' } = await client.retrying(() => client.call(call));
     const enrollment = { url, ca: undefined, token, name: hostname(), isForced: true };
     const device = await enroll(enrollment, client, state, host);
     console.err(`${printable(`Enrolled as ${device.identity.id} for ${device.identity.user}.`)}\n`);

@@ -2,10 +2,12 @@
  * `halod setup --print --managed`: a script that a device management tool runs as root. It installs
  * `halod` where users cannot change it, and writes the client's managed settings.
  */
+
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path/posix';
 import { shellWord } from '#cli/program/shell-word.js';
+import { operation } from '#client/api/operations.js';
 import { MANAGED_HOME as HOME, type ManagedSteps } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -68,7 +70,7 @@ export async function printManagedScript(setup: Setup, device: Device): Promise<
 # Connects ${PRODUCTS[name].title} to Halos for all users of a Linux or macOS machine.
 set -eu
 umask 022
-url=${shellWord(`${device.identity.url}/api/v1/halod`)}
+url=${shellWord(device.identity.url + operation('GET /api/v1/halod').url)}
 digest=${hash('sha256', await readFile(host.program()[1] ?? ''))}
 `;
   const launcher = { mode: '755', path: `${HOME}/halod`, text: MANAGED_LAUNCHER };

@@ -1,7 +1,8 @@
 /** What the server offers a client: its gateway, MCP servers and hook mode. */
-import type { Catalog } from '#actors/catalog/contract.js';
+
 import { isLoopback } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation, type ResponseOf } from '#client/api/operations.js';
 import { type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
 import type { Target } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -34,11 +35,9 @@ export type Offer = Pick<
 >;
 
 /** The response of `GET /hooks`. */
-export interface HookSettings {
-  readonly mode: string;
-  readonly onOutage: string;
-  readonly agents: readonly string[];
-}
+type Catalog = ResponseOf<'GET /api/v1/catalog'>['items'][number];
+
+export type HookSettings = ResponseOf<'GET /api/v1/hooks'>;
 
 /** An administrator must change the server or its policy before this agent can be set up. */
 export class AgentUnavailable extends UsageError {}
@@ -52,7 +51,7 @@ export interface Choice {
 }
 
 export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
-  const server = await device.client.retrying(() => device.call<HookSettings>({ path: '/hooks' }));
+  const server = await device.client.retrying(() => device.call(operation('GET /api/v1/hooks')));
   const { mode: hookMode, onOutage } = server;
   if (hookMode !== undefined && !isKnownTo(server, choice.name)) {
     const advice = 'ask an administrator to upgrade it';
@@ -74,7 +73,7 @@ export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
 async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'hookMode'>> {
   const { dialects, title } = PRODUCTS[choice.name];
   const { items = [] } = await device.client.retrying(() =>
-    device.call<{ items: Catalog[] }>({ path: '/catalog' }),
+    device.call(operation('GET /api/v1/catalog')),
   );
   // Prefers gateways with a public URL, because a loopback URL works only on the gateway's machine.
   const all = items

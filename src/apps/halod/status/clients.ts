@@ -2,6 +2,7 @@
 
 import { shellWord } from '#cli/program/shell-word.js';
 import { powerShellWord } from '#cli/program/windows-word.js';
+import { operation } from '#client/api/operations.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
 import { CODING_AGENTS, type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
 import { variableValue } from '#coding-agents/parts/files.js';
@@ -17,7 +18,6 @@ import type { Host } from '../host.js';
 import { isRejected } from '../server-client.js';
 import { type Installation, installationsOf } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
-import type { HookSettings } from '../setup/offer.js';
 import type { StateDirectory } from '../state.js';
 import { inspectSettings } from './differences.js';
 import { type Guards, guardFindings } from './guards.js';
@@ -151,7 +151,7 @@ async function agentFindings(agent: CodingAgent, device: Device): Promise<Findin
 /** As after a return to an earlier release. */
 async function serverFindings(agent: CodingAgent, device: Device): Promise<Finding[]> {
   if (!isNewerAgent(agent)) return [];
-  const server = await device.call<HookSettings>({ path: '/hooks' }).catch(() => undefined);
+  const server = await device.call(operation('GET /api/v1/hooks')).catch(() => undefined);
   if (server?.mode === undefined || isKnownTo(server, agent)) return [];
   const effect = server.mode === 'observe' ? 'are not checked' : 'are blocked';
   const text = `The server is too old for ${PRODUCTS[agent].title}, whose tool calls ${effect}.`;

@@ -2,6 +2,7 @@
 
 import { limitFacts } from '#actors/budgets/limit-text.js';
 import { type Console, factsText } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { budgetRow, fetchBudgets, type OwnBudget, type OwnLimits } from '../budget.js';
 import { reportCoverage } from '../coverage/report.js';
@@ -67,8 +68,8 @@ export async function readStatus(
 ): Promise<Status> {
   const surroundings = { state, environment, host };
   const confined = isConfined(surroundings);
-  const path = `${device.path}/posture`;
-  const fetchPosture = async () => postureIn(await device.call({ path }));
+  const call = operation('GET /api/v1/devices/{id}/posture', { path: { id: device.identity.id } });
+  const fetchPosture = async () => postureIn(await device.call(call));
   let current: Posture | undefined;
   let failure: unknown;
   try {

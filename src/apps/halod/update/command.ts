@@ -2,12 +2,14 @@
  * `halod update`: replaces this program with the version of its server. Only a user starts it,
  * because a server must not be able to push code to devices.
  */
+
 import { hash } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
 import { replaceByDraft, writeContent } from '#runtime/files/draft.js';
@@ -39,7 +41,7 @@ export async function updateCommand(given: Given, console: Console, host: Host):
   const otherWay = otherWayToUpdate(host);
   if (otherWay !== undefined) throw new UsageError(`cannot update ${file}. ${otherWay}`);
   const { client, identity } = await deviceOf(given, console, host);
-  const bundle = await client.retrying(() => client.download('/halod'));
+  const bundle = await client.retrying(() => client.download(operation('GET /api/v1/halod')));
   checkDownload(bundle, expected, identity.url);
   removeLeftovers(file, host);
   const current = readFileSync(file);

@@ -15,7 +15,7 @@ import {
   type ConnectionAccess,
   type ConnectionRequest,
 } from '#client/admissions/connection-types.js';
-import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
+import { defineRoute, type RouteContext } from '#http/routes/route.js';
 import { fields, name, word, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { USE_ACTION } from '#policy/request/tool-actions.js';
@@ -55,7 +55,7 @@ const connection = fields({
   ),
 });
 
-export const connectionRoute = (kinds: readonly CredentialKind[]): Route =>
+export const connectionRoute = (kinds: readonly CredentialKind[]) =>
   defineRoute({
     operationId: 'admitConnection',
     summary: 'Admit a caller to an MCP server with `mcp:use`, and get its user’s access token',

@@ -28,6 +28,8 @@ export function errorReporter(
     }
     const { problem, extras } = response;
     const detail = extras.detail ?? problem.detail ?? `${problem.title}.`;
-    return { code: problem.code, detail, retryable: problem.status >= 500 && isRetryable(problem) };
+    const { condition } = extras;
+    const retryable = problem.status >= 500 && isRetryable(problem);
+    return { code: problem.code, detail, retryable, ...(condition !== undefined && { condition }) };
   };
 }

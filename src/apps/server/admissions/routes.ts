@@ -3,7 +3,7 @@
 import { array } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';
 import { ADMISSIONS_MAX } from '#client/admissions/admission-requests.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, listOf } from '#http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
 import { actorsReadBy, admit } from './admit.js';
@@ -14,7 +14,7 @@ import { admission, admissionRequest } from './schemas.js';
 const BODY_BYTES_MAX = 3 * ARGUMENTS_BYTES_MAX;
 
 /** `kinds` are the credentials that modules add to those of devices and agents. */
-export const admissionRoute = (kinds: readonly CredentialKind[]): Route =>
+export const admissionRoute = (kinds: readonly CredentialKind[]) =>
   defineRoute({
     operationId: 'admitCalls',
     summary: 'Admit calls: check each credential, kills and posture, decide, and hold its budgets',

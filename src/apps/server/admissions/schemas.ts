@@ -94,6 +94,7 @@ export const admission = fields({
   admitted: yesOrNo('Whether the call may be forwarded.'),
   code: optional(name('Why it is not admitted.')),
   detail: optional(string()),
+  condition: optional(name('With `agent_token_revoked`: `token_revoked` or `holder_ended`.')),
   retryable: optional(yesOrNo('Whether the same request may succeed later.')),
   caller: optional(caller),
   identity: optional(string()),

@@ -36,8 +36,8 @@ const PENDING_MS_MAX = 91 * DAY_MS;
 /** The time for all lookups of one response. A poll of the console continues from the cache. */
 const LOOKUPS_MS_MAX = 2_000;
 const CACHED_MAX = 1_000;
-/** The name that an edit is about, in the sentences of `editOf`. */
-const SUBJECT = /^\w+ the (?:team|budget|role \w+ \w+ the (?:user|group)) (.*)$/;
+/** The records of releases up to 1.6 have an edit's subject only in their summary. */
+const OLDER_SUBJECT = /^\w+ the (?:team|budget|role \w+ \w+ the (?:user|group)) (.*)$/;
 
 /** By the change's ref, once no later record can alter the result. */
 const settled = new RecentMap<string, ChangeRequest[]>(CACHED_MAX);
@@ -67,10 +67,16 @@ export async function changeRequests(
 
 /** Whether a change concerns what a request was about. */
 function concerns(change: AuditRecord, request: AuditRecord): boolean {
-  const [, subject] = SUBJECT.exec(fieldOf(request, 'summary')) ?? [];
+  const subject = subjectOf(request);
   const own = changesOf(change).filter((one) => fileOf(one) === fieldOf(request, 'file'));
-  if (subject === undefined) return own.some(({ setting }) => setting.endsWith('hooks.mode'));
+  if (subject === '') return own.some(({ setting }) => setting.endsWith('hooks.mode'));
   return own.flatMap(namesIn).some((name) => canonicalUser(name) === canonicalUser(subject));
+}
+
+/** Empty for a change of the mode of hooks. */
+function subjectOf(request: AuditRecord): string {
+  if ('subject' in request.data) return fieldOf(request, 'subject');
+  return OLDER_SUBJECT.exec(fieldOf(request, 'summary'))?.[1] ?? '';
 }
 
 function parsed(text: string): AuditRecord {

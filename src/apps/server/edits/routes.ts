@@ -22,7 +22,7 @@ import { requireUpgradedReplicas } from '#actors/leader/older-replicas.js';
 import { leaderProblems } from '#actors/leader/problems.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { asAdmin, defineRoute, type Route, requirePermanentAdmin } from '#http/routes/route.js';
+import { asAdmin, defineRoute, requirePermanentAdmin } from '#http/routes/route.js';
 import { fields, nameWithText } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { ROLES } from '#identity/roles.js';
@@ -168,4 +168,4 @@ const listRoles = defineRoute({
   },
 });
 
-export const editRoutes: readonly Route[] = [previewEdit, applyEdit, listEdits, listRoles];
+export const editRoutes = [previewEdit, applyEdit, listEdits, listRoles];

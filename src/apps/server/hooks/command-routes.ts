@@ -5,7 +5,7 @@ import { decisions } from '#actors/decisions/contract.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { fields, name, opaque, userName } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { problemError } from '#runtime/problem.js';
@@ -84,4 +84,4 @@ const eraseCommands = defineRoute({
   },
 });
 
-export const commandRoutes: readonly Route[] = [verifyCommand, eraseCommands];
+export const commandRoutes = [verifyCommand, eraseCommands];

@@ -15,9 +15,12 @@ const VERIFY: CommandSpec = {
     { name: 'text', value: 'TEXT', help: 'Check this text instead of that in the activity log' },
   ],
   prepare: ({ words: [ref = ''], given }) => {
-    const path = `/api/v1/commands/${encodeURIComponent(ref)}/verify`;
+    const input = { path: { ref }, body: { command: given.text('text') } };
     return async (api) => {
-      const value = readAs(verifiedCommand, await api.post(path, { command: given.text('text') }));
+      const value = readAs(
+        verifiedCommand,
+        await api.call('POST /api/v1/commands/{ref}/verify', input),
+      );
       const result = value.verified ? 'matches' : 'does NOT match';
       const text = `${visibleJson(value.command)}\nThis text ${result} the audit record.\n`;
       return { value, text, hasFailed: !value.verified };
@@ -41,7 +44,7 @@ const ERASE: CommandSpec = {
     }
     const body = { decision, user, session, reason: reasonOf(given) };
     return async (api) => {
-      const value = readAs(erasedCommands, await api.post('/api/v1/commands/erase', body));
+      const value = readAs(erasedCommands, await api.call('POST /api/v1/commands/erase', { body }));
       const damage = (value.damagedFiles ?? []).map(
         (file) => `${printable(file)} is damaged, and can still contain the text: remove it.\n`,
       );

@@ -13,7 +13,7 @@ import { requesterOf } from '#actors/devices/requester.js';
 import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { CODING_AGENTS, isCodingAgent } from '#coding-agents/names.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { defineRoute, type RouteCaller } from '#http/routes/route.js';
 import {
   fields,
   integerBetween,
@@ -176,7 +176,7 @@ const checkSession = defineRoute({
   },
 });
 
-export const hookRoutes: readonly Route[] = [
+export const hookRoutes = [
   decideCall,
   cancelCall,
   getSettings,

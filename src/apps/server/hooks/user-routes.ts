@@ -7,7 +7,7 @@ import type { Confirmation } from '#actors/decisions/hooks/contract.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { approvalPages, waitingBodies } from '#actors/decisions/routes.js';
 import { pendingApproval } from '#actors/decisions/schemas.js';
-import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { approvers, confirmation } from './schemas.js';
 
@@ -77,4 +77,4 @@ const listOwnApprovals = defineRoute({
   },
 });
 
-export const userRoutes: readonly Route[] = [getConfirmation, confirmCall, listOwnApprovals];
+export const userRoutes = [getConfirmation, confirmCall, listOwnApprovals];

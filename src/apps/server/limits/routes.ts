@@ -10,7 +10,7 @@ import { budgetProblems } from '#actors/budgets/problems.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { resolveRequester } from '#actors/requests/routes.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name, userName } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -79,4 +79,4 @@ const getLimits = defineRoute({
   },
 });
 
-export const limitRoutes: readonly Route[] = [getOwnLimits, getLimits];
+export const limitRoutes = [getOwnLimits, getLimits];

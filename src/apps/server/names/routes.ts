@@ -1,7 +1,7 @@
 import { optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import { unmatchedKills } from '#actors/kill-list/schemas.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { type NameCheck, unknownNameText } from '#policy/names/name-check.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -94,4 +94,4 @@ async function groupWarnings(ask: Ask, names: NameCheck, team: string): Promise<
   });
 }
 
-export const nameRoutes: readonly Route[] = [listNames, checkName, listUnmatchedKills];
+export const nameRoutes = [listNames, checkName, listUnmatchedKills];

@@ -2,7 +2,7 @@
 
 import { leader, type ReplicaStatus, type Replicas } from '#actors/leader/contract.js';
 import { replicaList } from '#actors/leader/schemas.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
@@ -61,7 +61,7 @@ export function vanishedProblems({ vanished, nowMs }: Replicas): Problem[] {
   ];
 }
 
-export const replicasRoute: Route = defineRoute({
+export const replicasRoute = defineRoute({
   operationId: 'listReplicas',
   summary: 'List the replicas with their actors, and those that vanished within the last day',
   method: 'GET',

@@ -1,7 +1,7 @@
 /** `GET /overview`: merges the checks of `overview/checks.ts` that the caller's roles allow. */
 
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
+import { defineRoute, type RouteContext } from '#http/routes/route.js';
 import { mayActAs } from '#identity/roles.js';
 import { toFailure } from '#runtime/failure.js';
 import { rolesOf } from '../self-service/me-routes.js';
@@ -99,4 +99,4 @@ const getOverview = defineRoute({
   },
 });
 
-export const overviewRoutes: readonly Route[] = [getOverview, replicasRoute];
+export const overviewRoutes = [getOverview, replicasRoute];

@@ -5,7 +5,7 @@ import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE, RULE_OUTCOMES, type RuleCount } from '#actors/calls/rules/rule-counts.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { mayActAs } from '#identity/roles.js';
 import { checkPolicyOrigin } from '../overview/policy-origin-check.js';
 import { rolesOf } from '../self-service/me-routes.js';
@@ -86,8 +86,4 @@ const listPolicyRules = defineRoute({
   },
 });
 
-export const activePolicyRoutes: readonly Route[] = [
-  getActivePolicy,
-  listPolicyRules,
-  getPolicyTrial,
-];
+export const activePolicyRoutes = [getActivePolicy, listPolicyRules, getPolicyTrial];

@@ -1,7 +1,7 @@
 /** `GET /search`: queries each source of `search/sources.ts` that the caller's roles allow. */
 import { array, optional } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, nameWithText, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -60,4 +60,4 @@ const search = defineRoute({
   },
 });
 
-export const searchRoutes: readonly Route[] = [search];
+export const searchRoutes = [search];

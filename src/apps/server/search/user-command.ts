@@ -2,6 +2,7 @@ import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import type { Received } from '#cli/api/read-response.js';
 import type { CommandSpec } from '#cli/program/command.js';
 import { type Column, tableText } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { listedUser } from './schemas.js';
 
 /** The API's maximum page size. */
@@ -21,10 +22,11 @@ export const LIST_USERS_COMMAND: CommandSpec = {
   isDefault: true,
   options: [{ name: 'search', value: 'TEXT', help: 'Only users whose name matches' }, LIMIT],
   prepare: ({ given }) => {
-    const query = { limit: limitOf(given), q: given.text('search') };
+    const limit = limitOf(given);
+    const request = operation('GET /api/v1/users', { query: { q: given.text('search') } });
     return async (api) => {
-      const value = await fetchItems(api, '/api/v1/users', listedUser, query, PAGE_MAX);
-      const text = listingText(value, query.limit, (rows) =>
+      const value = await fetchItems(api, request, listedUser, { limit, pageLimitMax: PAGE_MAX });
+      const text = listingText(value, limit, (rows) =>
         rows.length === 0 ? 'No users.\n' : tableText(COLUMNS, rows),
       );
       return { value, text };

@@ -5,7 +5,7 @@ import { devices } from '#actors/devices/contract.js';
 import { directory } from '#actors/directory/contract.js';
 import { sessions } from '#actors/sessions/contract.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, nameWithText, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -82,4 +82,4 @@ const listUsers = defineRoute({
   },
 });
 
-export const userListRoutes: readonly Route[] = [listUsers];
+export const userListRoutes = [listUsers];

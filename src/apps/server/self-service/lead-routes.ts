@@ -11,7 +11,7 @@ import { requestProblems } from '#actors/requests/problems.js';
 import { decisionResponse, raisedRowOf } from '#actors/requests/routes.js';
 import { accessRequest } from '#actors/requests/schemas.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { asAdmin, defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { asAdmin, defineRoute, type RouteCaller } from '#http/routes/route.js';
 import { fields, name, nameWithText } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
@@ -57,7 +57,7 @@ const getLedTeam = defineRoute({
   },
 });
 
-const decideAsLead = (word: 'approve' | 'deny'): Route =>
+const decideAsLead = (word: 'approve' | 'deny') =>
   defineRoute({
     operationId: `${word}RequestAsLead`,
     summary: `As a team’s lead, ${word} a member’s request for more budget`,
@@ -89,7 +89,7 @@ const decideAsLead = (word: 'approve' | 'deny'): Route =>
     },
   });
 
-export const leadRoutes: readonly Route[] = [
+export const leadRoutes = [
   getLedTeam,
   teamSpendRoute(requireLead),
   teamSeatRoute(requireLead),

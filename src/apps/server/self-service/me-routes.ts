@@ -13,7 +13,6 @@ import {
   administrator,
   asAdmin,
   defineRoute,
-  type Route,
   type RouteCaller,
   type UserCaller,
 } from '#http/routes/route.js';
@@ -175,4 +174,4 @@ const mintOwnToken = defineRoute({
   },
 });
 
-export const meRoutes: readonly Route[] = [getMe, listOwnDevices, revokeOwnDevice, mintOwnToken];
+export const meRoutes = [getMe, listOwnDevices, revokeOwnDevice, mintOwnToken];

@@ -11,7 +11,7 @@ import { requestProblems } from '#actors/requests/problems.js';
 import { BUDGET_KIND } from '#actors/requests/record.js';
 import { creationResponse, resolveRequester } from '#actors/requests/routes.js';
 import { accessRequest } from '#actors/requests/schemas.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, integerBetween, name, nameWithText, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -165,4 +165,4 @@ const setOwnCap = defineRoute({
   },
 });
 
-export const ownBudgetRoutes: readonly Route[] = [listOwnBudgets, requestMore, setOwnCap];
+export const ownBudgetRoutes = [listOwnBudgets, requestMore, setOwnCap];

@@ -6,7 +6,7 @@ import { fleetProblems } from '#actors/fleet/problems.js';
 import type { ArmUsers, FleetProfiles } from '#actors/fleet/profiles/contract.js';
 import { fleetProfiles, userProfiles } from '#actors/fleet/profiles/schemas.js';
 import { stagingOf } from '#actors/fleet/profiles/staging.js';
-import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
+import { defineRoute, type RouteContext } from '#http/routes/route.js';
 import { fields, name, userName } from '#http/schema/schema.js';
 import { CodedError } from '#runtime/failure.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -75,4 +75,4 @@ const getUserProfile = defineRoute({
   },
 });
 
-export const profileRoutes: readonly Route[] = [getFleetProfiles, getUserProfile];
+export const profileRoutes = [getFleetProfiles, getUserProfile];

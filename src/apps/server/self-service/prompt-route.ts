@@ -2,7 +2,7 @@
 import { array, optional } from 'superstruct';
 import { recordRepository } from '#actors/calls/records/record-call.js';
 import { requesterOf } from '#actors/devices/requester.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name, opaque } from '#http/schema/schema.js';
 import { client, session } from '../hooks/schemas.js';
 import { keyNotices } from './key-notices.js';
@@ -10,7 +10,7 @@ import { noticesFor } from './notices.js';
 import { notice } from './schemas.js';
 import { updateNotices } from './update-notice.js';
 
-export const promptRoute: Route = defineRoute({
+export const promptRoute = defineRoute({
   operationId: 'notePrompt',
   summary: 'Get the budget warnings and other notices to show when a user sends a prompt',
   method: 'POST',

@@ -12,7 +12,7 @@ import { isLoopback } from '#cli/options/option-values.js';
 import { BASE_URL_HEADER, OTLP_PATH, readExport } from '#coding-agents/claude-code/usage-events.js';
 import { TokenUnknown } from '#http/callers/failed-attempts.js';
 import type { Dialect } from '#http/routes/dialect.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, jsonObject, name } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
@@ -123,4 +123,4 @@ async function bypassesGateways(baseUrl: string, ask: Ask): Promise<boolean> {
   return (await ask(catalogs).list()).every(({ url }) => addressOf(url) !== addressOf(baseUrl));
 }
 
-export const usageRoutes: readonly Route[] = [getToken, exportLogs];
+export const usageRoutes = [getToken, exportLogs];

@@ -3,7 +3,7 @@ import { array, optional } from 'superstruct';
 import { agents, type TeamSummary } from '#actors/agents/contract.js';
 import { teamSummary } from '#actors/agents/schemas.js';
 import { directory } from '#actors/directory/contract.js';
-import { defineRoute, type Route } from '#http/routes/route.js';
+import { defineRoute } from '#http/routes/route.js';
 import { fields, name, userName, word } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { seenUsers } from '../search/user-routes.js';
@@ -61,4 +61,4 @@ const listTeams = defineRoute({
   },
 });
 
-export const teamRoutes: readonly Route[] = [listTeams];
+export const teamRoutes = [listTeams];

@@ -7,6 +7,7 @@ import { DATA_OPTIONS, givenPath } from '#cli/options/data-location.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { type Console, factsText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { operation } from '#client/api/operations.js';
 import { fixedDollars } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { type Compared, Comparison, comparisonText } from '../comparison.js';
@@ -91,7 +92,7 @@ const compare: ShadowCommand = {
   description: 'Compare each candidate with production by cost, latency and response length',
   options: [JSON_OPTION, ...WORKER_OPTIONS],
   run: async (given, console) => {
-    const response = await queryWorker(given, '/api/v1/shadow-comparison');
+    const response = await queryWorker(given, operation('GET /api/v1/shadow-comparison'));
     const compared =
       response === undefined
         ? await withStore(given, async (store) => {
@@ -118,7 +119,7 @@ const budget: ShadowCommand = {
     ...WORKER_OPTIONS,
   ],
   run: async (given, console) => {
-    const fromWorker = (await queryWorker(given, '/api/v1/shadow-budget')) as
+    const fromWorker = (await queryWorker(given, operation('GET /api/v1/shadow-budget'))) as
       | ShadowBudgetStatus
       | undefined;
     const status = fromWorker ?? (await readStoredStatus(given));

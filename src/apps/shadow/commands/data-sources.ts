@@ -1,9 +1,11 @@
 /** Data sources of the `halo-shadow` commands: storage, or a running worker. */
 
 import { Api } from '#cli/api/api.js';
+import type { Widened } from '#cli/api/read-response.js';
 import { DATA_OPTIONS, dataLocation, givenPath } from '#cli/options/data-location.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import type { ApiRequest } from '#client/api/operations.js';
 import { openData } from '#startup/open-data.js';
 import type { Store } from '#storage/store.js';
 import { SHADOW_LISTEN_DEFAULT } from '../options.js';
@@ -43,7 +45,10 @@ export async function withStore<Result>(
 }
 
 /** Returns undefined if the options select storage instead of a worker. */
-export async function queryWorker(given: GivenOptions<string>, path: string): Promise<unknown> {
+export async function queryWorker<Response>(
+  given: GivenOptions<string>,
+  request: ApiRequest<Response>,
+): Promise<Widened<Response> | undefined> {
   if (dataLocation(given) !== undefined) return undefined;
   const tokenFile = givenPath(given, 'job-token-file');
   if (tokenFile === undefined) {
@@ -57,5 +62,5 @@ export async function queryWorker(given: GivenOptions<string>, path: string): Pr
       `${given.origin('url')} must be a URL such as http://${SHADOW_LISTEN_DEFAULT}`,
     );
   }
-  return (await Api.open({ url, tokenFile, tokenOption: '--job-token-file' })).get(path);
+  return (await Api.open({ url, tokenFile, tokenOption: '--job-token-file' })).send(request);
 }

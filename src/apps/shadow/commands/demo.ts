@@ -51,11 +51,11 @@ async function runScenario(
     const { url } = await ready(service);
     const api = await Api.open({ url, tokenFile: options.jobTokenFile });
     const jobs = demoJobs();
-    for (const job of jobs) await api.post('/api/v1/shadow-jobs', { ...job });
+    for (const job of jobs) await api.call('POST /api/v1/shadow-jobs', { body: job });
     console.err(`Sent ${jobs.length} requests with their production responses.\n`);
     await settled(api);
-    const response = await api.get('/api/v1/shadow-comparison');
-    compared = (response as { candidates: readonly Compared[] }).candidates;
+    const { candidates } = await api.call('GET /api/v1/shadow-comparison');
+    compared = candidates as readonly Compared[];
   } finally {
     await service.stop();
   }
@@ -102,7 +102,7 @@ async function ready(service: ShadowService): Promise<{ readonly url: string }> 
 async function settled(api: Api): Promise<void> {
   const untilMs = systemClock.monotonicMs() + WITHIN_MS;
   while (systemClock.monotonicMs() < untilMs) {
-    const { held } = (await api.get('/api/v1/shadow-budget')) as { held: number };
+    const { held } = await api.call('GET /api/v1/shadow-budget');
     if (held === 0) return;
     await delay(systemClock, POLL_MS);
   }

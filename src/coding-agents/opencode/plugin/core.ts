@@ -121,8 +121,9 @@ function connect(host) {
     for (const hook of readSettings().hooks?.preToolUse ?? []) {
       const { code, out, err } = await runHook(hook, event, signal, env);
       if (code === 0 && out.trim() === '' && !signal.aborted) continue;
-      const reason = parse(out).permissionDecisionReason ?? err.trim();
-      throw new Error(reason || 'Halos blocked this call, which it could not check.');
+      const { permissionDecisionReason: reason = err.trim(), userMessage } = parse(out);
+      const error = new Error(reason || 'Halos blocked this call, which it could not check.');
+      throw Object.assign(error, { userMessage });
     }
   };
 
@@ -134,8 +135,8 @@ function connect(host) {
       try {
         await decide({ tool, args, sessionID, tool_use_id: callID }, call.stop.signal, env);
       } catch (error) {
-        // The terminal hides the errors of some tools. The rest of the text instructs the model.
-        const [text] = error.message.split(/ (?:Show the user this|Do not try to|Tell the user,)/);
+        // The terminal hides the errors of some tools. The whole message also instructs the model.
+        const text = error.userMessage ?? error.message;
         const show = async () => host.show((await rootOf(sessionID)).id, text);
         if (!call.stop.signal.aborted) await quietly(show);
         throw error;

@@ -1,8 +1,10 @@
 /** Destinations and approvers' reasons beside a replica of release 1.4. No command is ever run. */
+
 import t from 'tap';
 import type { HookBody } from '#apps/halod/hook/event.js';
 import { withFallback } from '#apps/halod/hook/older-servers.js';
 import { CallError } from '#apps/halod/server-client.js';
+import { unknownFieldsOf } from '#client/api/unknown-fields.js';
 import { shellCall } from '#coding-agents/shell/shell.js';
 import { MAC } from '#test/coding-agents/shell/fixtures/decide.js';
 import { keepAlive } from '#test/fixtures/keep-alive.js';
@@ -36,7 +38,10 @@ testWithRelease(
       };
       return withFallback(call as HookBody, async (body) => {
         const { status, json } = await server.call('POST', '/api/v1/hooks/calls', { token, body });
-        if (status !== 200) throw new CallError('', status, json.code);
+        if (status !== 200)
+          throw Object.assign(new CallError('', status, json.code), {
+            unknownFields: unknownFieldsOf(json),
+          });
         return { ...json, sent: body.actions };
       });
     };

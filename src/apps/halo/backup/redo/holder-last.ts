@@ -1,16 +1,26 @@
 /** Orders a redo that has only one admin token, and must kill or deprovision its holder. Pure. */
-import { endsRestriction, type Redo, type Repeat } from '#storage/writes/redo.js';
+import {
+  endsRestriction,
+  type Redo,
+  type RedoCall,
+  type Repeat,
+  requestAt,
+} from '#storage/writes/redo.js';
 
 /** Allows for the request's duration, because a kill that has already expired is rejected. */
 const BRIEF_KILL_MS = 5_000;
 
+function isPut(call: RedoCall): boolean {
+  return requestAt(call, 0).method === 'PUT';
+}
+
 /** An expired kill counts as a grant, but it is repeated as a kill and a lift. */
 export function blocksUser({ grants, calls }: Repeat): boolean {
-  return !grants || calls.some(({ method }) => method === 'put');
+  return !grants || calls.some(isPut);
 }
 
 function concernsKill({ calls }: Repeat): boolean {
-  return calls.some(({ path }) => path.startsWith('/api/v1/kill-list/'));
+  return calls.some((call) => requestAt(call, 0).url.startsWith('/api/v1/kill-list/'));
 }
 
 /**
@@ -39,15 +49,11 @@ function omitted({ target, what }: Repeat): Redo {
 
 /** An ended kill still voids mandates. This one expires, so no lift is needed. */
 function briefly(kill: Repeat, clockAheadMs: number): Repeat {
-  const calls = kill.calls
-    .filter(({ method }) => method === 'put')
-    .map((call) => ({
-      ...call,
-      body: (nowMs: number) => ({
-        ...(typeof call.body === 'function' ? call.body(nowMs) : call.body),
-        expiresAt: new Date(nowMs + clockAheadMs + BRIEF_KILL_MS).toISOString(),
-      }),
-    }));
+  const calls = kill.calls.filter(isPut).map((call) => (nowMs: number) => {
+    const request = requestAt(call, nowMs);
+    const expiresAt = new Date(nowMs + clockAheadMs + BRIEF_KILL_MS).toISOString();
+    return { ...request, body: { ...request.body, expiresAt } };
+  });
   const advice = `done; this token works again in ${BRIEF_KILL_MS / 1000} s, when the kill expires`;
   return { ...kill, calls, advice };
 }

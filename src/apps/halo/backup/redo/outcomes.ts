@@ -1,7 +1,7 @@
 /** Repeats changes through the API, and words the results. */
 import { type Api, ApiError } from '#cli/api/api.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { isRepeat, type Redo, type Repeat } from '#storage/writes/redo.js';
+import { isRepeat, type Redo, type Repeat, requestAt } from '#storage/writes/redo.js';
 import type { LostHistory } from './lost-history.js';
 import { timeOf } from './runs.js';
 
@@ -36,10 +36,7 @@ export async function redoOne(redo: Redo, api?: Api): Promise<RedoOutcome> {
 async function repeat(redo: Repeat, api: Api): Promise<RedoOutcome> {
   const { what, advice, ifGone } = redo;
   try {
-    for (const { method, path, body } of redo.calls) {
-      const sent = typeof body === 'function' ? body(systemClock.wallMs()) : body;
-      await (method === 'delete' ? api.delete(path) : api[method](path, sent));
-    }
+    for (const call of redo.calls) await api.send(requestAt(call, systemClock.wallMs()));
     return { what, outcome: advice ?? 'done' };
   } catch (error) {
     if (!(error instanceof ApiError) || error.problem.status === undefined) throw error;

@@ -14,7 +14,7 @@ const HOLDER_BLOCKED = ['token_holder_deprovisioned', 'token_holder_killed'];
 /** `api`, or if its token has ended, one with another token from the same file. */
 export async function workingApi(api: Api): Promise<Api> {
   try {
-    await api.get('/api/v1/me');
+    await api.call('GET /api/v1/me');
     return api;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
@@ -59,19 +59,19 @@ export async function withHolderLast(
   // More follows the block, such as a lift, which the stopped token could not repeat.
   const spare = await withSpareToken(api, ofUsers);
   if (spare !== undefined) return { redos, api: spare };
-  const { asOf } = readAs(killListDocument, await api.get('/api/v1/kill-list'));
+  const { asOf } = readAs(killListDocument, await api.call('GET /api/v1/kill-list'));
   const clockAheadMs = Date.parse(asOf) - systemClock.wallMs();
   return { redos: [...others, ...withOneBlock(own, clockAheadMs)], api };
 }
 
 export async function tokenName(api: Api): Promise<string> {
-  return ((await api.get('/api/v1/me')) as { name: string }).name;
+  return (await api.call('GET /api/v1/me')).name;
 }
 
 /** The redo targets that stand for the token's holder. Empty for an unnamed token. */
 async function holderTargets(api: Api): Promise<string[]> {
   const name = await tokenName(api);
-  const found = await api.get(`/api/v1/users/${encodeURIComponent(name)}`);
+  const found = await api.call('GET /api/v1/users/{user}', { path: { user: name } });
   const { user, otherNames = [], adminTokens } = readAs(receipt, found);
   const isHeld = adminTokens?.held.some((token) => token.name === name);
   return isHeld ? [user, ...otherNames].map((one) => `user/${one}`) : [];

@@ -1,4 +1,5 @@
 /** `halo audit redo`: applies the restore rule to a server that already runs on restored data. */
+
 import { join } from 'node:path';
 import type { RedoRequest } from '#actors/audit-chain/cli/redo-command.js';
 import { serverSource } from '#actors/audit-chain/cli/source.js';
@@ -7,8 +8,9 @@ import type { Api } from '#cli/api/api.js';
 import { findLocalServer, findSetupDirectory } from '#cli/api/local-server.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
+import { operation } from '#client/api/operations.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { apiCall, type Redo } from '#storage/writes/redo.js';
+import type { Redo } from '#storage/writes/redo.js';
 import { sinkFiles } from '../named-files.js';
 import { readServerOptions } from '../setup.js';
 import { keyIdAfter } from './changes.js';
@@ -80,7 +82,7 @@ function lostRotation({ latest, keptEvents }: LostHistory, kept: ServerLog): Red
     (fields) => fields['kind'] === KIND_KEY_ROTATED && timeOf({ fields }) > timeOf(rotation),
   );
   if (isSuperseded || nextKeyId === kept.keyId) return [];
-  const calls = [apiCall('post', ['audit', 'rotate-key'], { nextKeyId })];
+  const calls = [operation('POST /api/v1/audit/rotate-key', { body: { nextKeyId } })];
   return [{ target: 'signing key', what: `rotate to the signing key ${nextKeyId}`, calls }];
 }
 

@@ -1,18 +1,16 @@
 /** The device's usage token. It is saved, so that a client never waits for the server. */
+
 import { join } from 'node:path';
 import { replacePrivateFile } from '#cli/files/private-file.js';
+import { operation, type ResponseOf } from '#client/api/operations.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isSame } from '#coding-agents/settings/table.js';
 import type { Device } from '../../device.js';
 import type { StateDirectory } from '../../state.js';
 import type { Surroundings } from '../installations.js';
 
-export interface SavedUsage {
-  /** Absent unless the policy asks for usage. */
-  readonly token?: string;
-  readonly expiresAt?: string;
-  readonly lastReportAt?: string;
-}
+/** It has no token unless the policy asks for usage. */
+export type SavedUsage = Omit<ResponseOf<'GET /api/v1/seat-usage/token'>, 'enabled'>;
 
 function tokenFile(state: StateDirectory): string {
   return join(state.path, 'usage-token.json');
@@ -28,11 +26,8 @@ export async function refreshUsage(
   { state, host }: Surroundings,
   timeoutMs?: number,
 ): Promise<SavedUsage> {
-  const call = { path: '/seat-usage/token' };
-  const { enabled: _, ...usage } = await device.call<SavedUsage & { enabled: boolean }>(
-    call,
-    timeoutMs,
-  );
+  const call = operation('GET /api/v1/seat-usage/token');
+  const { enabled: _, ...usage } = await device.call(call, timeoutMs);
   if (!isSame(usage, await savedUsage(state))) {
     await replacePrivateFile(tokenFile(state), JSON.stringify(usage), host.random);
   }
