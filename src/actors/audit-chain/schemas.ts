@@ -1,4 +1,5 @@
 /** The response bodies of the audit log's routes, which `halo` also reads. */
+import type { Struct } from 'superstruct';
 import { array, optional, record, string, unknown } from 'superstruct';
 import {
   count,
@@ -12,14 +13,25 @@ import {
 } from '#http/schema/schema.js';
 import { callSummary } from '#summaries/schemas.js';
 
-export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
-  record(string(), unknown());
+/** The fields that readers rely on. `data` depends on `kind`. */
+export interface ListedRecord {
+  readonly seq: number;
+  readonly ref: string;
+  readonly kind?: string;
+  readonly at?: string;
+  readonly by?: { readonly type: string; readonly id: string };
+  readonly data?: Readonly<Record<string, unknown>>;
+}
+
+/** A record is sent as it was signed, so the API declares none of its fields. */
+const storedRecord = record(string(), unknown());
+export const listedRecord = storedRecord as unknown as Struct<ListedRecord, null>;
 
 export const statementRecord = fields({
   seq: count('The record’s sequence number.'),
   hash: name('The record’s hash.'),
   at: time('When it happened.'),
-  record: recordShape(),
+  record: storedRecord,
 });
 
 /** A replica's own verification of the live log. */
@@ -70,7 +82,7 @@ export const changeRequest = fields({
 });
 
 export const auditPage = fields({
-  items: array(recordShape()),
+  items: array(listedRecord),
   next: optional(
     count('The `after` value for the next page (`before` with `tail`). Absent on the last page.'),
   ),

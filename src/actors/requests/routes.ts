@@ -42,9 +42,12 @@ export interface RequestReader {
   readonly user: string | undefined;
 }
 
+/** The structs of the fields that other modules add to a request, with `declare module`. */
+export interface DetailFields extends Record<never, never> {}
+
 /** What the modules that depend on this one add to a request when it is read. */
 export interface RequestDetails {
-  readonly fields: Parameters<typeof fields>[0];
+  readonly fields: DetailFields;
   add(ask: Ask, request: RequestInfo, reader: RequestReader): Promise<RequestInfo>;
 }
 

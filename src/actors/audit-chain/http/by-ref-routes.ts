@@ -14,7 +14,7 @@ import { auditChainer, type CheckedEvidence, type EvidenceName } from '../contra
 import { auditProblems } from '../problems.js';
 import { unavailable } from '../reading/period-export.js';
 import type { AuditArchives } from '../reading/whole-log.js';
-import { recordShape } from '../schemas.js';
+import { listedRecord } from '../schemas.js';
 import { brokenLogNextStep } from '../verification/broken-log.js';
 import { archivesParameter, jsonMembers } from './route-parts.js';
 
@@ -49,7 +49,7 @@ function byRef<Path extends string>(path: Path, operationId: string, locate: Loc
             'The record’s sequence number; null while it is waiting to be chained.',
           ),
           pending: boolean(),
-          record: optional(recordShape()),
+          record: optional(listedRecord),
           failedCheck: optional(name('Set if the record fails this check: it was changed.')),
         }),
       },

@@ -1,4 +1,12 @@
 /** Calls to the public API, with the session cookie or an admin token. */
+
+import {
+  type ApiRequest,
+  type CheckedInput,
+  type operation,
+  requestOf,
+  withQuery as withParameters,
+} from '#client/api/operations.js';
 import { AttemptBudget } from '#client/repeats/attempt-budget.js';
 import { type Outage, outageOfResponse } from '#client/repeats/outage.js';
 import {
@@ -70,13 +78,19 @@ export function splitId(id: string): [parent: string, name: string] {
 
 export type Query = Readonly<Record<string, string | number | undefined>>;
 
+/** A form's empty field is no parameter. */
+function filled(query: object): object {
+  return Object.fromEntries(Object.entries(query).filter(([, value]) => value !== ''));
+}
+
 /** Appends the parameters that have a value. */
 export function withQuery(url: string, query: Query): string {
-  const pairs = Object.entries(query).flatMap(([name, value]) =>
-    value === undefined || value === '' ? [] : path`${name}=${value}`,
-  );
-  return pairs.length === 0 ? url : `${url}${url.includes('?') ? '&' : '?'}${pairs.join('&')}`;
+  return withParameters(url, filled(query));
 }
+
+/** Builds the request of an operation, whose input and response the compiler checks. */
+export const api = ((name: string, input: CheckedInput = {}) =>
+  requestOf(name, { ...input, query: filled(input.query ?? {}) })) as typeof operation;
 
 interface Options {
   readonly method?: string;
@@ -91,8 +105,8 @@ interface Options {
 }
 
 /**
- * `url` is relative to `/api/v1`. Resolves for 2xx and 304, and rejects with `ApiError`. The
- * request is repeated as far as its route allows, so that one bad replica does not fail it.
+ * Resolves for 2xx and 304, and rejects with `ApiError`. The request is repeated as far as its
+ * route allows, so that one bad replica does not fail it.
  */
 export async function request(url: string, options: Options = {}): Promise<Response> {
   if (/\/\.\.?(\/|\?|$)/.test(url.split('?')[0] ?? '')) {
@@ -101,7 +115,7 @@ export async function request(url: string, options: Options = {}): Promise<Respo
   }
   const outcome = await repeatRequest({
     method: options.method ?? 'GET',
-    url: `/api/v1${url}`,
+    url,
     identity: options.identity,
     withinMs: options.timeoutMs ?? TIMEOUT_MS,
     timers,
@@ -142,14 +156,11 @@ async function sendOnce({ url, leftMs, signal }: Attempt, options: Options): Pro
 }
 
 /** Reads once, without polling. */
-export async function get<T>(url: string): Promise<T> {
+export async function get<T>({ url }: ApiRequest<T>): Promise<T> {
   return (await request(url)).json();
 }
 
-export interface Mutation {
-  readonly method: 'POST' | 'PUT' | 'DELETE';
-  readonly url: string;
-  readonly body?: object;
+export interface Mutation<T = unknown> extends ApiRequest<T> {
   /** The server can take up to two minutes. */
   readonly isSlow?: boolean;
 }
@@ -166,7 +177,7 @@ export function newWrite(): WriteIdentity {
 }
 
 /** With the same `identity`, a user can send a change again, and the server applies it once. */
-export async function mutate<T>(mutation: Mutation, identity = newWrite()): Promise<Outcome<T>> {
+export async function mutate<T>(mutation: Mutation<T>, identity = newWrite()): Promise<Outcome<T>> {
   const { method, url, body, isSlow } = mutation;
   try {
     const response = await request(url, {

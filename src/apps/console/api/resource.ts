@@ -1,5 +1,7 @@
 /** Polled reads. Components with the same URL and interval share a request and its response. */
+
 import { useLayoutEffect } from 'preact/hooks';
+import type { ApiRequest } from '#client/api/operations.js';
 import { after, localMs } from '../clock.js';
 import { Store, useStore } from '../store.js';
 import { type ApiError, adminToken, asApiError, request, revision, withQuery } from './client.js';
@@ -11,7 +13,7 @@ const CACHED_MAX = 100;
  * Reports are sent one at a time, as the server sums them. Sent together, those of a long period
  * would reach their deadlines while they wait for each other.
  */
-const REPORT = /^(\/me(\/team)?)?\/(spend|seat-usage)\?/;
+const REPORT = /^\/api\/v1(\/me(\/team)?)?\/(spend|seat-usage)\?/;
 
 /** The latest result. An outage sets `error` and keeps any earlier `data`. */
 export interface Resource<T> {
@@ -138,11 +140,11 @@ document.addEventListener('visibilitychange', () => {
 });
 
 /**
- * Polls `url` while the component and the tab are visible. With an interval of 0, it reloads only
+ * Polls a request while the component and the tab are visible. With an interval of 0, it reloads only
  * after a change, an outage or a return to the tab.
  */
-export function useResource<T>(url: string | undefined, intervalMs = POLL_MS): Resource<T> {
-  const poller = url === undefined ? undefined : pollerOf(url, intervalMs);
+export function useResource<T>(of: ApiRequest<T> | undefined, intervalMs = POLL_MS): Resource<T> {
+  const poller = of && pollerOf(of.url, intervalMs);
   useLayoutEffect(() => {
     if (poller === undefined) return;
     poller.subscribers += 1;

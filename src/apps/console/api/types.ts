@@ -1,4 +1,4 @@
-/** Response types. Most come from the routes' schemas, so an API change can fail the build. */
+/** Names for the parts of responses that several screens use. They come from the routes. */
 
 import type {
   agentSummary,
@@ -8,7 +8,12 @@ import type {
   teamSummary,
 } from '#actors/agents/schemas.js';
 import type { listedApiKey } from '#actors/api-keys/schemas.js';
-import type { changeRequest, exportPlan, omission } from '#actors/audit-chain/schemas.js';
+import type {
+  changeRequest,
+  exportPlan,
+  ListedRecord,
+  omission,
+} from '#actors/audit-chain/schemas.js';
 import type { sink } from '#actors/audit-export/schemas.js';
 import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/budgets/schemas.js';
 import type { callReach, callSession, listedCall, spendReport } from '#actors/calls/schemas.js';
@@ -18,7 +23,7 @@ import type { connection, listedConnection } from '#actors/connections/schemas.j
 import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
-import type { adminTokens, apiKeys, listedRole } from '#actors/directory/schemas.js';
+import type { listedRole } from '#actors/directory/schemas.js';
 import type { editPreview, policyEdit, requestedEdit, roleHolder } from '#actors/edits/schemas.js';
 import type { finding } from '#actors/findings/schemas.js';
 import type { fleetProfiles } from '#actors/fleet/profiles/schemas.js';
@@ -27,16 +32,16 @@ import type { gateway } from '#actors/gateways/schemas.js';
 import type { killEntry, unmatchedKills } from '#actors/kill-list/schemas.js';
 import type { lease, replicaList } from '#actors/leader/schemas.js';
 import type { trial, trialDetails } from '#actors/releases/schemas.js';
-import type { accessRequest } from '#actors/requests/schemas.js';
 import type { session } from '#actors/sessions/schemas.js';
 import type { confirmation } from '#apps/server/hooks/schemas.js';
 import type { overview } from '#apps/server/overview/schemas.js';
 import type { policyRules, policySummary, policyTrial } from '#apps/server/policy/schemas.js';
 import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
 import type { me } from '#apps/server/self-service/schemas.js';
+import type { ResponseOf } from '#client/api/operations.js';
 import type { callSummary } from '#summaries/schemas.js';
 
-export type AccessRequest = typeof accessRequest.TYPE & { readonly stoppedCall?: CallSummary };
+export type AccessRequest = ResponseOf<'GET /api/v1/requests/{id}'>;
 export type ExportPlan = typeof exportPlan.TYPE;
 export type Omission = typeof omission.TYPE;
 export type Connection = typeof connection.TYPE;
@@ -105,13 +110,7 @@ export interface ListVersion {
 }
 
 /** One record of the audit log; `data` depends on `kind`. */
-export interface AuditRecord {
-  readonly seq: number;
-  readonly ref: string;
-  readonly kind?: string;
-  readonly at?: string;
-  readonly by?: Entity;
-  readonly data?: Readonly<Record<string, unknown>>;
+export interface AuditRecord extends ListedRecord {
   /** For a decision. It is not part of the record: see `withSummaries`. */
   readonly summary?: CallSummary | undefined;
   /** For a change of the policy, and likewise not part of the record. */
@@ -121,32 +120,4 @@ export interface AuditRecord {
 export type Role = Session['roles'][number];
 
 /** `GET /users/{user}`, and the receipt of a deprovisioning. */
-export interface UserStatus {
-  readonly user: string;
-  readonly adminTokens?: typeof adminTokens.TYPE;
-  readonly apiKeys?: typeof apiKeys.TYPE;
-  readonly stillListed?: readonly ListedRole[];
-  readonly known: boolean;
-  readonly active: boolean;
-  readonly groups: readonly string[];
-  readonly otherNames?: readonly string[];
-  readonly ended: {
-    readonly sessions: number;
-    readonly devices: number;
-    readonly requests: number;
-    readonly keys?: number;
-  };
-  readonly created?: {
-    readonly total: number;
-    readonly items: readonly {
-      kind: string;
-      user?: string;
-      id: string;
-      name: string;
-    }[];
-  };
-  readonly by?: string;
-  readonly reason?: string;
-  readonly at?: string;
-  readonly ref?: string;
-}
+export type UserStatus = ResponseOf<'GET /api/v1/users/{user}'>;

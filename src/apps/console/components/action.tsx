@@ -41,7 +41,7 @@ export interface Action<T = unknown> {
   /** Looks up values that replace or add to the typed ones. If it rejects, nothing is sent. */
   readonly resolve?: (values: Values) => Promise<Values>;
   /** `startMs` is the server's time at the first attempt, so that a retry sends the same body. */
-  readonly request: (values: Values, startMs: number) => Mutation;
+  readonly request: (values: Values, startMs: number) => Mutation<T>;
   /** The success message. */
   readonly done: string | ((values: Values) => string);
   /** Shows the success message instead of a green notice, if the change may have no effect. */
@@ -172,7 +172,7 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
     setError(undefined);
     try {
       const values = { ...typed, ...(await action.resolve?.(typed)) };
-      const outcome = await mutate<T>(action.request(values, startMs), identity);
+      const outcome = await mutate(action.request(values, startMs), identity);
       if (action.next) action.next(outcome.data, values);
       else setSent({ values, ...outcome });
     } catch (cause) {

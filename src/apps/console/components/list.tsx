@@ -2,14 +2,14 @@
  * A list that is short enough to load whole, so that the browser searches, sorts and pages it. If
  * the server has more rows, those controls are left out, because they would miss some.
  */
+
 import type { ComponentChildren, VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { type Query, withQuery } from '../api/client.js';
-import { mapped, type Resource, useResource } from '../api/resource.js';
+import { mapped } from '../api/resource.js';
 import { changedUrl, TextFilter } from './filters.js';
 import { Empty, Notice } from './layout.js';
 import { bothWays, type Sorting, useOrder } from './sorting.js';
-import { type CursorName, type Listed, PAGE_ROWS, Table, type TableProps } from './table.js';
+import { PAGE_ROWS, Table, type TableProps, usePage } from './table.js';
 
 /** The largest page of most routes. */
 export const WHOLE_ROWS = 500;
@@ -39,16 +39,8 @@ interface ListProps<Row> extends TableProps<Row> {
 }
 
 /** Polls as many rows as one request returns. */
-export function useList<Row, Rest = unknown>(
-  url: string | undefined,
-  filters: Query = {},
-  cursor: CursorName = 'cursor',
-): Resource<Listed<Row> & Rest> {
-  const { query } = useLocation();
-  return useResource(
-    url && withQuery(url, { limit: WHOLE_ROWS, ...filters, cursor: query[cursor] }),
-  );
-}
+export const useList: typeof usePage = (list, cursor, rows = WHOLE_ROWS) =>
+  usePage(list, cursor, rows);
 
 export function timeOf(at: string | null | undefined): number | undefined {
   return at ? Date.parse(at) : undefined;

@@ -1,10 +1,11 @@
 /** Filters that storage matches only by a whole name. The console completes a part of one. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { type Query, withQuery } from '../api/client.js';
+import type { ApiRequest } from '#client/api/operations.js';
+import { api, type Query } from '../api/client.js';
 import { type Resource, useResource } from '../api/resource.js';
 import { useSession } from '../api/session.js';
-import type { SearchResult } from '../api/types.js';
 import { changedUrl, SUGGESTIONS_MAX, TextFilter } from './filters.js';
 import { includesText } from './list.js';
 import { type Listed, usePage } from './table.js';
@@ -20,8 +21,10 @@ const SEARCHED = ['user', 'agent', 'team', 'model', 'device'];
 /** The names that contain the text of this parameter. */
 export function useNames(name: string, text: string | undefined, known: KnownNames = {}): string[] {
   const maySearch = useSession().may('viewer') && SEARCHED.includes(name) && !!text?.trim();
-  const url = withQuery('/search', { q: text, kind: name, limit: SUGGESTIONS_MAX });
-  const found = useResource<Listed<SearchResult>>(maySearch ? url : undefined, 0).data?.items ?? [];
+  const url = api('GET /api/v1/search', {
+    query: { q: text ?? '', kind: name, limit: SUGGESTIONS_MAX },
+  });
+  const found = useResource(maySearch ? url : undefined, 0).data?.items ?? [];
   const seen = (known[name] ?? []).flatMap((one) =>
     one && includesText(one, text ?? '') ? one : [],
   );
@@ -43,13 +46,13 @@ export function NameFilter({ name, label, known }: NameFilterProps): VNode {
  * A page for the filter as it was typed. If that is empty, a part of exactly one name stands for
  * that name. `names` are the parameters to complete, and must not change between renders.
  */
-export function useCompletedPage<Row>(
-  url: string | undefined,
-  filter: Query,
+export function useCompletedPage<Row, Filter extends Query>(
+  requestOf: ((filter: Filter) => ApiRequest<Listed<Row>>) | undefined,
+  filter: Filter,
   names: readonly string[],
   known?: KnownNames,
-): { page: Resource<Listed<Row>>; filter: Query; matches: Matches } {
-  const typed = usePage<Row>(url, filter);
+): { page: Resource<Listed<Row>>; filter: Filter; matches: Matches } {
+  const typed = usePage(requestOf?.(filter));
   const { query } = useLocation();
   const isEmpty = typed.data?.items.length === 0;
   const matches = Object.fromEntries(
@@ -62,8 +65,8 @@ export function useCompletedPage<Row>(
   const sole = Object.entries(matches).flatMap(([name, all]) =>
     all.length === 1 ? [[name, all[0]]] : [],
   );
-  const whole = { ...filter, ...Object.fromEntries(sole) };
-  const completed = usePage<Row>(sole.length > 0 ? url : undefined, whole);
+  const whole: Filter = { ...filter, ...Object.fromEntries(sole) };
+  const completed = usePage(sole.length > 0 ? requestOf?.(whole) : undefined);
   return { page: sole.length > 0 ? completed : typed, filter: whole, matches };
 }
 

@@ -3,6 +3,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
+import type { ApiRequest } from '#client/api/operations.js';
 import { type Query, withQuery } from '../api/client.js';
 import { type Resource, useResource } from '../api/resource.js';
 import { changedUrl } from './filters.js';
@@ -45,15 +46,13 @@ export interface TableProps<Row> extends RowsProps<Row> {
 }
 
 /** Polls the page of a list that the URL's cursor selects. */
-export function usePage<Row, Rest = unknown>(
-  url: string | undefined,
-  filters: Query = {},
+export function usePage<Page extends { readonly items?: readonly unknown[] | undefined }>(
+  list: ApiRequest<Page> | undefined,
   cursor: CursorName = 'cursor',
-): Resource<Listed<Row> & Rest> {
-  const { query } = useLocation();
-  return useResource(
-    url && withQuery(url, { ...filters, limit: PAGE_ROWS, cursor: query[cursor] }),
-  );
+  rows = PAGE_ROWS,
+): Resource<Page> {
+  const paging = { limit: rows, cursor: useLocation().query[cursor] };
+  return useResource(list && { ...list, url: withQuery(list.url, paging) });
 }
 
 /** A plain table of rows that are already loaded. */

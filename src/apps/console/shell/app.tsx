@@ -3,9 +3,9 @@
 import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef } from 'preact/hooks';
 import { exec, useLocation } from 'preact-iso/router';
+import { api } from '../api/client.js';
 import { forgetUnused, useResource } from '../api/resource.js';
 import { MeContext, useSession } from '../api/session.js';
-import type { Me } from '../api/types.js';
 import { ActionButton } from '../components/action.js';
 import { closeDialog, Dialog, openDialog } from '../components/dialog.js';
 import { Icon, Logo } from '../components/icon.js';
@@ -135,7 +135,7 @@ function Frame(): VNode {
 
 /** The root component. Only a 4xx response leads to the sign-in, never an outage. */
 export function App(): VNode {
-  const me = useResource<Me>('/me');
+  const me = useResource(api('GET /api/v1/me'));
   const dialog = useStore(openDialog);
   const wasSignedIn = useRef(false);
   wasSignedIn.current ||= me.data !== undefined;

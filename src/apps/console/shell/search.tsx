@@ -1,15 +1,15 @@
 /** The Ctrl-K palette: screens, and records by a part of their name or the start of their ID. */
+
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { withQuery } from '../api/client.js';
+import { api } from '../api/client.js';
 import { useResource } from '../api/resource.js';
 import { useSession } from '../api/session.js';
 import type { SearchResult } from '../api/types.js';
 import { closeDialog, Dialog, openDialog } from '../components/dialog.js';
 import { QUERY_LENGTH_MAX, useDebounced } from '../components/filters.js';
 import { Icon, type IconName } from '../components/icon.js';
-import type { Listed } from '../components/table.js';
 import { type Feature, homeOf, useFeatures } from '../feature.js';
 import { counted, sentenceCase } from '../text/format.js';
 
@@ -50,8 +50,8 @@ function Palette(): VNode {
   const [selected, select] = useState(0);
   const text = typed.trim();
   const q = useDebounced(text);
-  const url = q !== '' && may('viewer') ? withQuery('/search', { q }) : undefined;
-  const { data, error } = useResource<Listed<SearchResult>>(url, 0);
+  const url = q !== '' && may('viewer') ? api('GET /api/v1/search', { query: { q } }) : undefined;
+  const { data, error } = useResource(url, 0);
   const features = useFeatures().filter(({ needs }) => needs === undefined || may('viewer'));
   const options = optionsOf(features, text, (q === text && data?.items) || []);
   useLayoutEffect(

@@ -3,7 +3,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { type ApiError, adminToken, revision, withQuery } from '../api/client.js';
+import { type ApiError, adminToken, api, revision, withQuery } from '../api/client.js';
 import { useResource } from '../api/resource.js';
 import { Logo } from '../components/icon.js';
 import { Notice } from '../components/layout.js';
@@ -43,7 +43,7 @@ interface Props {
 export function SignIn(props: Props): VNode {
   const { url } = useLocation();
   const [isMalformed, setMalformed] = useState(false);
-  const methods = useResource<{ sso: boolean }>('/sign-in-methods', 0);
+  const methods = useResource(api('GET /api/v1/sign-in-methods'), 0);
   // A replica of an earlier release lacks the route, and may well have a provider.
   const hasSso = methods.data?.sso ?? (methods.error && true);
   useEffect(() => {

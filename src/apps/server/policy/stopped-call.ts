@@ -10,7 +10,14 @@ import type { Ask } from '#runtime/actors/contract.js';
 import type { CallSummary } from '#summaries/summary.js';
 import { stoppedCallField } from './schemas.js';
 
-export const STOPPED_CALL: RequestDetails = { fields: stoppedCallField, add: withStoppedCall };
+declare module '#actors/requests/routes.js' {
+  interface DetailFields extends Readonly<typeof stoppedCallField> {}
+}
+
+export const STOPPED_CALL: RequestDetails = {
+  fields: stoppedCallField,
+  add: withStoppedCall,
+};
 
 /** As in Activity, only auditors see a command. Approvers and the requester see its rules. */
 async function withStoppedCall(

@@ -2,13 +2,13 @@
 
 import type { VNode } from 'preact';
 import { senderOf } from '#coding-agents/hooks/sender.js';
-import { path, type Query, splitId, withQuery } from '../../api/client.js';
+import { api, path, type Query, splitId } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ActivityCall, CallSession } from '../../api/types.js';
 import { Badge, Card, Empty, Named, type Tone } from '../../components/layout.js';
 import { type Sorting, useOrder } from '../../components/sorting.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted, sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
@@ -117,11 +117,8 @@ export function Sessions({
   };
   const isByCost = useOrder(sorting) === 'cost';
   const title = isByCost ? 'Most expensive agent sessions' : 'Recent agent sessions';
-  const url = withQuery(`${isOwn ? '/me' : ''}/calls/sessions`, {
-    ...filter,
-    limit: SESSIONS_SHOWN,
-    sort: isByCost ? 'cost' : undefined,
-  });
+  const query = { ...filter, limit: SESSIONS_SHOWN, sort: isByCost ? 'cost' : undefined };
+  const url = api(`GET /api/v1${isOwn ? '/me' : ''}/calls/sessions`, { query });
   const columns: Column<CallSession>[] = [
     ['Session', (row) => <SessionLink of={row} isOwn={isOwn} />],
     ['Caller', (row) => <CallerName {...row} />],
@@ -143,7 +140,7 @@ export function Sessions({
       actions={<a href={activityHref(filter, isOwn)}>All calls</a>}
     >
       <Table
-        of={useResource<Listed<CallSession>>(url, isByCost ? RANKING_POLL_MS : undefined)}
+        of={useResource(url, isByCost ? RANKING_POLL_MS : undefined)}
         isFixed={isByCost}
         sorting={sorting}
         label={title}

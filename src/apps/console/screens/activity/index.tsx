@@ -3,10 +3,10 @@
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { runText } from '#summaries/run-text.js';
-import { path, type Query, withQuery } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { ActivityCall, CallReach, CallSession } from '../../api/types.js';
+import type { ActivityCall, CallSession } from '../../api/types.js';
 import { type Choices, ChosenFilter, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import {
@@ -15,7 +15,7 @@ import {
   NameFilter,
   useCompletedPage,
 } from '../../components/names.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { TimeRange, useTimeRange } from '../../components/time-range.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
@@ -162,16 +162,19 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
   );
 }
 
+/** The start of the operations on one's own calls, or on everyone's. */
+type Calls = `GET /api/v1${'/me' | ''}/calls`;
+
 interface SessionSummaryProps {
-  readonly url: string;
-  readonly filter: Query;
+  readonly of: Calls;
+  readonly filter: Readonly<Record<string, string | undefined>>;
   /** Tell which program made the session's calls. */
   readonly calls: readonly ActivityCall[];
 }
 
-function SessionSummary({ url, filter, calls }: SessionSummaryProps): VNode {
+function SessionSummary({ of, filter, calls }: SessionSummaryProps): VNode {
   const { session, user, agent } = filter;
-  const found = useResource<Listed<CallSession>>(withQuery(url, { session, user, agent }));
+  const found = useResource(api(`${of}/sessions`, { query: { session, user, agent } }));
   const callOf = (one: CallSession) =>
     calls.find((call) => call.user === one.user && call.agent === one.agent);
   return (
@@ -197,8 +200,8 @@ function SessionSummary({ url, filter, calls }: SessionSummaryProps): VNode {
 }
 
 /** Tells how far back a search can find anything. */
-function Reach({ url }: { readonly url: string }): VNode | null {
-  const { okSince, failedSince } = useResource<CallReach>(url).data ?? {};
+function Reach({ of }: { readonly of: Calls }): VNode | null {
+  const { okSince, failedSince } = useResource(api(`${of}/reach`)).data ?? {};
   const since = okSince ?? failedSince;
   if (since === undefined) return null;
   return (
@@ -223,13 +226,14 @@ function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
     ...Object.fromEntries(names.map((name) => [name, query[name]])),
     ...useTimeRange(),
   };
-  const url = isOwn ? '/me/calls' : '/calls';
-  const latest = useResource<Listed<ActivityCall>>(withQuery(url, { limit: SUGGESTING_CALLS }), 0);
+  const calls: Calls = isOwn ? 'GET /api/v1/me/calls' : 'GET /api/v1/calls';
+  const latest = useResource(api(calls, { query: { limit: SUGGESTING_CALLS } }), 0);
   const known: KnownNames = Object.fromEntries(
     named.map((name) => [name, latest.data?.items.map((call) => call[name]) ?? []]),
   );
   const text = isOwn ? undefined : query.text;
-  const listed = useCompletedPage<ActivityCall>(text ? undefined : url, typed, named, known);
+  const requestOf = (filter: typeof typed) => api(calls, { query: filter });
+  const listed = useCompletedPage(text ? undefined : requestOf, typed, named, known);
   const search = useTextSearch(text ? { text, ...typed } : undefined, query.cursor);
   const { filter, matches } = listed;
   const { page } = text ? search : listed;
@@ -252,9 +256,7 @@ function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
       lead="Model, tool and network calls. Prompts, responses and file contents are not kept."
       back={isOwn ? ['My access', '/console/me'] : undefined}
     >
-      {isTimeline && (
-        <SessionSummary url={`${url}/sessions`} filter={filter} calls={page.data?.items ?? []} />
-      )}
+      {isTimeline && <SessionSummary of={calls} filter={filter} calls={page.data?.items ?? []} />}
       {found && <OneCall call={found} isOwn={isOwn} />}
       <Card>
         <div class="filters">
@@ -284,7 +286,7 @@ function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
           empty={empty}
         />
       </Card>
-      <Reach url={`${url}/reach`} />
+      <Reach of={calls} />
     </Page>
   );
 }

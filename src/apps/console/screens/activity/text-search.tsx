@@ -1,7 +1,9 @@
 /** Searches the text of calls, one short request at a time, until its page is full. */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { asApiError, get, type Query, withQuery } from '../../api/client.js';
+import type { ResponseOf } from '#client/api/operations.js';
+import { api, asApiError, get, type Query } from '../../api/client.js';
 import { mapped, type Resource, useResource } from '../../api/resource.js';
 import type { ActivityCall } from '../../api/types.js';
 import { Notice } from '../../components/layout.js';
@@ -9,10 +11,7 @@ import { type Listed, PAGE_ROWS } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 
-interface Found extends Listed<ActivityCall> {
-  readonly searchedTo?: string | undefined;
-  readonly unsearched?: number | undefined;
-}
+type Found = ResponseOf<'GET /api/v1/calls'>;
 
 interface Progress extends Found {
   /** The first response, which identifies the search. */
@@ -28,8 +27,9 @@ interface TextSearch {
 
 /** Idle without a filter. A search is not polled, because it can read a week of calls. */
 export function useTextSearch(filter: Query | undefined, cursor: string | undefined): TextSearch {
-  const url = filter && withQuery('/calls', { ...filter, limit: PAGE_ROWS, cursor });
-  const page = useResource<Found>(url, 0);
+  const url =
+    filter && api('GET /api/v1/calls', { query: { ...filter, limit: PAGE_ROWS, cursor } });
+  const page = useResource(url, 0);
   const first = filter && page.data;
   const [stored, setProgress] = useState<Progress>();
   const progress = first && (stored?.first === first ? stored : { ...first, first });
@@ -75,7 +75,7 @@ async function nextStep(filter: Query, progress: Progress): Promise<Progress> {
   const { first, next: cursor, unsearched = 0 } = progress;
   const limit = PAGE_ROWS - progress.items.length;
   try {
-    const page = await get<Found>(withQuery('/calls', { ...filter, limit, cursor }));
+    const page = await get(api('GET /api/v1/calls', { query: { ...filter, limit, cursor } }));
     const items = [...progress.items, ...page.items];
     return { ...page, first, items, unsearched: unsearched + (page.unsearched ?? 0) };
   } catch (error) {

@@ -1,4 +1,4 @@
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { type Action, type Field, REASON } from '../../components/action.js';
 
 const TOKEN_ID: Field = { name: 'jti', label: 'Token ID', hint: 'Begins with agt_.' };
@@ -12,11 +12,8 @@ export function revokeToken(id?: string): Action {
     ...(id !== undefined && { target: [id, 'Agent token'] }),
     effect: 'The token and every token derived from it stop working. This cannot be undone.',
     fields: id === undefined ? [TOKEN_ID, REASON] : [REASON],
-    request: ({ jti = id ?? '', reason }) => ({
-      method: 'PUT',
-      url: path`/revocations/${jti}`,
-      body: { reason },
-    }),
+    request: ({ jti = id ?? '', reason = '' }) =>
+      api('PUT /api/v1/revocations/{jti}', { path: { jti }, body: { reason } }),
     done: 'Revoked the token',
   };
 }

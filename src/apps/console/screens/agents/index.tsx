@@ -1,14 +1,14 @@
 /** Agents: owners, workloads, token revocations, and why a token is rejected. */
 
 import type { VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Agent, TokenExplanation, TokenRevocation } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
 import { List, timeOf, useList } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -46,7 +46,7 @@ const explain: Action<TokenExplanation> = {
   title: 'Explain an agent token',
   verb: 'Explain token',
   fields: [{ name: 'token', label: 'Token', hint: 'It is not stored.', maxLength: 16_384 }],
-  request: (body) => ({ method: 'POST', url: '/tokens/explain', body }),
+  request: ({ token = '' }) => api('POST /api/v1/tokens/explain', { body: { token } }),
   done: 'Checked the token',
   result: (explanation) => <Explained {...explanation} />,
 };
@@ -85,7 +85,7 @@ const REVOCATION_COLUMNS: Column<TokenRevocation>[] = [
 ];
 
 function Revocations(): VNode {
-  const page = useList<TokenRevocation>('/revocations', {}, 'revocations-cursor');
+  const page = useList(api('GET /api/v1/revocations'), 'revocations-cursor');
   return (
     <Card title="Revoked tokens" note="Listed for 48 hours; by then they have expired.">
       <List
@@ -106,7 +106,7 @@ function Revocations(): VNode {
 }
 
 export function AgentList(): VNode {
-  const page = useList<Agent>('/agents');
+  const page = useList(api('GET /api/v1/agents'));
   return (
     <Page
       title="Agents"
@@ -146,7 +146,7 @@ export function AgentList(): VNode {
 }
 
 export function OneAgent({ params: { name = '' } }: { readonly params: Params }): VNode {
-  const page = useResource<Listed<Agent>>(withQuery('/agents', { prefix: name, limit: 500 }));
+  const page = useResource(api('GET /api/v1/agents', { query: { prefix: name, limit: 500 } }));
   const found = mapped(page, ({ items }) => items.filter((one) => one.name === name));
   const agent = found.data?.[0];
   const facts = agent && {

@@ -3,7 +3,7 @@
 import type { ComponentProps } from 'preact';
 import { readAmount } from '#runtime/text/amount.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import type { Action, Field } from '../../components/action.js';
@@ -96,19 +96,18 @@ export const create = (
     ...(isAdmin ? [POSTURE] : []),
   ],
   preview: listWarning(catalogs, user),
-  request: ({ name, days, posture, audience, limit, models, owner = user }) => ({
-    method: 'POST',
-    url: '/api-keys',
-    body: {
-      user: owner,
-      name,
-      ttlSeconds: Number(days) * DAY_SECONDS,
-      postureExempt: posture === 'exempt',
-      ...limitIn(limit),
-      ...(models && { models: modelsIn(models) }),
-      ...(audience && { audiences: [audience] }),
-    },
-  }),
+  request: ({ name = '', days, posture, audience, limit, models, owner = user ?? '' }) =>
+    api('POST /api/v1/api-keys', {
+      body: {
+        user: owner,
+        name,
+        ttlSeconds: Number(days) * DAY_SECONDS,
+        postureExempt: posture === 'exempt',
+        ...limitIn(limit),
+        ...(models && { models: modelsIn(models) }),
+        ...(audience && { audiences: [audience] }),
+      },
+    }),
   done: 'Created an API key',
   result: ({ key }, { audience }) => (
     <>
@@ -160,15 +159,15 @@ export const rotate = (
   ),
   fields: [...ROTATION, modelsField(key.models)],
   preview: listWarning(catalogs, key.user),
-  request: ({ overlapDays, days, models }) => ({
-    method: 'POST',
-    url: path`/api-keys/${key.id}/rotate`,
-    body: {
-      overlapSeconds: Number(overlapDays) * DAY_SECONDS,
-      ...(days && { ttlSeconds: Number(days) * DAY_SECONDS }),
-      ...(models !== modelsField(key.models).initial && { models: modelsIn(models || '*') }),
-    },
-  }),
+  request: ({ overlapDays, days, models }) =>
+    api('POST /api/v1/api-keys/{id}/rotate', {
+      path: { id: key.id },
+      body: {
+        overlapSeconds: Number(overlapDays) * DAY_SECONDS,
+        ...(days && { ttlSeconds: Number(days) * DAY_SECONDS }),
+        ...(models !== modelsField(key.models).initial && { models: modelsIn(models || '*') }),
+      },
+    }),
   done: `Rotated ${key.name}`,
   result: ({ key: secret, expiresAt, oldSecret }) => (
     <>
@@ -194,19 +193,19 @@ export const change = (key: ApiKey, catalogs: readonly Catalog[]): Action => ({
     { name: 'days', label: 'Expires', choices: [['', 'As before'], ...LIFETIMES] },
   ],
   preview: listWarning(catalogs, key.user),
-  request: ({ name, days, models }) => ({
-    method: 'POST',
-    url: path`/api-keys/${key.id}/change`,
-    body: {
-      name,
-      ...(days && {
-        expiresAt: new Date(nowMs() + Number(days) * DAY_SECONDS * 1_000).toISOString(),
-      }),
-      ...((models ?? '') !== (modelsField(key.models).initial ?? '') && {
-        models: modelsIn(models || '*'),
-      }),
-    },
-  }),
+  request: ({ name, days, models }) =>
+    api('POST /api/v1/api-keys/{id}/change', {
+      path: { id: key.id },
+      body: {
+        name,
+        ...(days && {
+          expiresAt: new Date(nowMs() + Number(days) * DAY_SECONDS * 1_000).toISOString(),
+        }),
+        ...((models ?? '') !== (modelsField(key.models).initial ?? '') && {
+          models: modelsIn(models || '*'),
+        }),
+      },
+    }),
   done: `Changed ${key.name}`,
 });
 
@@ -216,6 +215,6 @@ export const revoke = ({ id, name, user }: ApiKey): Action => ({
   isDestructive: true,
   target: [name, `${user} · ${id}`],
   effect: 'Its next call is rejected. This cannot be undone.',
-  request: () => ({ method: 'DELETE', url: path`/api-keys/${id}` }),
+  request: () => api('DELETE /api/v1/api-keys/{id}', { path: { id } }),
   done: `Revoked ${name}`,
 });

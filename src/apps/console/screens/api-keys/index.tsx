@@ -1,12 +1,12 @@
 /** One API key's page, and what other screens load from this folder. */
+
 import type { ComponentProps, VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { ApiKey, Budget, Catalog, Subject } from '../../api/types.js';
+import type { ApiKey, Catalog } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Card, Empty, Facts, Notice, Page } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -14,6 +14,7 @@ import { lazyCard } from '../../lazy-card.js';
 import { period } from '../../text/format.js';
 import { Activity } from '../audit/activity.js';
 import { override } from '../budgets/actions.js';
+import { explain } from '../budgets/explain.js';
 import { Meter } from '../budgets/meter.js';
 import { UserLink } from '../links.js';
 import type { LimitsCard } from '../models/limits-card.js';
@@ -78,8 +79,8 @@ function Summary({ of, catalogs }: { of: ApiKey; catalogs: readonly Catalog[] })
 
 function KeyLimit({ of: { id, budget } }: { readonly of: ApiKey }): VNode {
   const { may } = useSession();
-  const url = budget && may('viewer') ? path`/budgets/${budget.name}?explain=${id}` : undefined;
-  const subject = useResource<Subject & { budget: Budget }>(url).data;
+  const url = budget && may('viewer') ? explain(budget.name, id) : undefined;
+  const subject = useResource(url).data;
   if (budget === undefined) {
     return (
       <Card title="The key’s own limit">
@@ -112,9 +113,9 @@ function KeyLimit({ of: { id, budget } }: { readonly of: ApiKey }): VNode {
 export function OneApiKey({ params: { id = '' } }: { readonly params: Params }): VNode {
   const session = useSession();
   const isViewer = session.may('viewer');
-  const url = withQuery('/api-keys', { search: id, with: 'usage' });
-  const found = useResource<Listed<ApiKey>>(url, REPORT_POLL_MS);
-  const catalogs = useResource<Listed<Catalog>>('/catalog', 0).data?.items ?? [];
+  const url = api('GET /api/v1/api-keys', { query: { search: id, with: 'usage' } });
+  const found = useResource(url, REPORT_POLL_MS);
+  const catalogs = useResource(api('GET /api/v1/catalog'), 0).data?.items ?? [];
   const key = found.data?.items.find((one) => one.id === id);
   const needs = key?.user === session.user ? undefined : 'admin';
   const missing = (

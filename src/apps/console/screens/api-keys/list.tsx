@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
@@ -46,7 +46,9 @@ const OWNER: Column<ApiKey> = ['Owner', ({ user }) => <UserLink user={user} />];
 function useKeys(user: string | undefined, name: CursorName): Resource<Listed<ApiKey>> {
   const { [name]: cursor, q } = useLocation().query;
   const search = user === undefined ? q?.trim() : undefined;
-  const url = withQuery('/api-keys', { user, search, with: 'usage', limit: WHOLE_ROWS, cursor });
+  const url = api('GET /api/v1/api-keys', {
+    query: { user, search, with: 'usage', limit: WHOLE_ROWS, cursor },
+  });
   return useResource(url, REPORT_POLL_MS);
 }
 
@@ -72,7 +74,7 @@ function columns(hasOwner: boolean, catalogs: readonly Catalog[]): Column<ApiKey
 
 export function ApiKeys({ user, title }: { readonly user: string; readonly title: string }): VNode {
   const session = useSession();
-  const catalogs = useResource<{ items: Catalog[] }>('/catalog', 0).data?.items ?? [];
+  const catalogs = useResource(api('GET /api/v1/catalog'), 0).data?.items ?? [];
   const isOwn = session.user === user;
   const mayCreateOwn = isOwn && session.me.data?.enrollment.maxDevices !== undefined;
   return (
@@ -102,7 +104,7 @@ export function ApiKeys({ user, title }: { readonly user: string; readonly title
 }
 
 export function AllApiKeys(): VNode {
-  const catalogs = useResource<{ items: Catalog[] }>('/catalog', 0).data?.items ?? [];
+  const catalogs = useResource(api('GET /api/v1/catalog'), 0).data?.items ?? [];
   return (
     <Page
       title="API keys"

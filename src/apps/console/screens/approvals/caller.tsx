@@ -1,12 +1,12 @@
 import type { ComponentChildren, VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { Caller, Device } from '../../api/types.js';
+import type { Caller } from '../../api/types.js';
 import { Tags } from '../../components/layout.js';
 import { UserLink } from '../links.js';
 
 export function DeviceLink({ id }: { readonly id: string }): VNode {
-  const name = useResource<Device>(path`/devices/${id}`, 0).data?.name;
+  const name = useResource(api('GET /api/v1/devices/{id}', { path: { id } }), 0).data?.name;
   return (
     <a href={path`/console/devices/${id}`} title={id}>
       {name ?? id}

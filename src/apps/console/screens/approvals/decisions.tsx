@@ -1,7 +1,7 @@
 /** Agent actions that a policy holds until a user approves them. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AuditRecord, Entity, PendingDecision } from '../../api/types.js';
@@ -31,7 +31,8 @@ function settle(approvalRequest: ApprovalRequest, route: keyof typeof DONE): Act
     fields: [
       { ...REASON, hint: 'Saved in the audit log. The requester can see it, with your name.' },
     ],
-    request: (body) => ({ method: 'POST', url: path`/decisions/${ref}/${route}`, body }),
+    request: ({ reason = '' }) =>
+      api(`POST /api/v1/decisions/{ref}/${route}`, { path: { ref }, body: { reason } }),
     done: `${DONE[route]} ${action} for ${principal.id}`,
     result: () =>
       route === 'approve' && (
@@ -61,7 +62,7 @@ const COLUMNS: readonly Column<PendingDecision>[] = [
 
 /** For approvers only. */
 export function DecisionTable(): VNode {
-  const page = useList<PendingDecision>('/approvals', { limit: ROWS_MAX }, CURSOR);
+  const page = useList(api('GET /api/v1/approvals'), CURSOR, ROWS_MAX);
   return (
     <List
       of={page}
@@ -85,8 +86,10 @@ export function DecisionTable(): VNode {
 
 /** The state of a recorded decision's approval. Among users, only admins may read it. */
 export function ApprovalStatus({ record }: { readonly record: AuditRecord }): VNode | null {
-  const url = useSession().may('admin') ? path`/decisions/${record.ref}` : undefined;
-  const approval = useResource<{ approval?: { status: string; by?: string } }>(url).data?.approval;
+  const url = useSession().may('admin')
+    ? api('GET /api/v1/decisions/{ref}', { path: { ref: record.ref } })
+    : undefined;
+  const approval = useResource(url).data?.approval;
   if (approval === undefined) return null;
   const data = record.data as unknown as ApprovalRequest & {
     resource: Entity & { attrs?: ApprovalRequest['context'] };

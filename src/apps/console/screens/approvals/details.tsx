@@ -4,7 +4,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { commandOf, type Inputs, linesOf } from '#actors/decisions/approval-lines.js';
 import { visibleText } from '#runtime/text/invisible.js';
-import { asApiError, mutate, path } from '../../api/client.js';
+import { api, asApiError, mutate } from '../../api/client.js';
 import type { PendingDecision } from '../../api/types.js';
 import { Code, Facts, Json, Named, Notice } from '../../components/layout.js';
 import { Summary } from '../call-summary.js';
@@ -42,7 +42,7 @@ export function ApprovalDetails({ of }: { readonly of: ApprovalRequest }): VNode
   const [exact, setExact] = useState<Inputs>();
   const [problem, setProblem] = useState('');
   const reveal = (): void => {
-    mutate<Inputs>({ method: 'POST', url: path`/decisions/${of.ref}/reveal` }).then(
+    mutate(api('POST /api/v1/decisions/{ref}/reveal', { path: { ref: of.ref } })).then(
       ({ data }) => setExact(data),
       (error: unknown) => setProblem(asApiError(error).message),
     );

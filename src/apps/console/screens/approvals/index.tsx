@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import { api } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
-import type { AccessRequest } from '../../api/types.js';
 import { Tabs } from '../../components/filters.js';
 import { Card, Empty, Page } from '../../components/layout.js';
 import { useList } from '../../components/list.js';
@@ -18,9 +18,10 @@ const VIEWS = [
 export function Inbox(): VNode {
   const { status = 'pending' } = useLocation().query;
   const { may } = useSession();
-  const page = useList<AccessRequest>(
-    '/requests?stale=allow',
-    { status: status === 'all' ? undefined : status },
+  const page = useList(
+    api('GET /api/v1/requests', {
+      query: { stale: 'allow', status: status === 'all' ? undefined : status },
+    }),
     REQUESTS_CURSOR,
   );
   const isWaiting = status === 'pending';

@@ -1,7 +1,7 @@
 /** Access requests, for approvers and requesters. */
 
 import type { ComponentChildren, VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api, withQuery } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AccessRequest, Role } from '../../api/types.js';
@@ -52,10 +52,11 @@ const lengthOf = ({ seconds, raise }: AccessRequest): string =>
 /** `base` is the API path of a team's lead, who needs no role. */
 function settle(
   request: AccessRequest,
-  route: string,
+  route: 'approve' | 'deny' | 'end',
   verb: string,
   done: string,
-  base = '',
+  /** The team whose lead decides. */
+  team?: string,
 ): Action {
   const { id, user, reason } = request;
   return {
@@ -66,7 +67,12 @@ function settle(
     target: [titleOf(request), `For ${user}, ${lengthOf(request)}: “${reason}”`],
     effect: route === 'approve' && effectOfApproval(request),
     fields: [REASON],
-    request: (body) => ({ method: 'POST', url: base + path`/requests/${id}/${route}`, body }),
+    request: ({ reason = '' }) => {
+      const body = { reason };
+      return team === undefined || route === 'end'
+        ? api(`POST /api/v1/requests/{id}/${route}`, { path: { id }, body })
+        : api(`POST /api/v1/me/teams/{team}/requests/{id}/${route}`, { path: { team, id }, body });
+    },
     done: `${done} ${request.item} for ${user}`,
   };
 }
@@ -90,16 +96,15 @@ function RequestActions({ request, ledTeam }: ActionsProps): VNode | null {
   }
   if (request.status !== 'pending') return null;
   if (isOwn) return <ActionButton action={settle(request, 'end', 'Withdraw', 'Withdrew')} />;
-  const base = ledTeam === undefined ? '' : path`/me/teams/${ledTeam}`;
   const needs = ledTeam === undefined ? 'approver' : undefined;
   return (
     <>
-      <ActionButton needs={needs} action={settle(request, 'deny', 'Deny', 'Denied', base)} />
+      <ActionButton needs={needs} action={settle(request, 'deny', 'Deny', 'Denied', ledTeam)} />
       <ActionButton
         needs={needs}
         look="primary"
         blocked={lacksRole && 'You cannot grant a role that you do not have.'}
-        action={settle(request, 'approve', 'Approve', 'Approved', base)}
+        action={settle(request, 'approve', 'Approve', 'Approved', ledTeam)}
       />
     </>
   );
@@ -206,7 +211,7 @@ export function RequestTable(props: TableProps): VNode {
 }
 
 export function RequestScreen({ params: { id = '' } }: { readonly params: Params }): VNode {
-  const resource = useResource<AccessRequest>(path`/requests/${id}`);
+  const resource = useResource(api('GET /api/v1/requests/{id}', { path: { id } }));
   const { data } = resource;
   const { may } = useSession();
   const back = may('viewer')

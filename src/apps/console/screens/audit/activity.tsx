@@ -1,13 +1,14 @@
 /** Audit records as table rows, for the audit log and for the screens of other records. */
 
 import type { VNode } from 'preact';
+import type { ResponseOf } from '#client/api/operations.js';
 import { CONFIG_CHANGED, changeLines, originLines } from '#policy/changes/setting-changes.js';
-import { type Query, withQuery } from '../../api/client.js';
+import { api, type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { AuditRecord, CallSummary, ChangeRequest } from '../../api/types.js';
+import type { AuditRecord } from '../../api/types.js';
 import { Badge, Card, Empty, type Tone } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Summary } from '../call-summary.js';
 import { oncePerChange } from './changes.js';
@@ -28,10 +29,10 @@ const OBSERVED: Readonly<Record<string, string>> = {
   deny: 'Would deny',
 };
 
-export interface RecordPage extends Listed<AuditRecord> {
-  readonly summaries?: readonly (CallSummary & { readonly ref: string })[] | undefined;
-  readonly requests?: readonly ChangeRequest[] | undefined;
-}
+export type RecordPage = Pick<
+  ResponseOf<'GET /api/v1/audit'>,
+  'items' | 'next' | 'summaries' | 'requests'
+>;
 
 /** A response has the summaries apart, because its records are exactly as they were signed. */
 export function withSummaries({ items, summaries = [], requests = [] }: RecordPage): AuditRecord[] {
@@ -109,8 +110,8 @@ interface ActivityProps {
 export function Activity(props: ActivityProps): VNode | null {
   const { filter = {}, title = 'Recent activity', omitsChanges } = props;
   const mayRead = useSession().may('auditor');
-  const url = withQuery('/audit', { ...filter, tail: RECENT_RECORDS });
-  const page = useResource<RecordPage>(mayRead ? url : undefined);
+  const url = api('GET /api/v1/audit', { query: { ...filter, tail: RECENT_RECORDS } });
+  const page = useResource(mayRead ? url : undefined);
   if (!mayRead) return null;
   const shown = (data: RecordPage): AuditRecord[] =>
     oncePerChange(withSummaries(data)).filter(

@@ -2,17 +2,15 @@
 
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { asApiError, get, type Query, withQuery } from '../../api/client.js';
-import type { Omission } from '../../api/types.js';
+import type { ResponseOf } from '#client/api/operations.js';
+import { api, asApiError, get, type Query } from '../../api/client.js';
 import { Notice } from '../../components/layout.js';
 import { PAGE_ROWS } from '../../components/table.js';
 import { type RecordPage, withSummaries } from './activity.js';
 import { Omissions } from './omissions.js';
 
-export interface SearchedPage extends RecordPage {
-  readonly omitted?: readonly Omission[];
-  readonly searched?: number | undefined;
-}
+export type SearchedPage = RecordPage &
+  Pick<ResponseOf<'GET /api/v1/audit'>, 'omitted' | 'searched'>;
 
 interface Progress extends SearchedPage {
   /** Identifies the search that this belongs to. */
@@ -28,7 +26,7 @@ export interface ArchiveSearch extends Progress {
 /** Undefined if the live page is all that is needed. Only the live page is polled. */
 export function useArchiveSearch(
   filters: Query,
-  cursor: string | undefined,
+  cursor: number | undefined,
   live: SearchedPage | undefined,
 ): ArchiveSearch | undefined {
   const key = JSON.stringify([filters, cursor]);
@@ -60,7 +58,7 @@ async function nextStep(filters: Query, progress: Progress): Promise<Progress> {
   const { key, next: before } = progress;
   const query = { ...filters, archives: 'true', tail: PAGE_ROWS - progress.items.length, before };
   try {
-    const page = await get<SearchedPage>(withQuery('/audit', query));
+    const page = await get(api('GET /api/v1/audit', { query }));
     const items = [...progress.items, ...withSummaries(page)];
     const omitted = [...(page.omitted ?? []), ...(progress.omitted ?? [])];
     const state = page.next === undefined || items.length >= PAGE_ROWS ? 'done' : 'running';

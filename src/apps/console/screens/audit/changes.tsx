@@ -7,9 +7,9 @@ import {
   MAY_HAVE_OTHERS,
   type SettingChange,
 } from '#policy/changes/setting-changes.js';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { AuditRecord, ChangeRequest } from '../../api/types.js';
+import type { AuditRecord } from '../../api/types.js';
 import { Card, Named } from '../../components/layout.js';
 import { type Column, Rows } from '../../components/table.js';
 import { counted } from '../../text/format.js';
@@ -46,8 +46,10 @@ function describes(change: AuditRecord, note: AuditRecord): boolean {
 
 /** Who asked for a change of the policy, and why. Nothing if it was not made through Halos. */
 export function Requests({ record }: { readonly record: AuditRecord }): VNode | null {
-  const url = withQuery('/audit', { tail: 1, before: record.seq + 1, archives: 'true' });
-  const page = useResource<{ requests?: ChangeRequest[] }>(url, 0).data;
+  const url = api('GET /api/v1/audit', {
+    query: { tail: 1, before: record.seq + 1, archives: 'true' },
+  });
+  const page = useResource(url, 0).data;
   const requests = page?.requests?.filter(({ change }) => change === record.ref) ?? [];
   if (requests.length === 0) return null;
   return (

@@ -1,7 +1,8 @@
 /** Exports a period: as a download, or with a command if it is too large for a browser. */
+
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type Query, withQuery } from '../../api/client.js';
+import { api, type Query } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { ExportPlan } from '../../api/types.js';
 import { Dialog, DialogFoot } from '../../components/dialog.js';
@@ -84,7 +85,7 @@ function Steps({ plan, period }: { readonly plan: ExportPlan; readonly period: Q
 export function ExportDialog(initial: Dates): VNode {
   const [dates, setDates] = useState(initial);
   const period = periodOf(dates.from, dates.to);
-  const { data, error } = useResource<ExportPlan>(withQuery('/audit/export-plan', period), 0);
+  const { data, error } = useResource(api('GET /api/v1/audit/export-plan', { query: period }), 0);
   const dateField = (name: keyof Dates, label: string): VNode => (
     <label class="field date-field">
       <span>{label}</span>

@@ -2,8 +2,8 @@
  * Downloads the audit log. A proxy can turn a cut response into one that looks complete, so the
  * content decides: a whole export ends with a checkpoint that covers the planned records.
  */
-import { get, type Query, request, withQuery } from '../../api/client.js';
-import type { ExportPlan } from '../../api/types.js';
+import type { QueryOf } from '#client/api/operations.js';
+import { api, get, request } from '../../api/client.js';
 
 /** More than a checkpoint record. */
 const TAIL_BYTES = 16 * 1024;
@@ -18,17 +18,23 @@ function midnight(date: string | undefined, days: number): string | undefined {
 }
 
 /** The API's parameters for two dates, which are both included. */
-export function periodOf(from: string | undefined, to: string | undefined): Query {
+type Period = Pick<QueryOf<'GET /api/v1/audit/export'>, 'since' | 'until'>;
+
+export function periodOf(from: string | undefined, to: string | undefined): Period {
   return { since: midnight(from, 0), until: midnight(to, 1) };
 }
 
 export async function wholeExport(
-  period: Query,
+  period: Period,
   signal: AbortSignal,
   onProgress: (done: number) => void,
 ): Promise<Blob> {
-  const { from, records } = await get<ExportPlan>(withQuery('/audit/export-plan', period));
-  const response = await request(withQuery('/audit/export', period), { isUnbounded: true, signal });
+  const { from, records } = await get(api('GET /api/v1/audit/export-plan', { query: period }));
+  const { url } = api('GET /api/v1/audit/export', { query: period });
+  const response = await request(url, {
+    isUnbounded: true,
+    signal,
+  });
   let lines = 0;
   const counter = new TransformStream<Uint8Array, Uint8Array>({
     transform(piece, stream) {

@@ -1,7 +1,8 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { withQuery } from '../../api/client.js';
+import type { ResponseOf } from '#client/api/operations.js';
+import { api } from '../../api/client.js';
 import { mapped, POLL_MS, useResource } from '../../api/resource.js';
 import type { AuditRecord } from '../../api/types.js';
 import { openDialog } from '../../components/dialog.js';
@@ -30,15 +31,7 @@ const DECISIONS = [
   ['allow', 'Allowed'],
 ] as const;
 
-interface AuditPage extends SearchedPage {
-  readonly verified: {
-    readonly upTo: number;
-    readonly from?: number;
-    readonly status?: string;
-    readonly failure?: { readonly seq: number };
-    readonly nextStep?: string;
-  };
-}
+type AuditPage = ResponseOf<'GET /api/v1/audit'>;
 
 function verifiedText({ upTo, from = 0, status }: AuditPage['verified']): string {
   if (status === 'unverified') return 'This replica lacks the key to verify the oldest records.';
@@ -125,10 +118,11 @@ export function AuditLog(): VNode {
     exception,
     ...periodOf(from, to),
   };
-  const url = withQuery('/audit', { ...filters, tail: PAGE_ROWS, before: cursor });
-  const page = useResource<AuditPage>(url, isLive ? POLL_MS : 0);
+  const before = cursor ? Number(cursor) : undefined;
+  const url = api('GET /api/v1/audit', { query: { ...filters, tail: PAGE_ROWS, before } });
+  const page = useResource(url, isLive ? POLL_MS : 0);
   const { data } = page;
-  const search = useArchiveSearch(filters, cursor, data);
+  const search = useArchiveSearch(filters, before, data);
   const shown = mapped(page, (live) => listedOf(live, search));
   const isPartialSearch = search !== undefined && search.state !== 'done';
   const actions = (

@@ -1,9 +1,9 @@
 /** One audit record. For a decision, it explains the outcome with the policy that was active. */
 
 import type { VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { AuditRecord, Caller, Entity, SearchResult } from '../../api/types.js';
+import type { AuditRecord, Caller, Entity } from '../../api/types.js';
 import { Card, Code, Empty, Facts, Json, Notice, Page, Tags } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
@@ -13,17 +13,11 @@ import { activityHref } from '../activity/feature.js';
 import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
 import { Summary as CallSummary } from '../call-summary.js';
-import { DecisionBadge, type RecordPage } from './activity.js';
+import { DecisionBadge } from './activity.js';
 import { Changes, Requests } from './changes.js';
 import { recordHref } from './feature.js';
-import { excerptsOf, type PolicyFile } from './policy-excerpts.js';
+import { excerptsOf } from './policy-excerpts.js';
 import { fieldOf, initiator, sentenceOf } from './sentences.js';
-
-interface Found {
-  readonly pending: boolean;
-  readonly record?: AuditRecord;
-  readonly failedCheck?: string;
-}
 
 /** Explanations of built-in reasons, which are not policy IDs. */
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
@@ -40,7 +34,7 @@ function Policy({
   readonly digest: string;
   readonly reasons: readonly string[];
 }): VNode {
-  const policy = useResource<{ files: readonly PolicyFile[] }>(path`/policies/${digest}`, 0);
+  const policy = useResource(api('GET /api/v1/policies/{digest}', { path: { digest } }), 0);
   return (
     <View of={policy} isFixed>
       {({ files }) => (
@@ -64,8 +58,10 @@ function Policy({
 
 function Explanation({ record }: { readonly record: AuditRecord }): VNode {
   const field = (name: string): string => fieldOf(record, name);
-  const page = withQuery('/audit', { tail: 1, before: record.seq + 1, archives: 'true' });
-  const summary = useResource<RecordPage>(page, 0).data?.summaries?.[0];
+  const page = api('GET /api/v1/audit', {
+    query: { tail: 1, before: record.seq + 1, archives: 'true' },
+  });
+  const summary = useResource(page, 0).data?.summaries?.[0];
   const reasons = (record.data?.reasons ?? []) as readonly string[];
   return (
     <Card title="Why" note="The reasons that the caller received, and the policies that decided.">
@@ -101,8 +97,8 @@ function Explanation({ record }: { readonly record: AuditRecord }): VNode {
 /** Records name devices and gateways by ID, so their names are looked up. */
 function Initiator({ by }: { readonly by: Entity | undefined }): VNode {
   const hasName = by?.type === 'device' || by?.type === 'gateway';
-  const url = hasName ? path`/search?q=${by.id}` : undefined;
-  const found = useResource<{ items: SearchResult[] }>(url, 0).data?.items;
+  const url = hasName ? api('GET /api/v1/search', { query: { q: by.id } }) : undefined;
+  const found = useResource(url, 0).data?.items;
   if (!hasName) return <span>{initiator(by)}</span>;
   const name = found?.find(({ id }) => id === by.id)?.name ?? by.id;
   return (
@@ -135,10 +131,11 @@ function Summary({ record }: { readonly record: AuditRecord }): VNode {
 
 /** Polls, because a new record takes a moment to be appended to the hash chain. */
 export function RecordScreen({ params: { ref = '' } }: { readonly params: Params }): VNode {
-  const url = path`/evidence/by-ref/${ref}`;
-  const live = useResource<Found>(url);
+  const lookUp = (archives?: 'true') =>
+    api('GET /api/v1/evidence/by-ref/{ref}', { path: { ref }, query: { archives } });
+  const live = useResource(lookUp());
   const isArchived = live.error?.problem.code === 'evidence_archived';
-  const archived = useResource<Found>(isArchived ? `${url}?archives=true` : undefined, 0);
+  const archived = useResource(isArchived ? lookUp('true') : undefined, 0);
   const found = isArchived ? archived : live;
   const record = found.data?.record;
   return (

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { DAY_MS } from '#runtime/time/units.js';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, Subject } from '../../api/types.js';
 import { type Action, type Field, REASON } from '../../components/action.js';
@@ -10,6 +10,7 @@ import { amount, period } from '../../text/format.js';
 import { resolveDevice, SameNamedDevices } from '../devices/names.js';
 import { isUnknown, useCheckedName, useFindings } from '../kill-list/preview.js';
 import { amountField, perPeriod, typedAmount } from './amount-field.js';
+import { explain } from './explain.js';
 import { subjectKind, subjectNoun } from './subject-kind.js';
 
 const SUBJECT_HINTS = {
@@ -51,8 +52,8 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
   const { budget } = props;
   const subject = useDebounced(props.typed);
   const kind = subjectKind(budget);
-  const url = subject === '' ? undefined : path`/budgets/${budget.name}?explain=${subject}`;
-  const usage = useResource<Subject>(url, 0).data;
+  const url = subject === '' ? undefined : explain(budget.name, subject);
+  const usage = useResource(url, 0).data;
   const canLookUp = kind !== undefined && kind !== 'root' && kind !== 'all';
   const { isKnown, fact } = useFindings({ kind: kind ?? '', id: canLookUp ? subject : '' });
   const checked = useCheckedName({ kind: kind ?? '', id: subject });
@@ -108,10 +109,10 @@ export function override(budget: Budget, of?: Subject): Action<Subject> {
       const { id, label } = await resolveDevice(subject);
       return { subject: id, label };
     },
-    request: ({ subject = of?.subject ?? '', limit = '', days, reason }, startMs) => {
+    request: ({ subject = of?.subject ?? '', limit = '', days, reason = '' }, startMs) => {
       const until = days ? new Date(startMs + Number(days) * DAY_MS).toISOString() : undefined;
       const body = { limit: typedAmount(limit, unit), until, reason };
-      return { method: 'PUT', url: path`/budgets/${name}/limits/${subject}`, body };
+      return api('PUT /api/v1/budgets/{name}/limits/{subject}', { path: { name, subject }, body });
     },
     done: ({ subject = of?.subject, label = of?.label ?? subject, limit = '' }) =>
       `The limit of ${label} is now ${amount(typedAmount(limit, unit), unit)}`,
@@ -127,7 +128,10 @@ export function removeOverride(budget: Budget, of: Subject): Action {
     isDestructive: true,
     target: targetOf(budget, of),
     effect: `${first} default limit (${defaultLimit(budget)}) applies again${covered}.`,
-    request: () => ({ method: 'DELETE', url: path`/budgets/${budget.name}/limits/${of.subject}` }),
+    request: () =>
+      api('DELETE /api/v1/budgets/{name}/limits/{subject}', {
+        path: { name: budget.name, subject: of.subject },
+      }),
     done: `Removed the override of ${of.label ?? of.subject}`,
   };
 }
@@ -152,11 +156,11 @@ export function adjust(budget: Budget, of: Subject): Action<{ applied: number; u
     ],
     request: (values) => {
       const body = {
-        ...values,
+        reason: values.reason ?? '',
         subject: of.subject,
         amount: typedAmount(values.amount, unit),
       };
-      return { method: 'POST', url: path`/budgets/${name}/adjust`, body };
+      return api('POST /api/v1/budgets/{name}/adjust', { path: { name }, body });
     },
     done: `Adjusted the usage of ${of.label ?? of.subject}`,
     result: ({ applied, used }) => (

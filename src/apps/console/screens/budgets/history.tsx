@@ -1,9 +1,10 @@
 /** Daily usage as a chart or a table, and as CSV. */
+
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { DAY_MS } from '#runtime/time/units.js';
-import { get, path, withQuery } from '../../api/client.js';
+import { api, get } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, History } from '../../api/types.js';
 import { importBundle } from '../../assets.js';
@@ -105,10 +106,13 @@ export function DailyUsage({
   const { name, unit, zone } = budget;
   const { days: chosen } = useLocation().query;
   const length = Number(RANGES.find(([value]) => value === chosen)?.[0] || 30);
-  const url = withQuery(path`/budgets/${name}/history`, { subject, from: firstDay(zone, length) });
-  const history = useResource<History>(url);
+  const url = api('GET /api/v1/budgets/{name}/history', {
+    path: { name },
+    query: { subject, from: firstDay(zone, length) },
+  });
+  const history = useResource(url);
   const load = async (): Promise<Blob> => {
-    const all = await get<History>(url);
+    const all = await get(url);
     const rows = all.days.map(({ date, used, adjusted }) => [
       date,
       all.zone,

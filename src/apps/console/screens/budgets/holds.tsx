@@ -2,14 +2,14 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { path, withQuery } from '../../api/client.js';
+import { api, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { OpenHold } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
 import { Tabs } from '../../components/filters.js';
 import { Badge, Card, Empty, Named, Page } from '../../components/layout.js';
 import { List, timeOf, WHOLE_ROWS } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, type Unit } from '../../text/format.js';
 import { budgetHref } from './feature.js';
@@ -39,8 +39,8 @@ function release({ id, gateway, items }: OpenHold): Action {
       'The amounts stop counting, although the provider may have billed the call. ' +
       'Usage that the gateway reports later still counts.',
     fields: [REASON],
-    request: ({ reason }) => {
-      return { method: 'POST', url: path`/holds/${id}/release`, body: { gateway, reason } };
+    request: ({ reason = '' }) => {
+      return api('POST /api/v1/holds/{id}/release', { path: { id }, body: { gateway, reason } });
     },
     done: `Released the hold ${id}`,
   };
@@ -64,7 +64,7 @@ const COLUMNS: Column<OpenHold>[] = [
 export function Holds({ name }: { readonly name: string }): VNode {
   const { subject, expired, cursor } = useLocation().query;
   const query = { budget: name, subject, expired, cursor, limit: WHOLE_ROWS };
-  const page = useResource<Listed<OpenHold>>(withQuery('/holds', query), POLL_MS);
+  const page = useResource(api('GET /api/v1/holds', { query }), POLL_MS);
   // The server scans settled holds too, and a large company has more than a page of them.
   const empty =
     page.data?.next === undefined ? (

@@ -2,15 +2,15 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { get, path, withQuery } from '../../api/client.js';
-import { useResource } from '../../api/resource.js';
-import type { Budget, Overview, Subject } from '../../api/types.js';
+import { api, get } from '../../api/client.js';
+import { mapped, useResource } from '../../api/resource.js';
+import type { Budget, Subject } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { DownloadButton } from '../../components/download-button.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import { List, useList } from '../../components/list.js';
 import { type Sorting, useOrder } from '../../components/sorting.js';
-import type { Column, Listed } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -24,6 +24,7 @@ import { TeamLink } from '../links.js';
 import { PendingEdits } from '../policy/pending-edits.js';
 import { adjust, override, removeOverride } from './actions.js';
 import { changeBudget, createBudget, removeBudget } from './edits.js';
+import { explain } from './explain.js';
 import { budgetHref } from './feature.js';
 import { csvUnit, DailyUsage } from './history.js';
 import { Holds, holdsHref } from './holds.js';
@@ -53,7 +54,7 @@ export function BudgetList(): VNode {
       }
     >
       <PendingEdits files={['budgets.yaml']} />
-      <View of={useResource<Overview>('/overview')}>
+      <View of={useResource(api('GET /api/v1/overview'))}>
         {({ spend }) =>
           spend.length > 0 ? (
             <BudgetSummaries spend={spend} />
@@ -73,12 +74,11 @@ export function BudgetList(): VNode {
 async function subjectsCsv({ name, unit }: Budget): Promise<Blob> {
   const amounts = ['limit', 'settled', 'held', 'remaining'].map((one) => `${one}_${csvUnit(unit)}`);
   const rows: (string | number)[][] = [['subject', ...amounts]];
-  let cursor: Listed<Subject>['next'];
+  let cursor: string | undefined;
   do {
-    const page: Listed<Subject> = await get(
-      withQuery(path`/budgets/${name}`, { limit: ROWS_PER_READ, cursor }),
-    );
-    for (const { subject, limit, used, held, remaining } of page.items) {
+    const input = { path: { name }, query: { limit: ROWS_PER_READ, cursor } };
+    const page = await get(api('GET /api/v1/budgets/{name}', input));
+    for (const { subject, limit, used, held, remaining } of page.items ?? []) {
       rows.push([
         subject,
         ...[limit, used - held, held, remaining].map((value) => inputAmount(value, unit)),
@@ -151,8 +151,8 @@ export function BudgetOrHolds({ params: { name = '' } }: { readonly params: Para
 
 function OneBudget({ name }: { readonly name: string }): VNode {
   const sort = useOrder(SORTING);
-  const all = useResource<Listed<Budget>>('/budgets');
-  const page = useList<Subject, { budget: Budget }>(path`/budgets/${name}`, { sort });
+  const all = useResource(api('GET /api/v1/budgets'));
+  const page = useList(api('GET /api/v1/budgets/{name}', { path: { name }, query: { sort } }));
   const budget = page.data?.budget ?? all.data?.items.find((one) => one.name === name);
   const deviceName = useSearchedNames(budget?.per === 'device');
   const actions = budget && (
@@ -195,7 +195,7 @@ function OneBudget({ name }: { readonly name: string }): VNode {
             }
           >
             <List
-              of={page}
+              of={mapped(page, ({ items = [], next }) => ({ items, next }))}
               sorting={SORTING}
               search={{
                 placeholder: 'Name',
@@ -245,21 +245,16 @@ function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Su
   );
 }
 
-type Explained = Subject & { budget: Budget };
-
-const explainUrl = (name: string, subject: string): string =>
-  path`/budgets/${name}?explain=${subject}`;
-
 export function OneSubject({
   params: { name = '', subject = '' },
 }: {
   readonly params: Params;
 }): VNode {
   const screen = <SubjectScreen name={name} subject={subject} />;
-  const { data } = useResource<Explained>(explainUrl(name, subject));
+  const { data } = useResource(explain(name, subject));
   if (data?.budget.per !== 'device') return screen;
   const isLiteral = async (): Promise<boolean> => {
-    const { used, ownLimit } = await get<Explained>(explainUrl(name, subject));
+    const { used, ownLimit } = await get(explain(name, subject));
     return used !== 0 || !!ownLimit;
   };
   return (
@@ -270,7 +265,7 @@ export function OneSubject({
 }
 
 function SubjectScreen({ name, subject }: { name: string; subject: string }): VNode {
-  const resource = useResource<Explained>(explainUrl(name, subject));
+  const resource = useResource(explain(name, subject));
   const { data } = resource;
   const target = { kind: (data && subjectKind(data.budget)) ?? '', id: subject };
   const device = useDevice(target);

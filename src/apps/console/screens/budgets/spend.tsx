@@ -1,20 +1,21 @@
 /** One subject's usage across budgets, such as on a user's or team's screen. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { Budget, Subject } from '../../api/types.js';
+import type { Budget } from '../../api/types.js';
 import { Card, Named } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { period } from '../../text/format.js';
 import { Difference } from '../spend/difference.js';
+import { explain } from './explain.js';
 import { budgetHref } from './feature.js';
 import { Meter } from './meter.js';
 import { subjectKind } from './subject-kind.js';
 
 function Line(props: { budget: Budget; subject: string; kind: string }): VNode {
   const { budget, subject, kind } = props;
-  const usage = useResource<Subject>(path`/budgets/${budget.name}?explain=${subject}`);
+  const usage = useResource(explain(budget.name, subject));
   // Only a gateway's configuration can make this a subject of such a budget.
   const isUncertain = subjectKind(budget) === undefined && usage.data?.used === 0;
   const note = isUncertain ? `, if a gateway charges this ${kind} to it` : '';
@@ -45,7 +46,7 @@ export function SubjectSpend({
   readonly subject: string;
   readonly kind: string;
 }): VNode | null {
-  const all = useResource<{ items: readonly Budget[] }>('/budgets').data?.items ?? [];
+  const all = useResource(api('GET /api/v1/budgets')).data?.items ?? [];
   const ofKind = all.filter((budget) => subjectKind(budget) === kind);
   // A budget of unknown kind can have any subject, so it is the fallback.
   const isCovered = ofKind.length > 0 && (kind === 'user' || kind === 'team');

@@ -1,14 +1,14 @@
 /** Enrolling, rotating and revoking, for administrators and for a device's owner. */
+
 import type { VNode } from 'preact';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
-import { get, path } from '../../api/client.js';
-import type { Catalog, Device } from '../../api/types.js';
+import { api, get } from '../../api/client.js';
+import type { Device } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { Code } from '../../components/layout.js';
 import { OVERLAP, Secret } from '../../components/secret.js';
-import type { Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 
 interface EnrollmentToken {
@@ -43,7 +43,7 @@ const DEVICE_FIELDS: readonly Field[] = [
 
 async function clientsOf({ client = 'none' }: Values): Promise<string[]> {
   if (client !== 'auto') return client === 'none' ? [] : [client];
-  const { items: catalogs } = await get<Listed<Catalog>>('/catalog');
+  const { items: catalogs } = await get(api('GET /api/v1/catalog'));
   const dialects = new Set(catalogs.flatMap(({ models }) => models.map((one) => one.dialect)));
   return CODING_AGENTS.filter(
     (agent) =>
@@ -118,7 +118,7 @@ export function enroll(initial = ''): Action<EnrollmentToken> {
   return {
     ...ENROLL,
     fields: [{ name: 'user', label: 'User', initial }, ...DEVICE_FIELDS],
-    request: ({ user }) => ({ method: 'POST', url: '/enrollment-tokens', body: { user } }),
+    request: ({ user = '' }) => api('POST /api/v1/enrollment-tokens', { body: { user } }),
   };
 }
 
@@ -126,7 +126,7 @@ export function enroll(initial = ''): Action<EnrollmentToken> {
 export const enrollOwn: Action<EnrollmentToken> = {
   ...ENROLL,
   fields: DEVICE_FIELDS,
-  request: () => ({ method: 'POST', url: '/me/enrollment-tokens', body: {} }),
+  request: () => api('POST /api/v1/me/enrollment-tokens', { body: {} }),
 };
 
 export function rotate({ id, name, user }: Device): Action<{ credential: string }> {
@@ -136,11 +136,11 @@ export function rotate({ id, name, user }: Device): Action<{ credential: string 
     target: [name, `${user} · ${id}`],
     effect: 'You must install the new credential on the device.',
     fields: [OVERLAP],
-    request: ({ overlap }) => ({
-      method: 'POST',
-      url: path`/devices/${id}/rotate`,
-      body: { overlapSeconds: Number(overlap) },
-    }),
+    request: ({ overlap }) =>
+      api('POST /api/v1/devices/{id}/rotate', {
+        path: { id },
+        body: { overlapSeconds: Number(overlap) },
+      }),
     done: `Rotated the credential of ${name}`,
     result: ({ credential }) => <Secret label="New credential" text={credential} />,
   };
@@ -155,11 +155,11 @@ export function revoke({ id, name, user }: Device, isOwn = false): Action {
     target: [name, `${user} · ${id}`],
     effect: 'Its next request is rejected. This cannot be undone: the device must enroll again.',
     fields: [REASON],
-    request: (body) => ({
-      method: 'POST',
-      url: `${isOwn ? '/me' : ''}${path`/devices/${id}/revoke`}`,
-      body,
-    }),
+    request: ({ reason = '' }) =>
+      api(`POST /api/v1${isOwn ? '/me' : ''}/devices/{id}/revoke`, {
+        path: { id },
+        body: { reason },
+      }),
     done: `Revoked ${name}`,
   };
 }

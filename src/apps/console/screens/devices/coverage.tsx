@@ -1,14 +1,15 @@
 /** Which coding agents run their hook, as the devices report it. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { COVERAGE_STATES, type CoverageState, GATEWAY_CONFLICTS } from '#coding-agents/coverage.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
-import { withQuery } from '../../api/client.js';
+import { api, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Fleet, FleetDevice } from '../../api/types.js';
 import { Badge, Card, Empty, InlineCode, type Tone } from '../../components/layout.js';
-import { type Column, type Listed, Rows, Table, usePage } from '../../components/table.js';
+import { type Column, Rows, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 import { UserLink } from '../links.js';
@@ -36,8 +37,8 @@ const titleOf = (agent: string): string => (isCodingAgent(agent) ? PRODUCTS[agen
 
 /** Returns a function that renders the agents of one of these devices. */
 export function useAgents(ids: readonly string[]): (id: string) => VNode | undefined {
-  const url = withQuery('/fleet/devices', { ids: ids.join(), limit: ids.length });
-  const { data } = useResource<Listed<FleetDevice>>(ids.length > 0 ? url : undefined, POLL_MS);
+  const url = api('GET /api/v1/fleet/devices', { query: { ids: ids.join(), limit: ids.length } });
+  const { data } = useResource(ids.length > 0 ? url : undefined, POLL_MS);
   return (id) => {
     const device = data?.items.find((one) => one.id === id);
     return device && <Agents of={device} />;
@@ -92,7 +93,7 @@ const TOTAL_COLUMNS: Column<Totals>[] = [
 ];
 
 export function CoverageTotals(): VNode | null {
-  const coverage = useResource<Fleet>('/fleet', POLL_MS).data?.coverage;
+  const coverage = useResource(api('GET /api/v1/fleet'), POLL_MS).data?.coverage;
   if (coverage === undefined || coverage.agents.length === 0) return null;
   const { agents, unreported } = coverage;
   const meaning = 'Governed: its hook has run since its setup and its last major upgrade.';
@@ -119,7 +120,7 @@ const DEVICE_COLUMNS: Column<FleetDevice>[] = [
 /** The devices behind one of the totals. */
 export function DevicesByCoverage({ state }: { readonly state: CoverageState }): VNode {
   const { agent } = useLocation().query;
-  const page = usePage<FleetDevice>('/fleet/devices', { agent, coverage: state });
+  const page = usePage(api('GET /api/v1/fleet/devices', { query: { agent, coverage: state } }));
   const empty = <Empty icon="search" title="No devices match" />;
   return (
     <Card

@@ -1,9 +1,8 @@
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { COVERAGE_STATES } from '#coding-agents/coverage.js';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { Device } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Empty, Facts, Page } from '../../components/layout.js';
@@ -53,7 +52,11 @@ function AllDevices(): VNode {
   const order = useOrder(DEVICE_SORTING);
   const sort = order === DEVICE_SORTING.standard ? undefined : order;
   const typed = { search: q, user, platform, status, sort };
-  const { page, matches } = useCompletedPage<Device>('/devices?stale=allow', typed, ['user']);
+  const { page, matches } = useCompletedPage(
+    (filter) => api('GET /api/v1/devices', { query: { stale: 'allow', ...filter } }),
+    typed,
+    ['user'],
+  );
   const rows = page.data?.items ?? [];
   const empty =
     q || user || platform || status ? (
@@ -98,7 +101,7 @@ export function OneDevice({ params: { id = '' } }: { readonly params: Params }):
 }
 
 function DeviceScreen({ id }: { readonly id: string }): VNode {
-  const resource = useResource<Device>(path`/devices/${id}`);
+  const resource = useResource(api('GET /api/v1/devices/{id}', { path: { id } }));
   const { data } = resource;
   const agentsOf = useAgents(data ? [data.id] : []);
   const blocked = data?.revokedAt !== undefined && 'This device is already revoked.';

@@ -1,14 +1,14 @@
 /** Lets a URL or a filter that takes a device's ID accept its name too. */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { get } from '../../api/client.js';
+import { api, get } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { Device } from '../../api/types.js';
 import { Page } from '../../components/layout.js';
 import { useList } from '../../components/list.js';
 import { Loading } from '../../components/view.js';
-import { DEVICE_ID, DeviceChoice, deviceNameUrl, type NamedDevices } from './names.js';
+import { DEVICE_ID, DeviceChoice, devicesNamed, type NamedDevices } from './names.js';
 
 const NONE: NamedDevices = { items: [], more: false };
 
@@ -26,7 +26,7 @@ interface Props {
 /** A failed lookup finds nothing, and the screen then reports the failure of its own request. */
 async function lookUp({ text, isLiteral }: Props): Promise<NamedDevices> {
   try {
-    const found = await get<NamedDevices>(deviceNameUrl(text));
+    const found = await get(devicesNamed(text));
     const isName = found.items.some(({ id }) => id !== text);
     return isName && !(await isLiteral?.()) ? found : NONE;
   } catch {
@@ -57,14 +57,16 @@ export function ByDeviceName(props: Props): VNode {
 
 /** The devices that have a filter's text as their name. */
 export function useNamedDevices(text: string | undefined): NamedDevices {
-  const url = text && !DEVICE_ID.test(text) ? deviceNameUrl(text) : undefined;
-  const found = useResource<NamedDevices>(url, 0).data;
+  const url = text && !DEVICE_ID.test(text) ? devicesNamed(text) : undefined;
+  const found = useResource(url, 0).data;
   return found?.items.some(({ id }) => id !== text) ? found : NONE;
 }
 
 /** For a list that holds only IDs: the name of each device that its search matches, or the ID. */
 export function useSearchedNames(hasDevices: boolean): (id: string) => string {
   const { q } = useLocation().query;
-  const found = useList<Device>(hasDevices && q?.trim() ? '/devices' : undefined, { search: q });
+  const found = useList(
+    hasDevices && q?.trim() ? api('GET /api/v1/devices', { query: { search: q } }) : undefined,
+  );
   return (id) => found.data?.items.find((one) => one.id === id)?.name ?? id;
 }

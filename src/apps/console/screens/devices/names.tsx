@@ -1,17 +1,17 @@
 /** Lets a form that takes a device's ID accept its name too. */
+
 import type { VNode } from 'preact';
-import { ApiError, get, path } from '../../api/client.js';
+import type { ApiRequest, ResponseOf } from '#client/api/operations.js';
+import { ApiError, api, get } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Device } from '../../api/types.js';
 import { Notice } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 
-export interface NamedDevices {
-  readonly items: readonly Device[];
-  readonly more: boolean;
-}
+export type NamedDevices = ResponseOf<'GET /api/v1/device-names/{name}'>;
 
-export const deviceNameUrl = (text: string): string => path`/device-names/${text}`;
+export const devicesNamed = (text: string): ApiRequest<NamedDevices> =>
+  api('GET /api/v1/device-names/{name}', { path: { name: text } });
 
 export const DEVICE_ID = /^dev_[\da-f-]{36}$/;
 
@@ -22,7 +22,7 @@ export const DEVICE_ID = /^dev_[\da-f-]{36}$/;
 export async function resolveDevice(text: string): Promise<{ id: string; label: string }> {
   const literal = { id: text, label: text };
   if (DEVICE_ID.test(text)) return literal;
-  const found = await get<NamedDevices>(deviceNameUrl(text)).catch(() => undefined);
+  const found = await get(devicesNamed(text)).catch(() => undefined);
   const [device, other] = found?.items ?? [];
   if (other !== undefined) {
     throw new ApiError(400, { title: 'Nothing was changed. Enter the ID of one device.' });
@@ -32,7 +32,7 @@ export async function resolveDevice(text: string): Promise<{ id: string; label: 
 
 /** Lists the devices if several have the name. */
 export function SameNamedDevices({ name }: { readonly name: string }): VNode | null {
-  const { data } = useResource<NamedDevices>(name === '' ? undefined : deviceNameUrl(name), 0);
+  const { data } = useResource(name === '' ? undefined : devicesNamed(name), 0);
   if (data === undefined || data.items.length < 2) return null;
   return <DeviceChoice name={name} of={data} />;
 }
@@ -65,5 +65,8 @@ export function DeviceChoice({ name, of: { items, more }, hrefOf }: ChoiceProps)
 
 /** The device with this ID, for screens whose records hold only the ID. */
 export function useDevice({ kind, id }: { kind: string; id: string }): Device | undefined {
-  return useResource<Device>(kind === 'device' ? path`/devices/${id}` : undefined, 0).data;
+  return useResource(
+    kind === 'device' ? api('GET /api/v1/devices/{id}', { path: { id } }) : undefined,
+    0,
+  ).data;
 }

@@ -1,6 +1,7 @@
 /** Secrets that have reached a model provider. */
+
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import type { Finding } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Card, Empty, Named, Page } from '../../components/layout.js';
@@ -36,7 +37,8 @@ function close(finding: Finding): Action {
         ],
       },
     ],
-    request: (body) => ({ method: 'POST', url: path`/secret-findings/${id}/close`, body }),
+    request: ({ resolution = '' }) =>
+      api('POST /api/v1/secret-findings/{id}/close', { path: { id }, body: { resolution } }),
     done: ({ resolution }) => `Closed the finding as ${resolution}`,
   };
 }
@@ -56,7 +58,7 @@ const DETAILS: readonly Column<Finding>[] = [
 
 /** A section of My access. It is absent while the user has no open finding. */
 export function OwnFindings({ user }: { readonly user: string }): VNode | null {
-  const own = useList<Finding>('/secret-findings', { user }, 'findings-cursor');
+  const own = useList(api('GET /api/v1/secret-findings', { query: { user } }), 'findings-cursor');
   if (!own.data?.items.length) return null;
   return (
     <Card title="Secrets to rotate" note={ADVICE}>
@@ -77,7 +79,7 @@ export function Findings(): VNode {
     <Page title="Secret findings" lead={ADVICE}>
       <Card>
         <List
-          of={useList<Finding>('/secret-findings', {})}
+          of={useList(api('GET /api/v1/secret-findings'))}
           sorts={{ User: ({ user }) => user, Found: ({ foundAt }) => timeOf(foundAt) }}
           search={{
             placeholder: 'Secret, user or agent',

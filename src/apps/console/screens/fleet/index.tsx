@@ -3,6 +3,7 @@
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import type { Query } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Fleet, FleetDevice } from '../../api/types.js';
 import { SelectFilter, TextFilter } from '../../components/filters.js';
@@ -76,7 +77,9 @@ const namesOf = (counts: Fleet['versions']): string[] =>
 function Devices({ of }: { readonly of: Fleet }): VNode {
   const { show = '', q, platform, version } = useLocation().query;
   const filter = VIEWS.find(([value]) => value === show)?.[2];
-  const page = usePage<FleetDevice>('/fleet/devices', { ...filter, search: q, platform, version });
+  const page = usePage(
+    api('GET /api/v1/fleet/devices', { query: { ...filter, search: q, platform, version } }),
+  );
   const empty =
     show || q || platform || version ? (
       <Empty icon="search" title="No devices match">
@@ -122,7 +125,7 @@ export function FleetScreen(): VNode {
       title="Fleet"
       lead="Posture and versions, as devices report them. This is not hardware attestation."
     >
-      <View of={useResource<Fleet>('/fleet', POLL_MS)}>
+      <View of={useResource(api('GET /api/v1/fleet'), POLL_MS)}>
         {(data) => (
           <>
             {!data.configured && (

@@ -1,18 +1,11 @@
 /** A device's posture and how to fix it, for the Fleet, device and My access screens. */
+
 import type { VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { DevicePosture, FleetDevice, FleetReport } from '../../api/types.js';
-import {
-  Badge,
-  Card,
-  Facts,
-  InlineCode,
-  Named,
-  Notice,
-  type Tone,
-} from '../../components/layout.js';
-import { type Column, type Listed, Rows } from '../../components/table.js';
+import type { DevicePosture } from '../../api/types.js';
+import { Badge, Card, Facts, InlineCode, Named, Notice, type Tone } from '../../components/layout.js';
+import { type Column, Rows } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import { sentenceCase } from '../../text/format.js';
@@ -49,9 +42,9 @@ const FACT_COLUMNS: Column<[string, unknown]>[] = [
 ];
 
 export function DevicePostureCard({ id }: { readonly id: string }): VNode {
-  const resource = useResource<DevicePosture>(path`/devices/${id}/posture`);
+  const resource = useResource(api('GET /api/v1/devices/{id}/posture', { path: { id } }));
   const query = { kind: 'device', reporter: id };
-  const reports = useResource<Listed<FleetReport>>(withQuery('/fleet/reports', query));
+  const reports = useResource(api('GET /api/v1/fleet/reports', { query }));
   const facts = Object.entries(reports.data?.items[0]?.data ?? {});
   return (
     <Card title="Posture" note="As the device reports it.">
@@ -82,7 +75,8 @@ export function DevicePostureCard({ id }: { readonly id: string }): VNode {
 
 /** The caller's devices that are not compliant. Shows nothing without a posture policy. */
 export function OwnPosture(): VNode | null {
-  const all = useResource<Listed<FleetDevice>>('/me/posture?limit=500').data?.items ?? [];
+  const all =
+    useResource(api('GET /api/v1/me/posture', { query: { limit: 500 } })).data?.items ?? [];
   const checked = all.filter(({ reasons }) => reasons.every(({ code }) => code !== 'no_policy'));
   const failing = checked.filter(({ posture }) => posture !== 'compliant');
   if (checked.length === 0) return null;

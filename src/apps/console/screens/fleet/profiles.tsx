@@ -1,7 +1,9 @@
 /** The profiles and client versions that devices report, and the devices that differ. */
+
 import type { VNode } from 'preact';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { FleetProfiles } from '../../api/types.js';
 import { Badge, Card, Empty, Named, Notice, type Tone } from '../../components/layout.js';
@@ -46,7 +48,7 @@ const COLUMNS: Column<Device>[] = [
 ];
 
 export function useProfiles(): FleetProfiles | undefined {
-  return useResource<FleetProfiles>('/fleet/profiles', POLL_MS).data;
+  return useResource(api('GET /api/v1/fleet/profiles'), POLL_MS).data;
 }
 
 /** Empty without `profiles.yaml`. */

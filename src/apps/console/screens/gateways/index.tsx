@@ -2,14 +2,14 @@
 
 import type { VNode } from 'preact';
 import { ackStatusOf } from '#actors/kill-list/ack-status.js';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
-import type { Gateway, ListVersion } from '../../api/types.js';
+import type { Gateway } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Code, Empty, Named, Page } from '../../components/layout.js';
 import { List, timeOf, useList } from '../../components/list.js';
 import { OVERLAP, Secret } from '../../components/secret.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import type { Params } from '../../feature.js';
 import { counted } from '../../text/format.js';
@@ -32,7 +32,7 @@ const create: Action<{ token: string }> = {
   title: 'Create a gateway',
   verb: 'Create gateway',
   fields: [{ name: 'name', label: 'Name', hint: 'Such as edge-eu-1.' }],
-  request: (body) => ({ method: 'POST', url: '/gateways', body }),
+  request: ({ name = '' }) => api('POST /api/v1/gateways', { body: { name } }),
   done: ({ name }) => `Created gateway ${name}`,
   result: ({ token }) => (
     <>
@@ -47,11 +47,11 @@ const rotate = ({ id, name }: Gateway): Action<{ token: string }> => ({
   verb: 'Rotate',
   target: [name, id],
   fields: [OVERLAP],
-  request: ({ overlap }) => ({
-    method: 'POST',
-    url: path`/gateways/${id}/rotate`,
-    body: { overlapSeconds: Number(overlap) },
-  }),
+  request: ({ overlap }) =>
+    api('POST /api/v1/gateways/{id}/rotate', {
+      path: { id },
+      body: { overlapSeconds: Number(overlap) },
+    }),
   done: `Rotated the token of ${name}`,
   result: ({ token }) => <Secret label="New gateway token" text={token} />,
 });
@@ -63,7 +63,7 @@ const remove = ({ id, name }: Gateway): Action => ({
   target: [name, id],
   effect: 'Its token stops working and it receives no more kills. This cannot be undone.',
   requiresTypedName: true,
-  request: () => ({ method: 'DELETE', url: path`/gateways/${id}` }),
+  request: () => api('DELETE /api/v1/gateways/{id}', { path: { id } }),
   done: `Removed gateway ${name}`,
 });
 
@@ -110,7 +110,7 @@ const columns = (version: number): Column<Gateway>[] => [
 ];
 
 export function GatewayList(): VNode {
-  const page = useList<Gateway, ListVersion>('/gateways?stale=allow');
+  const page = useList(api('GET /api/v1/gateways', { query: { stale: 'allow' } }));
   return (
     <Page
       title="Gateways"
@@ -149,8 +149,9 @@ export function OneGateway({
   readonly params: Params;
   readonly cursor?: string;
 }): VNode {
-  const more = cursor === undefined ? '' : path`&cursor=${cursor}`;
-  const page = useResource<Listed<Gateway> & ListVersion>(`/gateways?stale=allow&limit=500${more}`);
+  const page = useResource(
+    api('GET /api/v1/gateways', { query: { stale: 'allow', limit: 500, cursor } }),
+  );
   const found = mapped(page, ({ items }) => ({
     items: items.filter(({ id }) => id === params.id),
   }));

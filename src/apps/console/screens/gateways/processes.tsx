@@ -1,6 +1,7 @@
 /** The processes that share a gateway's token. */
+
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { mapped, type Resource } from '../../api/resource.js';
 import type { Gateway, ListVersion } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
@@ -19,7 +20,10 @@ const forget = (gateway: Gateway, { id, host }: GatewayProcess): Action => ({
   isDestructive: true,
   target: [host, id],
   effect: 'Kills are then confirmed without it. Check first that it has stopped.',
-  request: () => ({ method: 'DELETE', url: path`/gateways/${gateway.id}/processes/${id}` }),
+  request: () =>
+    api('DELETE /api/v1/gateways/{id}/processes/{process}', {
+      path: { id: gateway.id, process: id },
+    }),
   done: `Forgot the process on ${host}`,
 });
 

@@ -7,11 +7,11 @@ import {
   sharedTokenWarning,
   shortId,
 } from '#actors/kill-list/ack-status.js';
-import { withQuery } from '../../api/client.js';
+import type { ResponseOf } from '#client/api/operations.js';
+import { api } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import type { Gateway, ListVersion } from '../../api/types.js';
 import { Notice } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
 import { hrefOf } from '../gateways/feature.js';
@@ -22,7 +22,7 @@ const GATEWAYS_PER_READ = 500;
 /** A gateway's own screen lists all of them. */
 const PROCESSES_NAMED_MAX = 5;
 
-type Gateways = Listed<Gateway> & ListVersion;
+type Gateways = ResponseOf<'GET /api/v1/gateways'>;
 
 export type GatewayProcess = NonNullable<Gateway['processes']>[number];
 
@@ -99,7 +99,7 @@ interface Props {
 
 /** Polls all gateways, rendering itself recursively for each further page. */
 export function Acknowledgments({ of, earlier = [], cursor }: Props): VNode {
-  const url = withQuery('/gateways', { limit: GATEWAYS_PER_READ, cursor });
+  const url = api('GET /api/v1/gateways', { query: { limit: GATEWAYS_PER_READ, cursor } });
   const page: Resource<Gateways> = useResource(url, of && WATCH_MS);
   return (
     <View of={page}>

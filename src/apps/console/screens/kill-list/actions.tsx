@@ -1,5 +1,6 @@
-import { type KillOutcome, UNCHECKED_LIFT } from '#actors/kill-list/earlier-kill.js';
-import { path, withQuery } from '../../api/client.js';
+import { UNCHECKED_LIFT } from '#actors/kill-list/earlier-kill.js';
+import type { ResponseOf } from '#client/api/operations.js';
+import { api } from '../../api/client.js';
 import type { ListVersion } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { Notice } from '../../components/layout.js';
@@ -49,7 +50,7 @@ const DURATION: Field = {
   ],
 };
 
-type Killed = ListVersion & KillOutcome & { readonly entry: Target };
+type Killed = ResponseOf<'PUT /api/v1/kill-list/{kind}/{id}'>;
 
 function killAction(
   targetOf: (values: Values) => Target,
@@ -63,9 +64,9 @@ function killAction(
       const { kind, id } = targetOf(values);
       const seconds = Number(values.seconds);
       const expiresAt = seconds ? new Date(startMs + seconds * 1000).toISOString() : undefined;
-      const body = { reason: values.reason, expiresAt };
+      const body = { reason: values.reason ?? '', expiresAt };
       const query = { shorten: String(values.shorten !== undefined), seen: values.shorten };
-      return { method: 'PUT', url: withQuery(path`/kill-list/${kind}/${id}`, query), body };
+      return api('PUT /api/v1/kill-list/{kind}/{id}', { path: { kind, id }, query, body });
     },
     done: (values) =>
       `Killed ${targetOf(values).kind} ${name ?? values.label ?? targetOf(values).id}`,
@@ -107,7 +108,7 @@ export function killOfUnknownKind(id: string): Action<Killed> {
   };
 }
 
-type Lifted = ListVersion & { readonly checked?: boolean };
+type Lifted = ResponseOf<'DELETE /api/v1/kill-list/{kind}/{id}'>;
 
 /** `seen` is the list that shows the kill. The lift fails if the target is killed again. */
 export function lift({ kind, id }: Target, seen: ListVersion, name = id): Action<Lifted> {
@@ -116,10 +117,11 @@ export function lift({ kind, id }: Target, seen: ListVersion, name = id): Action
     verb: 'Lift',
     target: [name, kindLabel(kind)],
     effect: 'Gateways allow its requests again as soon as they receive the change.',
-    request: () => ({
-      method: 'DELETE',
-      url: path`/kill-list/${kind}/${id}?seen=${seen.epoch}.${seen.version}`,
-    }),
+    request: () =>
+      api('DELETE /api/v1/kill-list/{kind}/{id}', {
+        path: { kind, id },
+        query: { seen: `${seen.epoch}.${seen.version}` },
+      }),
     done: `Lifted the kill of ${kind} ${name}`,
     result: (lifted) => (
       <>

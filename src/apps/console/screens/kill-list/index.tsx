@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { get } from '../../api/client.js';
+import { api, get } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import type { KillEntry } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
@@ -60,7 +60,7 @@ function rowsOf({ entries }: KillList, { kind }: Params): Listed<KillEntry> {
 
 export function KillListScreen(): VNode {
   const { query } = useLocation();
-  const list = useResource<KillList>('/kill-list');
+  const list = useResource(api('GET /api/v1/kill-list'));
   const deviceName = useSearchedNames(true);
   const empty = list.data?.entries.length ? (
     <Empty icon="search" title="No kills match">
@@ -119,7 +119,9 @@ export function TargetScreen({
   const screen = <OneTarget kind={kind} id={id} />;
   if (kind !== 'device') return screen;
   const isListed = async (): Promise<boolean> =>
-    (await get<KillList>('/kill-list')).entries.some((one) => one.kind === kind && one.id === id);
+    (await get(api('GET /api/v1/kill-list'))).entries.some(
+      (one) => one.kind === kind && one.id === id,
+    );
   return (
     <ByDeviceName text={id} hrefOf={(device) => hrefOf(kind, device)} isLiteral={isListed}>
       {screen}
@@ -128,7 +130,7 @@ export function TargetScreen({
 }
 
 function OneTarget({ kind, id }: Target): VNode {
-  const list = useResource<KillList>('/kill-list');
+  const list = useResource(api('GET /api/v1/kill-list'));
   const device = useDevice({ kind, id });
   const entry = useKillEntry({ kind, id });
   const badge = entry ? (

@@ -1,26 +1,18 @@
 /** Previews the effect of a kill. A failed lookup never delays the kill. */
 
 import type { VNode } from 'preact';
+import type { ResponseOf } from '#client/api/operations.js';
 import { storedName } from '#summaries/displayed-names.js';
-import { path, splitId, withQuery } from '../../api/client.js';
+import { api, splitId } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type {
-  AuditRecord,
-  KillEntry,
-  ListedUser,
-  ListVersion,
-  Overview,
-  SearchResult,
-  Team,
-} from '../../api/types.js';
+import type { KillEntry, Overview, SearchResult } from '../../api/types.js';
 import { useDebounced } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, counted } from '../../text/format.js';
 import { subjectKind } from '../budgets/subject-kind.js';
-import { deviceNameUrl, type NamedDevices, SameNamedDevices } from '../devices/names.js';
+import { devicesNamed, SameNamedDevices } from '../devices/names.js';
 import { AlreadyKilled } from './earlier-kill.js';
 
 export interface Target {
@@ -29,9 +21,7 @@ export interface Target {
 }
 
 /** `GET /kill-list`. */
-export interface KillList extends ListVersion {
-  readonly entries: readonly KillEntry[];
-}
+export type KillList = ResponseOf<'GET /api/v1/kill-list'>;
 
 /** The ID of the `datalist` that suggests targets. */
 export const SUGGESTIONS = 'kill-targets';
@@ -50,7 +40,7 @@ export const EFFECTS: Readonly<Record<string, string>> = {
 
 /** The target's entry, if it is killed. */
 export function useKillEntry({ kind, id }: Target): KillEntry | undefined {
-  const entries = useResource<KillList>('/kill-list').data?.entries;
+  const entries = useResource(api('GET /api/v1/kill-list')).data?.entries;
   return entries?.find((entry) => entry.kind === kind && entry.id === id);
 }
 
@@ -92,25 +82,23 @@ interface Findings {
 
 /** Looks the target up. An empty ID sends no request. */
 export function useFindings({ kind, id }: Target, suggestion?: string): Findings {
-  const url = {
-    user: withQuery('/users', { q: id, limit: 1 }),
-    team: '/teams',
-    device: deviceNameUrl(id),
-  }[kind];
-  const { data, error } = useResource<unknown>(
-    id === ''
-      ? undefined
-      : (url ?? withQuery('/audit', { target: id, kind: 'decision.made', tail: 1 })),
-    0,
-  );
+  const lookups = {
+    user: api('GET /api/v1/users', { query: { q: id, limit: 1 } }),
+    team: api('GET /api/v1/teams'),
+    device: devicesNamed(id),
+    other: api('GET /api/v1/audit', { query: { target: id, kind: 'decision.made', tail: 1 } }),
+  };
+  type Found<Kind extends keyof typeof lookups> = NonNullable<(typeof lookups)[Kind]['response']>;
+  const lookup = kind === 'user' || kind === 'team' || kind === 'device' ? kind : 'other';
+  const { data, error } = useResource<unknown>(id === '' ? undefined : lookups[lookup], 0);
   if (data === undefined) return { isKnown: error?.status === 404 ? false : undefined };
   if (kind === 'device') {
-    const [device, other] = (data as NamedDevices).items;
+    const [device, other] = (data as Found<'device'>).items;
     if (device === undefined || other !== undefined) return { isKnown: device !== undefined };
     return { isKnown: true, id: device.id, fact: `${device.name}, a device of ${device.user}` };
   }
   if (kind === 'team') {
-    const team = (data as Listed<Team>).items.find(({ name }) => name === id);
+    const team = (data as Found<'team'>).items.find(({ name }) => name === id);
     if (team === undefined) return { isKnown: false };
     const counts = [counted(team.groups.length, 'group'), counted(team.users.length, 'user')];
     return {
@@ -119,14 +107,14 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
     };
   }
   if (kind === 'user') {
-    const [found] = (data as Listed<ListedUser>).items;
+    const [found] = (data as Found<'user'>).items;
     if (found?.user.toLowerCase() !== id.toLowerCase()) return { isKnown: false };
     return {
       isKnown: true,
       fact: `${counted(found.devices, 'device')} and ${counted(found.sessions ?? 0, 'session')}`,
     };
   }
-  const [last] = (data as Listed<AuditRecord>).items;
+  const [last] = (data as Found<'other'>).items;
   const fact =
     suggestion ??
     (last && (
@@ -141,15 +129,14 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
 const CHECKED_KINDS = ['agent', 'workload', 'model', 'provider', 'mcp-server', 'tool', 'team'];
 
 /** `GET /names/{kind}/{name}`. */
-interface CheckedName {
-  readonly status: 'known' | 'unknown' | 'unverified';
-  readonly suggestion?: string;
-  readonly warnings: readonly string[];
-}
+type CheckedName = ResponseOf<'GET /api/v1/names/{kind}/{name}'>;
 
 export function useCheckedName({ kind, id }: Target): CheckedName | undefined {
   const isChecked = id !== '' && CHECKED_KINDS.includes(kind);
-  return useResource<CheckedName>(isChecked ? path`/names/${kind}/${id}` : undefined, 0).data;
+  return useResource(
+    isChecked ? api('GET /api/v1/names/{kind}/{name}', { path: { kind, name: id } }) : undefined,
+    0,
+  ).data;
 }
 
 /** The server's result; where it cannot tell, that of the console's own lookup. */
@@ -176,11 +163,11 @@ export function KillPreview({
 }: Target & { readonly seconds: number }): VNode {
   const label = useDebounced(typed);
   const id = storedName(kind, label);
-  const found = useResource<Listed<SearchResult>>(
-    id === '' ? undefined : withQuery('/search', { q: id, limit: 100 }),
+  const found = useResource(
+    id === '' ? undefined : api('GET /api/v1/search', { query: { q: id, limit: 100 } }),
     0,
   );
-  const overview = useResource<Overview>('/overview').data;
+  const overview = useResource(api('GET /api/v1/overview')).data;
   const suggestions = suggestionsOf(kind, found.data?.items ?? [], overview?.spend ?? []);
   const {
     isKnown,
@@ -192,7 +179,7 @@ export function KillPreview({
   const isUser = useFindings({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
   const isDevice = useFindings({ kind: 'device', id: mayBeMistaken ? id : '' }).isKnown;
   const entry = useKillEntry({ kind, id: deviceId ?? id });
-  const list = useResource<KillList>('/kill-list').data;
+  const list = useResource(api('GET /api/v1/kill-list')).data;
   const connected = overview?.counts.connectedGateways;
   return (
     <div class="stack tight" aria-live="polite">

@@ -1,15 +1,16 @@
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton } from '../../components/action.js';
 import type { Parent } from '../../components/layout.js';
 import { kill, lift } from './actions.js';
-import { type KillList, type Target, useKillEntry } from './preview.js';
+import { type Target, useKillEntry } from './preview.js';
 
 type NamedTarget = Target & { readonly name?: string | undefined };
 
 /** Lifts the kill that the page shows, and no later one. */
 export function LiftButton({ kind, id, name, children }: NamedTarget & Parent): VNode | null {
-  const list = useResource<KillList>('/kill-list').data;
+  const list = useResource(api('GET /api/v1/kill-list')).data;
   if (list === undefined) return null;
   return (
     <ActionButton needs="admin" action={lift({ kind, id }, list, name)}>

@@ -1,21 +1,21 @@
 /** Marks the kills that match nothing, which gateways acknowledge like any other. */
+
 import type { VNode } from 'preact';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { UnmatchedKills } from '../../api/types.js';
 import { Badge, Notice } from '../../components/layout.js';
 import type { Target } from './preview.js';
 
-const PATH = '/names/kills';
+const UNMATCHED = 'GET /api/v1/names/kills';
 
-function useDetail(url: string, { kind, id }: Target): string | undefined {
-  const items = useResource<UnmatchedKills>(url).data?.items;
+function useDetail({ kind, id }: Target, query: Partial<Target> = {}): string | undefined {
+  const items = useResource(api(UNMATCHED, { query })).data?.items;
   return items?.find((one) => one.kind === kind && one.id === id)?.detail;
 }
 
 /** For the rows of a list, which share one request. */
 export function UnmatchedMark({ kind, id }: Target): VNode | null {
-  const detail = useDetail(PATH, { kind, id });
+  const detail = useDetail({ kind, id });
   if (detail === undefined) return null;
   return (
     <div class="small">
@@ -25,7 +25,7 @@ export function UnmatchedMark({ kind, id }: Target): VNode | null {
 }
 
 export function UnmatchedNotice({ kind, id }: Target): VNode | null {
-  const detail = useDetail(withQuery(PATH, { kind, id }), { kind, id });
+  const detail = useDetail({ kind, id }, { kind, id });
   if (detail === undefined) return null;
   return (
     <Notice tone="warning" title="This kill matches nothing">
@@ -37,7 +37,7 @@ export function UnmatchedNotice({ kind, id }: Target): VNode | null {
 /** Turns green only once the server has not marked the new kill. */
 export function KillHeadline(props: { readonly target: Target; readonly message: string }): VNode {
   const { kind, id } = props.target;
-  const { data } = useResource<UnmatchedKills>(withQuery(PATH, { kind, id }));
+  const { data } = useResource(api(UNMATCHED, { query: { kind, id } }));
   if (data?.items.length) return <UnmatchedNotice kind={kind} id={id} />;
   return <Notice tone={data ? 'ok' : 'neutral'} title={props.message} />;
 }

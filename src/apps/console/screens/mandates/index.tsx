@@ -1,7 +1,7 @@
 /** Mandates: approvals given in advance, their usage, and revocation. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
 import type { Mandate } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
@@ -32,7 +32,8 @@ function revoke(mandate: Mandate): Action {
     target: [`${granteeOf(mandate)}: ${scopeOf(mandate)}`, id],
     effect: 'The agent needs approval for each of these actions again. This cannot be undone.',
     fields: [REASON],
-    request: (body) => ({ method: 'POST', url: path`/mandates/${id}/revoke`, body }),
+    request: ({ reason = '' }) =>
+      api('POST /api/v1/mandates/{id}/revoke', { path: { id }, body: { reason } }),
     done: `Revoked the mandate of ${agent.id}`,
   };
 }
@@ -78,7 +79,11 @@ function MandateCard({ status }: { readonly status: 'active' | 'inactive' }): VN
   return (
     <Card title={title}>
       <List
-        of={useList<Mandate>('/mandates', { status, limit: ROWS_MAX }, `${status}-cursor`)}
+        of={useList(
+          api('GET /api/v1/mandates', { query: { status } }),
+          `${status}-cursor`,
+          ROWS_MAX,
+        )}
         sorts={{
           Agent: granteeOf,
           Signer: ({ signer }) => signer,

@@ -3,12 +3,13 @@
 import type { VNode } from 'preact';
 import { allowsModel, listedName } from '#client/admissions/model-lists.js';
 import { MICROUSD_PER_DOLLAR, roundedDollars } from '#runtime/text/dollars.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Catalog } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Notice, Page } from '../../components/layout.js';
 import { List, type Sorts } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import { LimitsCard } from './limits-card.js';
 import { Snippets } from './snippets.js';
@@ -166,7 +167,7 @@ export { LimitsCard };
 
 export function Models(): VNode {
   const { user } = useSession();
-  const own = useResource<{ modelLists: Lists }>(user === undefined ? undefined : '/me/limits');
+  const own = useResource(user === undefined ? undefined : api('GET /api/v1/me/limits'));
   return (
     <Page
       title="Models"
@@ -178,7 +179,7 @@ export function Models(): VNode {
       }
     >
       {user !== undefined && <LimitsCard />}
-      <View of={useResource<Listed<Catalog>>('/catalog', POLL_MS)}>
+      <View of={useResource(api('GET /api/v1/catalog'), POLL_MS)}>
         {({ items }) =>
           items.length === 0 ? (
             <NoGateway />

@@ -1,14 +1,11 @@
 /** What a user may use. A person's page, My access and the Models screen show this one card. */
 
 import type { VNode } from 'preact';
-import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import { limitText, modelsText, RESTRICTED_FURTHER } from '#actors/budgets/limit-text.js';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { Card, Facts, Notice, Tags } from '../../components/layout.js';
 import { View } from '../../components/view.js';
-
-type Limits = typeof effectiveLimits.TYPE;
 
 interface Props {
   readonly user?: string;
@@ -19,7 +16,9 @@ interface Props {
 /** Without a user or a key, the card shows the limits of the signed-in user. */
 export function LimitsCard({ user, apiKey: key }: Props): VNode {
   const isOwn = (user ?? key) === undefined;
-  const limits = useResource<Limits>(isOwn ? '/me/limits' : withQuery('/limits', { user, key }));
+  const limits = useResource(
+    isOwn ? api('GET /api/v1/me/limits') : api('GET /api/v1/limits', { query: { user, key } }),
+  );
   return (
     <Card title={isOwn ? 'What I may use' : 'Limits and models'} note={RESTRICTED_FURTHER}>
       <View of={limits}>

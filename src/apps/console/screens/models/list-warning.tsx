@@ -1,8 +1,7 @@
 import type { VNode } from 'preact';
 import { modelWarnings } from '#actors/api-keys/warnings.js';
-import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import { allowsNoServedModel } from '#client/admissions/model-lists.js';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Catalog } from '../../api/types.js';
@@ -21,8 +20,11 @@ export function ListWarning({
 }): VNode | null {
   const { user } = useSession();
   const named = useDebounced(owner);
-  const url = named === user ? '/me/limits' : withQuery('/limits', { user: named });
-  const limits = useResource<typeof effectiveLimits.TYPE>(named === '' ? undefined : url, 0).data;
+  const url =
+    named === user
+      ? api('GET /api/v1/me/limits')
+      : api('GET /api/v1/limits', { query: { user: named } });
+  const limits = useResource(named === '' ? undefined : url, 0).data;
   const lists = limits?.modelLists ?? [];
   const [warning] = modelWarnings(models, catalogs);
   if (warning !== undefined) return <Notice tone="warning" title={warning} />;

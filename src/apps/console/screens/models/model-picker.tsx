@@ -1,13 +1,14 @@
 /** Fills a list of models from those that gateways serve, one family at a time. */
+
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { allowsModel, listedNames } from '#client/admissions/model-lists.js';
 import { parseModelName } from '#policy/names/aliases.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Catalog } from '../../api/types.js';
 import type { PickerProps } from '../../components/field.js';
 import { modelsIn } from '../../components/list-field.js';
-import type { Listed } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 
 /** Two words, as in `claude-sonnet`, or one word with its major version, as in `gpt-5` and `o3`. */
@@ -41,7 +42,7 @@ function familiesOf(catalogs: readonly Catalog[]): Family[] {
 }
 
 export function ModelPicker({ text, onChange }: PickerProps): VNode | null {
-  const catalogs = useResource<Listed<Catalog>>('/catalog', 0).data;
+  const catalogs = useResource(api('GET /api/v1/catalog'), 0).data;
   const families = useMemo(() => familiesOf(catalogs?.items ?? []), [catalogs]);
   if (families.length === 0) return null;
   const chosen = modelsIn(text);

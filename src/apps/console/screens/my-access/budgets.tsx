@@ -1,9 +1,9 @@
 /** The budgets that charge the signed-in user, and the ways to get more. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
-import type { AccessRequest, Me } from '../../api/types.js';
+import type { Me } from '../../api/types.js';
 import { type Action, ActionButton, type Field } from '../../components/action.js';
 import { Card, Empty, Page } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
@@ -46,15 +46,15 @@ function askForMore(usage: Usage): Action {
       ownAmount(usage, 'Amount to add', 'The limit would rise by'),
       { name: 'reason', label: 'Reason' },
     ],
-    request: (values) => ({
-      method: 'POST',
-      url: path`/me/budgets/${name}/requests`,
-      body: {
-        subject,
-        amount: typedAmount(values['amount'], unit),
-        reason: values['reason'],
-      },
-    }),
+    request: (values) =>
+      api('POST /api/v1/me/budgets/{name}/requests', {
+        path: { name },
+        body: {
+          subject,
+          amount: typedAmount(values['amount'], unit),
+          reason: values['reason'] ?? '',
+        },
+      }),
     done: `Requested more in ${name}`,
   };
 }
@@ -71,14 +71,14 @@ function changeCap(usage: Usage): Action {
       ownAmount(usage, 'Cap per prompt', 'The cap will be'),
       { name: 'seconds', label: 'Duration', choices, initial: '43200' },
     ],
-    request: (values) => ({
-      method: 'POST',
-      url: path`/me/budgets/${name}/cap`,
-      body: {
-        limit: typedAmount(values['amount'], unit),
-        seconds: Number(values['seconds']),
-      },
-    }),
+    request: (values) =>
+      api('POST /api/v1/me/budgets/{name}/cap', {
+        path: { name },
+        body: {
+          limit: typedAmount(values['amount'], unit),
+          seconds: Number(values['seconds']),
+        },
+      }),
     done: 'Changed your cap',
   };
 }
@@ -152,7 +152,7 @@ export function OwnBudgets({ me: { budgets } }: { readonly me: Me }): VNode {
 }
 
 export function OwnRequests({ user }: { readonly user: string }): VNode {
-  const requests = usePage<AccessRequest>('/requests', { user }, REQUESTS_CURSOR);
+  const requests = usePage(api('GET /api/v1/requests', { query: { user } }), REQUESTS_CURSOR);
   return (
     <Card title="My requests">
       <RequestTable

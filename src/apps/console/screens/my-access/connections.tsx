@@ -1,8 +1,9 @@
 /** The user's own logins at MCP servers. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { type ApiError, asApiError, mutate, path } from '../../api/client.js';
+import { type ApiError, api, asApiError, mutate } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Connection } from '../../api/types.js';
@@ -28,7 +29,8 @@ const disconnect = (user: string, { server, host }: Connection): Action<{ revoke
   isDestructive: true,
   target: [server, host],
   effect: 'Halos deletes your tokens, and your agents cannot use it until you connect again.',
-  request: () => ({ method: 'DELETE', url: path`/users/${user}/connections/${server}` }),
+  request: () =>
+    api('DELETE /api/v1/users/{user}/connections/{server}', { path: { user, server } }),
   done: `Disconnected ${server}`,
   result: ({ revoked }) =>
     !revoked && <p>{host} did not confirm a revocation. You can remove Halos in its settings.</p>,
@@ -47,8 +49,8 @@ function List({ user, items }: ListProps): VNode {
     setBusy(server);
     setError(undefined);
     try {
-      const request = { method: 'POST', url: path`/me/connections/${server}` } as const;
-      location.assign((await mutate<{ url: string }>(request)).data.url);
+      const request = api('POST /api/v1/me/connections/{server}', { path: { server } });
+      location.assign((await mutate(request)).data.url);
     } catch (cause) {
       setError(asApiError(cause));
     }
@@ -102,7 +104,7 @@ function List({ user, items }: ListProps): VNode {
 
 /** A section of My access. It is absent while no server needs a login. */
 export function Connections({ user }: { readonly user: string }): VNode | null {
-  const items = useResource<{ items: Connection[] }>('/me/connections').data?.items ?? [];
+  const items = useResource(api('GET /api/v1/me/connections')).data?.items ?? [];
   if (items.length === 0) return null;
   return (
     <Card title="Connections" note={NOTE}>
@@ -115,7 +117,7 @@ export function Connections({ user }: { readonly user: string }): VNode | null {
 export function ConnectionsScreen(): VNode {
   const { user } = useSession();
   const wanted = useLocation().query['server'];
-  const all = useResource<{ items: Connection[] }>(user && '/me/connections');
+  const all = useResource(user ? api('GET /api/v1/me/connections') : undefined);
   const named = all.data?.items.find(({ server }) => server === wanted);
   return (
     <Page title="Connections" lead={NOTE} back={['My access', '/console/me']}>

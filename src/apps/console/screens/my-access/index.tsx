@@ -3,8 +3,9 @@
 import type { ComponentProps, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { DAY_MS } from '#runtime/time/units.js';
+import { api } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
-import type { Device, Me, Session } from '../../api/types.js';
+import type { Me } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import { ActionButton } from '../../components/action.js';
 import { Card, Empty, Facts, Notice, Page, Tags } from '../../components/layout.js';
@@ -65,8 +66,8 @@ function SignInDue({ me: { signInDueAt, enrollment } }: { readonly me: Me }): VN
 
 function Portal({ me }: { readonly me: Me }): VNode {
   const user = me.name;
-  const devices = usePage<Device>('/me/devices');
-  const sessions = usePage<Session>('/sessions', { user }, SESSIONS_CURSOR);
+  const devices = usePage(api('GET /api/v1/me/devices'));
+  const sessions = usePage(api('GET /api/v1/sessions', { query: { user } }), SESSIONS_CURSOR);
   const { maxDevices, devices: enrolled } = me.enrollment;
   const blocked = whyNotEnroll(me.enrollment, useSession().may('admin'));
   // Decided once, so that the card does not move while its first device enrolls.

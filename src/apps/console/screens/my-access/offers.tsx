@@ -1,5 +1,7 @@
 /** What a user can request: temporary access, and exceptions to rules. */
+
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
 import type { Me } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
@@ -28,11 +30,8 @@ function requestAccess({ kind, item, seconds: longest }: Offer): Action {
         initial: String(Math.min(3_600, longest)),
       },
     ],
-    request: ({ reason, seconds }) => ({
-      method: 'POST',
-      url: '/requests',
-      body: { kind, item, reason, seconds: Number(seconds) },
-    }),
+    request: ({ reason = '', seconds }) =>
+      api('POST /api/v1/requests', { body: { kind, item, reason, seconds: Number(seconds) } }),
     done: `Requested ${item}`,
     result: () => (
       <p>It applies as soon as an approver accepts it. This page updates automatically.</p>

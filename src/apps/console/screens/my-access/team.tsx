@@ -1,9 +1,9 @@
 /** What a team's lead sees: its members' requests, its budgets and its spend. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
-import type { AccessRequest, Me } from '../../api/types.js';
+import type { Me } from '../../api/types.js';
 import { Card, Empty, Named, Page } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -12,11 +12,6 @@ import { RequestTable } from '../approvals/requests.js';
 import { DailySpend } from '../spend/chart.js';
 import { LazySeatUsage } from '../spend/lazy-seats.js';
 import { Allowance } from './budgets.js';
-
-interface LedTeam {
-  readonly budgets: Me['budgets'];
-  readonly requests: readonly AccessRequest[];
-}
 
 function SpendLink({ team }: { readonly team: string }): VNode {
   return (
@@ -27,7 +22,8 @@ function SpendLink({ team }: { readonly team: string }): VNode {
 }
 
 function TeamRow({ team }: { readonly team: string }): VNode {
-  const waiting = useResource<LedTeam>(path`/me/teams/${team}`).data?.requests.length;
+  const waiting = useResource(api('GET /api/v1/me/teams/{team}', { path: { team } })).data?.requests
+    .length;
   return (
     <li>
       <Named sub={waiting ? `${counted(waiting, 'request')} waiting for you` : undefined}>
@@ -52,7 +48,7 @@ export function LedTeams({ me: { leads = [] } }: { readonly me: Me }): VNode | n
 }
 
 export function LedTeamScreen({ params: { team = '' } }: { readonly params: Params }): VNode {
-  const resource = useResource<LedTeam>(path`/me/teams/${team}`);
+  const resource = useResource(api('GET /api/v1/me/teams/{team}', { path: { team } }));
   const scope = { filter: { team }, isLed: true };
   return (
     <Page title={team} back={['My access', '/console/me']} actions={<SpendLink team={team} />}>

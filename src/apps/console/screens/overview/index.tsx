@@ -1,6 +1,7 @@
 /** The start page: problems first, then counts, spend and recent activity. */
 
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Overview } from '../../api/types.js';
 import { Icon } from '../../components/icon.js';
@@ -173,7 +174,7 @@ function Budgets({ spend }: Pick<Overview, 'spend'>): VNode {
 export function OverviewScreen(): VNode {
   return (
     <Page title="Overview">
-      <View of={useResource<Overview>('/overview')}>
+      <View of={useResource(api('GET /api/v1/overview'))}>
         {(data) => (
           <>
             {data.hooks?.mode === 'observe' && (

@@ -1,5 +1,5 @@
 import type { ComponentProps, VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import type { UserStatus } from '../../api/types.js';
 import { type Action, REASON } from '../../components/action.js';
 import { DownloadButton } from '../../components/download-button.js';
@@ -98,7 +98,7 @@ export function signOut(user: string): Action<{ revoked: number }> {
     isDestructive: true,
     target: [user],
     effect: 'All of their sessions end. They can sign in again, and their devices keep working.',
-    request: () => ({ method: 'POST', url: '/sessions/revoke', body: { user } }),
+    request: () => api('POST /api/v1/sessions/revoke', { body: { user } }),
     done: `Signed out ${user}`,
     result: ({ revoked }) => <p>Ended {counted(revoked, 'session')}.</p>,
   };
@@ -122,11 +122,8 @@ export function deprovision({ user, apiKeys }: UserStatus): Action<UserStatus> {
       ),
     fields: [REASON],
     requiresTypedName: true,
-    request: ({ reason }) => ({
-      method: 'POST',
-      url: path`/users/${user}/deprovision`,
-      body: { reason },
-    }),
+    request: ({ reason = '' }) =>
+      api('POST /api/v1/users/{user}/deprovision', { path: { user }, body: { reason } }),
     done: `Deprovisioned ${user}`,
     result: (receipt) => <Receipt of={receipt} />,
   };
@@ -141,7 +138,8 @@ export function reinstate(user: string): Action {
       'They can sign in and enroll devices again. Their old credentials stay revoked, but ' +
       'admin tokens with their name work again.',
     fields: [REASON],
-    request: (body) => ({ method: 'POST', url: path`/users/${user}/reinstate`, body }),
+    request: ({ reason = '' }) =>
+      api('POST /api/v1/users/{user}/reinstate', { path: { user }, body: { reason } }),
     done: `Reinstated ${user}`,
   };
 }

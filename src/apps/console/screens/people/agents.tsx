@@ -1,17 +1,19 @@
 /** The agents that have acted for a user, derived from recent decisions in the audit log. */
+
 import type { VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { AuditRecord } from '../../api/types.js';
 import { Card, Named } from '../../components/layout.js';
-import { type Listed, PAGE_ROWS } from '../../components/table.js';
+import { PAGE_ROWS } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { fieldOf } from '../audit/sentences.js';
 
 /** Shows nothing unless a recent decision names both the user and an agent. For auditors. */
 export function Agents({ user }: { readonly user: string }): VNode | null {
-  const url = withQuery('/audit', { kind: 'decision.made', target: user, tail: PAGE_ROWS });
-  const records = useResource<Listed<AuditRecord>>(url, 0).data?.items ?? [];
+  const url = api('GET /api/v1/audit', {
+    query: { kind: 'decision.made', target: user, tail: PAGE_ROWS },
+  });
+  const records = useResource(url, 0).data?.items ?? [];
   const ofAgents = records.filter((record) =>
     /(^|::)Agent$/.test(fieldOf(record, 'principal.type')),
   );

@@ -1,11 +1,12 @@
 /** A user's logins at MCP servers, on their page. */
+
 import type { VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { ListedConnection } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Tags, type Tone } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 
 const STATUSES: Readonly<Record<ListedConnection['status'], readonly [Tone, string]>> = {
@@ -20,7 +21,8 @@ const revoke = ({ user, server, host }: ListedConnection): Action<{ revoked: boo
   isDestructive: true,
   target: [server, user],
   effect: 'Halos deletes the tokens. The user can connect again while the server is offered.',
-  request: () => ({ method: 'DELETE', url: path`/users/${user}/connections/${server}` }),
+  request: () =>
+    api('DELETE /api/v1/users/{user}/connections/{server}', { path: { user, server } }),
   done: `Ended the connection of ${user} to ${server}`,
   result: ({ revoked }) =>
     !revoked && <p>{host} did not confirm a revocation. Remove Halos in its settings.</p>,
@@ -54,7 +56,7 @@ const COLUMNS: readonly Column<ListedConnection>[] = [
 
 /** The card is absent for a user without connections, which most installations never have. */
 export function Connections({ user }: { readonly user: string }): VNode | null {
-  const all = useResource<Listed<ListedConnection>>(withQuery('/connections', { user }));
+  const all = useResource(api('GET /api/v1/connections', { query: { user } }));
   if (all.error === undefined && !all.data?.items.length) return null;
   return (
     <Card title="Connections">

@@ -2,22 +2,15 @@
 
 import type { ComponentProps, VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { path, withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type {
-  AccessRequest,
-  Device,
-  ListedUser,
-  Session,
-  Team,
-  UserStatus,
-} from '../../api/types.js';
+import type { ListedUser, Team } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { TextFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
 import { bothWays, type Sorting, useOrder } from '../../components/sorting.js';
-import { type Column, type Listed, Table, usePage } from '../../components/table.js';
+import { type Column, Table, usePage } from '../../components/table.js';
 import { Forbidden, View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { lazyCard } from '../../lazy-card.js';
@@ -64,10 +57,11 @@ const SORTING: Sorting = { name: 'sort', standard: 'name', orders: { User: bothW
 
 export function PeopleList(): VNode {
   const { q } = useLocation().query;
-  const page = usePage<ListedUser>('/users', {
-    search: q,
-    sort: useOrder(SORTING) === '-name' ? '-name' : undefined,
-  });
+  const page = usePage(
+    api('GET /api/v1/users', {
+      query: { search: q, sort: useOrder(SORTING) === '-name' ? '-name' : undefined },
+    }),
+  );
   const empty = q ? (
     <Empty icon="search" title="No name matches" />
   ) : (
@@ -110,11 +104,13 @@ export function PeopleList(): VNode {
 
 function Holdings({ user }: { readonly user: string }): VNode {
   const { may } = useSession();
-  const devices = usePage<Device>('/devices?stale=allow', { user });
-  const requests = usePage<AccessRequest>('/requests?stale=allow', { user }, REQUESTS_CURSOR);
-  const sessions = usePage<Session>(
-    may('admin') ? '/sessions' : undefined,
-    { user },
+  const devices = usePage(api('GET /api/v1/devices', { query: { stale: 'allow', user } }));
+  const requests = usePage(
+    api('GET /api/v1/requests', { query: { stale: 'allow', user } }),
+    REQUESTS_CURSOR,
+  );
+  const sessions = usePage(
+    may('admin') ? api('GET /api/v1/sessions', { query: { user } }) : undefined,
     SESSIONS_CURSOR,
   );
   return (
@@ -165,13 +161,15 @@ function TeamLinks({ teams }: { readonly teams: readonly Team[] }): VNode {
 }
 
 export function Person({ params }: { readonly params: Params }): VNode {
-  const status = useResource<UserStatus>(path`/users/${params.user ?? ''}`);
+  const status = useResource(
+    api('GET /api/v1/users/{user}', { path: { user: params.user ?? '' } }),
+  );
   const { data } = status;
   const user = data?.user ?? params.user ?? '';
-  const listed = useResource<Listed<ListedUser>>(
-    withQuery('/users', { q: user, limit: 1 }),
+  const listed = useResource(
+    api('GET /api/v1/users', { query: { q: user, limit: 1 } }),
   ).data?.items.find((one) => one.user === user);
-  const teams = useResource<Listed<Team>>(withQuery('/teams', { user })).data?.items;
+  const teams = useResource(api('GET /api/v1/teams', { query: { user } })).data?.items;
   const actions = data && (
     <>
       {data.active && <LazyAddToTeam user={user} />}

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import type { Resource } from '../../api/resource.js';
 import type { Session } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
@@ -15,7 +16,7 @@ const end = ({ id, user, current }: Session): Action => ({
   isDestructive: true,
   target: [user, id],
   effect: current ? 'This signs you out of this browser.' : 'That browser must sign in again.',
-  request: () => ({ method: 'POST', url: '/sessions/revoke', body: { sessionId: id } }),
+  request: () => api('POST /api/v1/sessions/revoke', { body: { sessionId: id } }),
   done: `Ended a session of ${user}`,
 });
 

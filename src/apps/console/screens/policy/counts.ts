@@ -1,4 +1,5 @@
 /** Reading the counts of the calls that rules stopped. */
+import { api } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { PolicyRules } from '../../api/types.js';
@@ -11,7 +12,7 @@ export const POLL_MS = 8_000;
 
 /** Stays empty for a caller who may not see calls. */
 export function useRules(): Resource<PolicyRules> {
-  const url = useSession().may('auditor') ? '/policy/rules' : undefined;
+  const url = useSession().may('auditor') ? api('GET /api/v1/policy/rules') : undefined;
   return useResource(url, POLL_MS);
 }
 

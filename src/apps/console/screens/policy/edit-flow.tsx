@@ -1,6 +1,7 @@
 /** The one flow of every change to the policy's files: a form, a preview, and a reason. */
 
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import type { EditPreview, RequestedEdit } from '../../api/types.js';
 import { type Action, type Field, REASON, start, type Values } from '../../components/action.js';
 import { Code, Notice } from '../../components/layout.js';
@@ -33,9 +34,7 @@ export function edit(form: EditForm, typed: Values = {}): Edit {
       return initial === undefined ? field : { ...field, initial };
     }),
     request: (values) => ({
-      method: 'POST',
-      url: '/policy/edits/preview',
-      body: { change: changeOf(values) },
+      ...api('POST /api/v1/policy/edits/preview', { body: { change: changeOf(values) } }),
       isSlow: true,
     }),
     done: '',
@@ -62,10 +61,8 @@ function confirmation(preview: EditPreview, change: object): Omit<Action<Request
     ),
     isReadOnly,
     fields: isReadOnly ? [] : [REASON],
-    request: ({ reason }) => ({
-      method: 'POST',
-      url: '/policy/edits',
-      body: { change, digest, reason },
+    request: ({ reason = '' }) => ({
+      ...api('POST /api/v1/policy/edits', { body: { change, digest, reason } }),
       isSlow: true,
     }),
     done: summary,

@@ -1,10 +1,10 @@
 /** The active policy: its mode, its origin, its rules, trials, exceptions and files. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { AccessRequest, Overview, PolicySummary } from '../../api/types.js';
+import type { PolicySummary } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Badge, Card, Code, Empty, Facts, Notice, Page } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
@@ -27,7 +27,10 @@ import { Trial } from './trial.js';
 const HASH_SHOWN = 12;
 
 function useFiles(digest: string | undefined): Resource<{ files: PolicyFile[] }> {
-  return useResource(digest && path`/policies/${digest}`, 0);
+  return useResource(
+    digest ? api('GET /api/v1/policies/{digest}', { path: { digest } }) : undefined,
+    0,
+  );
 }
 
 function Mode({ of: { hooks } }: { readonly of: PolicySummary }): VNode {
@@ -63,7 +66,7 @@ function ModeSwitch({ to: mode }: { readonly to: 'observe' | 'enforce' }): VNode
 
 /** What is shown is the accepted policy, which is then not what the files contain. */
 function Problems(): VNode {
-  const problems = useResource<Overview>('/overview').data?.problems ?? [];
+  const problems = useResource(api('GET /api/v1/overview')).data?.problems ?? [];
   return (
     <>
       {problems
@@ -121,7 +124,7 @@ function Files({ digest }: { readonly digest: string }): VNode {
 
 function Exceptions(): VNode | null {
   const filters = { kind: EXCEPTION_KIND, status: 'approved' };
-  const page = usePage<AccessRequest>('/requests', filters, REQUESTS_CURSOR);
+  const page = usePage(api('GET /api/v1/requests', { query: filters }), REQUESTS_CURSOR);
   if (!page.data?.items.length) return null;
   return (
     <Card title="Active exceptions" note="Each lifts one rule for one user’s agents.">
@@ -165,7 +168,7 @@ function Accepted({ of }: { readonly of: PolicySummary }): VNode {
 export { Roles } from './roles.js';
 
 export function PolicyScreen(): VNode {
-  const summary = useResource<PolicySummary>('/policy');
+  const summary = useResource(api('GET /api/v1/policy'));
   const mode = summary.data?.hooks?.mode;
   return (
     <Page

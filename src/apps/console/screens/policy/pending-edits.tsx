@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { PolicyEdit } from '../../api/types.js';
 import { Badge, Card, Named } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import { visible } from '../../text/format.js';
 
 function statusOf({ detail, pullRequest }: PolicyEdit): string {
@@ -15,7 +15,7 @@ function statusOf({ detail, pullRequest }: PolicyEdit): string {
 
 /** Changes that were requested but are not in effect. Without `files`, those of all files. */
 export function PendingEdits({ files }: { readonly files?: readonly string[] }): VNode | null {
-  const all = useResource<Listed<PolicyEdit>>('/policy/edits').data?.items ?? [];
+  const all = useResource(api('GET /api/v1/policy/edits')).data?.items ?? [];
   // Only the newest attempt at a change can still need attention, and a closed one needs none.
   const hasFailed = (one: PolicyEdit): boolean =>
     one.state === 'abandoned' &&

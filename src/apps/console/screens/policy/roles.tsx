@@ -1,11 +1,13 @@
 /** The permanent roles of `roles.yaml`. */
+
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { RoleHolder } from '../../api/types.js';
 import { ActionButton, type Field } from '../../components/action.js';
 import { Card, Empty, Named, Page } from '../../components/layout.js';
 import { List } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { sentenceCase } from '../../text/format.js';
 import { type Edit, edit } from './edit-flow.js';
 import { PendingEdits } from './pending-edits.js';
@@ -75,7 +77,7 @@ export function Roles(): VNode {
       <PendingEdits files={['roles.yaml']} />
       <Card>
         <List
-          of={useResource<Listed<RoleHolder>>('/roles')}
+          of={useResource(api('GET /api/v1/roles'))}
           sorts={{ Name: ({ name }) => name, Role: ({ role }) => role }}
           label="Roles"
           columns={COLUMNS}

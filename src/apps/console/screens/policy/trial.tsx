@@ -1,5 +1,7 @@
 /** What the files on trial would have changed. The server sends commands only to auditors. */
+
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { PolicyTrial } from '../../api/types.js';
 import { Badge, Card, Facts, Named, Notice, Tags } from '../../components/layout.js';
@@ -49,7 +51,7 @@ function kindsText({ hook, model, tool, egress, other }: Kinds): string {
 
 /** An invalid trial is among the screen's problems instead. */
 export function Trial(): VNode | null {
-  const trial = useResource<PolicyTrial>('/policy/trial', POLL_MS).data;
+  const trial = useResource(api('GET /api/v1/policy/trial'), POLL_MS).data;
   if (!trial?.valid || trial.files.length === 0) return null;
   const { files, issues, since, tried, skipped, rules } = trial;
   const columns: Column<Rule>[] = [

@@ -1,7 +1,7 @@
 /** Releases: experiments and rollouts, with their intervals, history and commands. */
 
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Trial, TrialDetails } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
@@ -16,7 +16,7 @@ import {
   type Tone,
 } from '../../components/layout.js';
 import { List } from '../../components/list.js';
-import { type Column, type Listed, Rows } from '../../components/table.js';
+import { type Column, Rows } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -67,11 +67,13 @@ function action({ kind, name, run, step }: Trial, command: keyof typeof COMMANDS
     isDestructive: command === 'rollback',
     target: [name, run],
     fields: [REASON],
-    request: ({ reason }) => ({
-      method: 'POST',
-      url: path`/${kind}s/${name}/${command}`,
-      body: command === 'approve' ? { run, step, reason } : { reason },
-    }),
+    request: ({ reason = '' }) =>
+      command === 'approve'
+        ? api(`POST /api/v1/${kind}s/{name}/approve`, {
+            path: { name },
+            body: { run, step, reason },
+          })
+        : api(`POST /api/v1/${kind}s/{name}/${command}`, { path: { name }, body: { reason } }),
     done: `Updated ${name}`,
   };
 }
@@ -157,7 +159,7 @@ function TrialTable({ kind }: { readonly kind: Trial['kind'] }): VNode {
   return (
     <Card title={label}>
       <List
-        of={useResource<Listed<Trial>>(`/${kind}s`)}
+        of={useResource(api(`GET /api/v1/${kind}s`))}
         cursor={`${kind}s-cursor`}
         sorts={{
           Name: ({ name }) => name,
@@ -269,7 +271,7 @@ function Details({ trial }: { readonly trial: TrialDetails }): VNode {
 
 function trialScreen(kind: Trial['kind']): (props: { readonly params: Params }) => VNode {
   return function TrialScreen({ params: { name = '' } }) {
-    const resource = useResource<TrialDetails>(path`/${kind}s/${name}`);
+    const resource = useResource(api(`GET /api/v1/${kind}s/{name}`, { path: { name } }));
     const { data } = resource;
     const actions =
       data &&

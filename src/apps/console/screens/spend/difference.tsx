@@ -1,11 +1,11 @@
 /** Explains why a budget's usage differs from the spend report for the same subject and period. */
+
 import type { VNode } from 'preact';
 import { DAY_MS } from '#runtime/time/units.js';
-import { withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { Budget, SpendReport, Subject } from '../../api/types.js';
+import type { Budget, Subject } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
-import { dollars } from './report.js';
+import { dollars, spendRequest } from './report.js';
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 
@@ -32,8 +32,8 @@ interface Props {
 
 export function Difference({ budget, usage: { used, held }, filter }: Props): VNode | null {
   const from = firstDayOf(budget);
-  const url = from && withQuery(filter ? '/spend' : '/me/spend', { ...filter, from });
-  const report = useResource<SpendReport>(url).data;
+  const scope = { filter: filter ?? {}, isOwn: filter === undefined };
+  const report = useResource(from ? spendRequest(scope, { from }) : undefined).data;
   const isComparable = budget.period === 'total' || report?.zone === (budget.zone ?? 'UTC');
   const reported = report && isComparable ? report.total.microusd : undefined;
   const rest = used - held - (reported ?? used - held);

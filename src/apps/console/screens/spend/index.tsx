@@ -34,7 +34,7 @@ import {
   type Scope,
   type SpendItem,
   shortCount,
-  spendUrl,
+  spendRequest,
   useSpend,
 } from './report.js';
 import { SeatUsage } from './seats.js';
@@ -237,7 +237,7 @@ function RepositoryAdvice({ items }: Pick<SpendReport, 'items'>): VNode | null {
 }
 
 async function exported(scope: Scope, by: Dimension): Promise<Blob> {
-  const { items, total, from, to } = await get<SpendReport>(spendUrl(scope, { by }));
+  const { items, total, from, to } = await get(spendRequest(scope, { by }));
   const counts = ['calls', 'input_tokens', 'cached_tokens', 'output_tokens'];
   const hasPrompts = total.prompts !== undefined;
   if (hasPrompts) counts.push('prompts', 'usd_per_prompt', 'cached_share');

@@ -1,5 +1,6 @@
 /** Reading spend reports, and the names of their dimensions. */
-import { type Query, withQuery } from '../../api/client.js';
+import type { ApiRequest, QueryOf } from '#client/api/operations.js';
+import { api, type Query } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import type { SpendReport } from '../../api/types.js';
 import { amount } from '../../text/format.js';
@@ -30,13 +31,20 @@ export interface Scope {
   readonly isLed?: boolean;
 }
 
-export function spendUrl({ filter, isOwn, isLed }: Scope, query: Query): string {
-  const ofOthers = isLed ? '/me/team/spend' : '/spend';
-  return withQuery(isOwn ? '/me/spend' : ofOthers, { ...filter, ...query });
+type SpendQuery = QueryOf<'GET /api/v1/spend'>;
+
+/** The start of the path of a scope's reports. */
+export function baseOf({ isOwn, isLed }: Scope): '/me' | '/me/team' | '' {
+  if (isOwn) return '/me';
+  return isLed ? '/me/team' : '';
 }
 
-export function useSpend(scope: Scope, query: Query): Resource<SpendReport> {
-  return useResource(spendUrl(scope, query), REPORT_POLL_MS);
+export function spendRequest(scope: Scope, query: SpendQuery): ApiRequest<SpendReport> {
+  return api(`GET /api/v1${baseOf(scope)}/spend`, { query: { ...scope.filter, ...query } });
+}
+
+export function useSpend(scope: Scope, query: SpendQuery): Resource<SpendReport> {
+  return useResource(spendRequest(scope, query), REPORT_POLL_MS);
 }
 
 export function nameOf(item: SpendItem, by: Dimension): string {

@@ -1,8 +1,10 @@
 /** The self-reported usage of subscription seats. It has its own card, apart from billed money. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import type { ApiRequest } from '#client/api/operations.js';
 import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
-import { get, withQuery } from '../../api/client.js';
+import { api, get } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { SeatReport } from '../../api/types.js';
 import { DownloadButton } from '../../components/download-button.js';
@@ -12,6 +14,7 @@ import { type Column, Table } from '../../components/table.js';
 import { csv } from '../../text/download.js';
 import { sentenceCase } from '../../text/format.js';
 import {
+  baseOf,
   cacheHitRate,
   DIMENSIONS,
   dollars,
@@ -34,8 +37,8 @@ const COLUMNS: readonly Column<Item>[] = [
   ['Output tokens', ({ outputTokens }) => shortCount(outputTokens), 'number'],
 ];
 
-async function exported(url: string, groups: readonly Grouping[]): Promise<Blob> {
-  const { from, to, items } = await get<SeatReport>(url);
+async function exported(url: ApiRequest<SeatReport>, groups: readonly Grouping[]): Promise<Blob> {
+  const { from, to, items } = await get(url);
   const counts = [
     'calls',
     'input_tokens',
@@ -67,21 +70,17 @@ export function SeatUsage({
   readonly scope: Scope;
   readonly by: string;
 }): VNode | null {
-  const { filter, isOwn, isLed } = scope;
+  const { filter, isOwn } = scope;
   const { query } = useLocation();
   const standard = GROUPINGS.find((name) => name === by) ?? 'user';
   const chosen = GROUPINGS.find((name) => name === query.seats) ?? standard;
   const groups: Grouping[] = chosen === 'session' && !isOwn ? ['session', 'user'] : [chosen];
-  const ofOthers = isLed ? '/me/team/seat-usage' : '/seat-usage';
-  const urlOf = (top?: number): string =>
-    withQuery(isOwn ? '/me/seat-usage' : ofOthers, { ...filter, by: groups.join(), top });
+  const urlOf = (top?: number) =>
+    api(`GET /api/v1${baseOf(scope)}/seat-usage`, { query: { ...filter, by: groups.join(), top } });
   const hasOtherFilter = [...DIMENSIONS, 'without'].some(
     (name) => filter[name] && !GROUPINGS.some((one) => one === name),
   );
-  const report = useResource<SeatReport>(
-    hasOtherFilter ? undefined : urlOf(RANKED_ROWS),
-    REPORT_POLL_MS,
-  );
+  const report = useResource(hasOtherFilter ? undefined : urlOf(RANKED_ROWS), REPORT_POLL_MS);
   const { data, error } = report;
   // A replica of release 1.2 has no such route, and the spend report explains an invalid period.
   const hasFailed = error !== undefined && ![404, 422].includes(error.status);

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { path, withQuery } from '../../api/client.js';
+import { api, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { Confirmation, Me, PendingDecision } from '../../api/types.js';
@@ -48,7 +48,7 @@ function NeedsUser(): VNode {
 }
 
 function Waiting(): VNode {
-  const page = usePage<PendingDecision, { approvers: readonly string[] }>('/me/approvals');
+  const page = usePage(api('GET /api/v1/me/approvals'));
   const isAdmin = useSession().may('admin');
   const approvers = page.data?.approvers;
   return (
@@ -103,7 +103,7 @@ function confirm(ref: string, { agent, tool, directory }: Confirmation): Action 
     verb: 'Allow once',
     target: [`${tool} call of ${agent}`, directory],
     effect: 'The agent can make exactly this call, once, on this device and in this directory.',
-    request: () => ({ method: 'POST', url: path`/me/confirmations/${ref}/confirm` }),
+    request: () => api('POST /api/v1/me/confirmations/{ref}/confirm', { path: { ref } }),
     done: 'Allowed once',
     result: () => <p>Tell the agent to repeat the call.</p>,
   };
@@ -149,7 +149,9 @@ function Call({ id, call }: { readonly id: string; readonly call: Confirmation }
 
 export function ConfirmCall({ params: { id = '' } }: { readonly params: Params }): VNode {
   const { user } = useSession();
-  const resource = useResource<Confirmation>(user && path`/me/confirmations/${id}`);
+  const resource = useResource(
+    user ? api('GET /api/v1/me/confirmations/{ref}', { path: { ref: id } }) : undefined,
+  );
   return (
     <Page title="Confirm a call" lead="Your coding agent could not ask you itself." back={BACK}>
       {user === undefined ? (

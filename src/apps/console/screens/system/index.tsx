@@ -1,11 +1,12 @@
 /** The health of Halos: replicas, policy, actors, leases, the SCIM directory and audit sinks. */
 
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { Lease, Overview, ReplicaList, Sink } from '../../api/types.js';
+import type { Lease, Overview, Sink } from '../../api/types.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Forbidden, View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
@@ -97,9 +98,7 @@ function PolicyStatus({ replicas }: { readonly replicas: readonly Replica[] }): 
 }
 
 function Directory(): VNode {
-  const directory = useResource<{ required: boolean; lacking: { total: number; users: string[] } }>(
-    '/directory',
-  );
+  const directory = useResource(api('GET /api/v1/directory'));
   return (
     <Card title="Directory">
       <View of={directory}>
@@ -126,10 +125,10 @@ function Directory(): VNode {
 
 export function System(): VNode {
   const isAuditor = useSession().may('auditor');
-  const overview = useResource<Overview>('/overview');
-  const replicas = useResource<ReplicaList>('/replicas');
-  const leases = useResource<Listed<Lease>>('/leases');
-  const sinks = useResource<Listed<Sink>>(isAuditor ? '/audit/sinks' : undefined);
+  const overview = useResource(api('GET /api/v1/overview'));
+  const replicas = useResource(api('GET /api/v1/replicas'));
+  const leases = useResource(api('GET /api/v1/leases'));
+  const sinks = useResource(isAuditor ? api('GET /api/v1/audit/sinks') : undefined);
   return (
     <Page title="System" lead="The health of Halos itself.">
       <Replicas replicas={replicas} leases={leases.data?.items ?? []} />

@@ -2,10 +2,11 @@
 
 import type { VNode } from 'preact';
 import type { processPrices, rejectedFeature } from '#actors/catalog/schemas.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import { Badge, Card, Empty, Named, Tags } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Forbidden } from '../../components/view.js';
 
@@ -69,7 +70,7 @@ const REJECTED: readonly Column<Rejected>[] = [
 ];
 
 export function PriceCatalogs(): VNode {
-  const prices = useResource<Listed<Prices>>('/catalog/prices');
+  const prices = useResource(api('GET /api/v1/catalog/prices'));
   return (
     <Card title="Price catalog" note="The list prices that each gateway process charges.">
       <Table
@@ -85,8 +86,8 @@ export function PriceCatalogs(): VNode {
 
 export function RejectedFeatures(): VNode {
   const isAuditor = useSession().may('auditor');
-  const rejected = useResource<Listed<Rejected>>(
-    isAuditor ? '/catalog/rejected-features' : undefined,
+  const rejected = useResource(
+    isAuditor ? api('GET /api/v1/catalog/rejected-features') : undefined,
   );
   return (
     <Card title="Rejected features" note="What gateways did not forward in the last seven days.">

@@ -1,10 +1,10 @@
 import type { VNode } from 'preact';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ActivityCall } from '../../api/types.js';
 import { Card, Empty, Named } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { type Column, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { CallerName, Outcome } from '../activity/calls.js';
 import { activityHref } from '../activity/feature.js';
@@ -31,8 +31,10 @@ const COLUMNS: readonly Column<ActivityCall>[] = [
 export function DeniedCalls({ team }: { readonly team: string }): VNode | null {
   const mayRead = useSession().may('auditor');
   const filter = { team, outcome: 'failed' };
-  const url = mayRead ? withQuery('/calls', { ...filter, limit: SHOWN }) : undefined;
-  const page = useResource<Listed<ActivityCall>>(url, REPORT_POLL_MS);
+  const url = mayRead
+    ? api('GET /api/v1/calls', { query: { ...filter, limit: SHOWN } })
+    : undefined;
+  const page = useResource(url, REPORT_POLL_MS);
   if (!mayRead) return null;
   return (
     <Card

@@ -1,10 +1,9 @@
 /** The forms that change `teams.yaml`. */
 
-import { get } from '../../api/client.js';
+import { api, get } from '../../api/client.js';
 import type { Team, TeamMember } from '../../api/types.js';
 import type { Field, Values } from '../../components/action.js';
 import { linesField, linesIn, modelsField, modelsIn } from '../../components/list-field.js';
-import type { Listed } from '../../components/table.js';
 import { type Edit, edit } from '../policy/edit-flow.js';
 import { pastedNames } from './pasted-names.js';
 import { peopleField } from './people-picker.js';
@@ -51,7 +50,7 @@ function difference(before: readonly string[] = [], after: readonly string[]): L
  * administrator has changed since the form was opened.
  */
 async function changedLists(name: string, changes: ListChanges): Promise<object> {
-  const team = (await get<Listed<Team>>('/teams')).items.find((one) => one.name === name);
+  const team = (await get(api('GET /api/v1/teams'))).items.find((one) => one.name === name);
   const lists = Object.entries(changes)
     .filter(([, { added = [], removed = [] }]) => added.length + removed.length > 0)
     .map(([key, { added = [], removed = [] }]) => {

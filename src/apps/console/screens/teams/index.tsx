@@ -1,12 +1,11 @@
 /** One team's page, and what other screens load from this folder. */
 
 import type { VNode } from 'preact';
-import { withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Team } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Facts, Notice, Page, Tags } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { LazyActivity, LazyPolicyChanges } from '../audit/lazy-activity.js';
@@ -43,8 +42,8 @@ function Summary({ team }: { readonly team: Team }): VNode {
 }
 
 export function OneTeam({ params: { name = '' } }: { readonly params: Params }): VNode {
-  const found = useResource<Listed<Team>>(
-    withQuery('/teams', { name, with: 'members' }),
+  const found = useResource(
+    api('GET /api/v1/teams', { query: { name, with: 'members' } }),
     REPORT_POLL_MS,
   );
   const team = found.data?.items.find((one) => one.name === name);

@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Card, Named } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import { amount, period } from '../../text/format.js';
 import { changeTeamLimit, createTeamBudget } from '../budgets/edits.js';
 
@@ -28,7 +28,7 @@ function Limit({ budget, team }: { readonly budget: Budget; readonly team: strin
 
 /** The budgets in which a team can have a limit of its own. */
 export function Limits({ team }: { readonly team: string }): VNode | null {
-  const all = useResource<Listed<Budget>>('/budgets').data?.items;
+  const all = useResource(api('GET /api/v1/budgets')).data?.items;
   if (all === undefined) return null;
   const add = !all.some(({ per, unit }) => per === 'team' && unit === 'microusd') && (
     <ActionButton needs="admin" action={createTeamBudget(team, all)}>

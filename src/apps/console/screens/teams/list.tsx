@@ -1,12 +1,13 @@
 /** Every team on one line. */
+
 import type { VNode } from 'preact';
-import { path, withQuery } from '../../api/client.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { Budget, Subject, Team } from '../../api/types.js';
+import type { Team } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Page } from '../../components/layout.js';
 import { List, WHOLE_ROWS } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { counted, period } from '../../text/format.js';
 import { Meter } from '../budgets/meter.js';
 import { TeamLink } from '../links.js';
@@ -42,12 +43,16 @@ interface TeamSpend {
 
 /** Spend against the limit in the first budget for whole teams, or else that of the last days. */
 function useTeamSpend(): TeamSpend {
-  const budget = useResource<Listed<Budget>>('/budgets').data?.items.find(
+  const budget = useResource(api('GET /api/v1/budgets')).data?.items.find(
     ({ per, unit, models }) => per === 'team' && unit === 'microusd' && !models,
   );
   const url =
-    budget && withQuery(path`/budgets/${budget.name}`, { sort: 'used', limit: WHOLE_ROWS });
-  const subjects = useResource<Listed<Subject>>(url).data?.items;
+    budget &&
+    api('GET /api/v1/budgets/{name}', {
+      path: { name: budget.name },
+      query: { sort: 'used', limit: WHOLE_ROWS },
+    });
+  const subjects = useResource(url).data?.items;
   const report = useSpend({ filter: {} }, { by: 'team', days: SPEND_DAYS }).data?.items;
   if (budget === undefined) {
     const usedBy = ({ name }: Team) =>
@@ -108,7 +113,7 @@ export function TeamList(): VNode {
       <PendingEdits files={['teams.yaml']} />
       <Card>
         <List
-          of={useResource<Listed<Team>>('/teams?with=size', REPORT_POLL_MS)}
+          of={useResource(api('GET /api/v1/teams', { query: { with: 'size' } }), REPORT_POLL_MS)}
           isFixed
           sorts={{
             Team: ({ name }) => name,

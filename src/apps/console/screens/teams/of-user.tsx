@@ -2,17 +2,17 @@
 
 import type { VNode } from 'preact';
 import { listedRoleText } from '#actors/directory/listed-role-text.js';
+import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import type { ListedRole, Team } from '../../api/types.js';
+import type { ListedRole } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Notice } from '../../components/layout.js';
-import type { Listed } from '../../components/table.js';
 import type { Edit } from '../policy/edit-flow.js';
 import { removeRole } from '../policy/roles.js';
 import { addToTeam, removeLead, removeMember } from './edits.js';
 
 export function AddToTeam({ user }: { readonly user: string }): VNode {
-  const all = useResource<Listed<Team>>('/teams').data?.items ?? [];
+  const all = useResource(api('GET /api/v1/teams')).data?.items ?? [];
   const others = all.filter(({ users }) => !users.includes(user));
   return (
     <ActionButton
