@@ -4,6 +4,7 @@ import { AUDIT_EVENT_KINDS } from '../dist/src/apps/server/modules.js';
 import { commandPages } from './command-pages.mjs';
 import { errorsPage } from './errors-page.mjs';
 import { overviewPage } from './overview-page.mjs';
+import { PROXY_FILES } from './proxy-files.mjs';
 import { routeTable } from './route-table.mjs';
 
 /** Replaces the rows of the table of event kinds, and keeps the rest of the page. */
@@ -21,6 +22,7 @@ const update = (path, change) =>
   writeFileSync(fileAt(path), change(readFileSync(fileAt(path), 'utf8')));
 
 update('src/client/repeats/route-table.ts', routeTable);
+for (const [path, change] of Object.entries(PROXY_FILES)) update(path, change);
 update('docs/reference/errors.md', errorsPage);
 update('docs/reference/http-api.md', overviewPage);
 update('docs/reference/audit-events.md', auditEventsPage);

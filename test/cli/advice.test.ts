@@ -25,7 +25,7 @@ t.test(
       ],
       ['validation_failed', 'query /limit must be a number.', /must be a number\.$/],
     ] as const) {
-      problem = { title: 'Failed', code, detail };
+      problem = { title: 'Failed', code, detail, errors: [{ pointer: '/kind', detail }] };
       await rejectsWith(t, api.send({ method: 'GET', url: '/' }), { message });
     }
   },

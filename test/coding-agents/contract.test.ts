@@ -260,7 +260,7 @@ await t.test('Copilot CLI’s calls through the hook of Claude Code are decided 
 await t.test('an edited plugin is reported, and --undo needs no record', async (t) => {
   const { laptop } = await prepare('opencode');
   const plugin = '.config/opencode/plugins/halos.js';
-  laptop.write(plugin, laptop.text(plugin).replace('throw new Error(reason', 'void (reason'));
+  laptop.write(plugin, laptop.text(plugin).replace('throw Object.assign(error', 'void (error'));
   matches(t, await laptop.halod('status'), { code: 1, out: /halos\.js\s+has\s+changed/ });
   await laptop.must('setup copilot --with-models');
   const written = (): string[] =>

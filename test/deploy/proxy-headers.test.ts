@@ -1,8 +1,11 @@
 /** Every bundled proxy passes the request headers that the server needs, as its files show. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
 import { parse } from 'yaml';
+import { ROUTES } from '#apps/server/routes.js';
 import { REQUEST_HEADERS, type RequestHeader } from '#http/request/header-names.js';
+import type { PublicSite } from '#http/routes/route.js';
 import { LOCATIONS, type Location, TREATMENTS } from './fixtures/proxy-headers.js';
 
 const FOLDER = new URL('../../../deploy/proxy/', import.meta.url);
@@ -51,9 +54,15 @@ function nginxTreatment(block: string, header: RequestHeader): string {
   return value === variableOf(header) || mapOf(value, header) ? 'passed' : 'set';
 }
 
+const SITES: Partial<Record<Location, PublicSite>> = { halod: 'devices', tokens: 'agents' };
+
 function wantedTreatment(location: Location, header: RequestHeader): string {
   const { passed = [], set = [], dropped } = TREATMENTS[header] ?? {};
-  if (passed.includes(location)) return 'passed';
+  const site = SITES[location];
+  const isRead = ROUTES.some(
+    ({ sites, readsHeaders }) => site && sites.includes(site) && readsHeaders?.includes(header),
+  );
+  if (isRead || passed.includes(location)) return 'passed';
   if (set.includes(location)) return 'set';
   return dropped === undefined ? 'unclassified' : 'dropped';
 }
@@ -122,8 +131,8 @@ function caddyRoutes(file: string): string[] {
 }
 
 function traefikRoutes(file: string): string[] {
-  const [list = ''] = /\$keep := list[^}]*/.exec(withoutComments(`traefik/${file}`)) ?? [];
-  return allIn(list, /"([\w-]+)"/g);
+  const lists = withoutComments(`traefik/${file}`).match(/\$(keep|read) := [^}]*/g) ?? [];
+  return allIn(lists.join(), /"([\w-]+)"/g);
 }
 
 function traefikCheck(file: string): string[] {

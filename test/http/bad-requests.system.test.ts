@@ -54,7 +54,7 @@ t.test('an unsupported method gets 405 with the allowed methods', async (t) => {
     const allow = have.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method]));
     for (const method of METHODS) {
       if ((allow as string[]).includes(method)) continue;
-      const response = await call(front.url, method, pathOf({ path }, 'x'), {
+      const response = await call(front.url, method, pathOf({ path }), {
         bearer: ADMIN_TOKEN,
       });
       matches(
@@ -328,8 +328,9 @@ t.test('badly encoded paths and queries get 400', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   for (const route of STANDARD.filter(({ pathParameters }) => pathParameters !== undefined)) {
+    const [, parameter = ''] = /\{(\w+)\}/.exec(route.path) ?? [];
     for (const id of ['%', '%2', '%zz', '%ff', '%C3', '%ed%a0%80']) {
-      const path = pathOf(route, id);
+      const path = pathOf(route, { [parameter]: id });
       const body = goodBody(route);
       const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
       assertDocumented(t, route, response, 'url_invalid');
@@ -337,12 +338,10 @@ t.test('badly encoded paths and queries get 400', async (t) => {
     // The console's routes take any path: it names a screen or an asset, never a stored record.
     if (route.path.startsWith('/console/')) continue;
     for (const id of ['%00', 'a%0Ab', 'x'.repeat(257)]) {
-      const path = pathOf(route, id);
+      const path = pathOf(route, { [parameter]: id });
       const body = goodBody(route);
       const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
       assertDocumented(t, route, response, 'validation_failed');
-      const [, parameter = 'id'] =
-        /\{(jti|key|ref|lease|digest|name|user|run|team|server)\}/.exec(route.path) ?? [];
       const pointer = `/${parameter}`;
       matches(t, response.json.errors[0], { in: 'path', pointer });
     }

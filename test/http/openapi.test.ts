@@ -17,7 +17,7 @@ import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
-import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
+import { credentialFor, goodBody, isDeclared, pathOf } from './fixtures/http-bodies.js';
 
 /** Untyped, because the tests navigate the document by known keys. */
 type Json = any;
@@ -228,7 +228,7 @@ t.test('each body’s example is valid and appears in the document', async (t) =
       body: new URLSearchParams(route.dialect ? (goodBody(route) as Json) : example).toString(),
     };
     const sent = body.isForm === true ? asForm : { bearer: ADMIN_TOKEN, body: example };
-    const { status, text } = await call(front.url, method, pathOf({ path }), sent);
+    const { status, text } = await call(front.url, method, pathOf(route), sent);
     t.notOk([400, 413, 415, 422].includes(status), `${operationId}: ${text.slice(0, 200)}`);
   }
 });
@@ -259,6 +259,7 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
       ...(body === undefined ? {} : { body }),
       ...(route.body?.isForm && { headers: FORM, body: String(new URLSearchParams(body as Json)) }),
     });
+    if (response.status === 404 && isDeclared(route, response)) continue;
     const declared = route.answers.find(({ status }) => status === response.status);
     t.ok(
       declared,

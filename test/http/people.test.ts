@@ -26,7 +26,7 @@ import {
   USER,
 } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';
-import { goodBody, pathOf } from './fixtures/http-bodies.js';
+import { goodBody, isDeclared, pathOf } from './fixtures/http-bodies.js';
 
 /** The roles that satisfy each role in a route's list of callers. */
 const SATISFYING: Readonly<Record<string, readonly Role[]>> = {
@@ -83,10 +83,7 @@ t.test('each route allows exactly its roles, by session or by token', async (t) 
           !['revokeSessions', 'endConnection'].includes(route.operationId) &&
           'cookie' in headers;
         if (isOwn || (role !== 'none' && roles.includes(role))) {
-          t.ok(
-            route.answers.some(({ status }) => status === response.status),
-            `${what}: ${response.text.slice(0, 99)}`,
-          );
+          t.ok(isDeclared(route, response), `${what}: ${response.text.slice(0, 99)}`);
         } else {
           const detail = `This operation requires the role ${roles[0]}.`;
           matches(t, response, { status: 403, json: { code: 'role_missing', detail } }, what);

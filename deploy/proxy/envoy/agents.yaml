@@ -95,15 +95,10 @@ static_resources:
                       domains: [agents.example.com]
                       routes:
                         # The routes that agents call to obtain tokens, and halod in a CI job. The
-                        # rest of the Halos API stays private.
-                        - match:
-                            safe_regex:
-                              regex: "/(oauth/token|api/v1/(agent-credentials|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|decisions/[^/]+)|[.]well-known/(jwks[.]json|oauth-authorization-server))"
-                          route: { cluster: halos }
-                          typed_per_filter_config:
-                            envoy.filters.http.ext_authz:
-                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
-                              disabled: true
+                        # rest of the Halos API stays private. There are several routes, because Envoy
+                        # limits the size of a regex. They keep X-Halo-Client, which the hook sends.
+                        # Generated: Envoy paths of agents
+                        # End
                         - match: { prefix: / }
                           route: { cluster: application }
                           # Keep the credential from the application. A route deletes headers after

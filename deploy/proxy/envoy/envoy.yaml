@@ -99,47 +99,10 @@ static_resources:
                       domains: [agents.example.com]
                       routes:
                         # The routes that halod calls. The rest of the Halos API is for
-                        # administrators. Three routes, because Envoy limits the size of a regex.
-                        - match:
-                            {
-                              safe_regex:
-                                {
-                                  regex: "/api/v1/(halod|enroll|auth/device|fleet/reports|seat-usage/token|otlp/v1/logs)",
-                                },
-                            }
-                          route: { cluster: halos }
-                          typed_per_filter_config:
-                            envoy.filters.http.ext_authz:
-                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
-                              disabled: true
-                        - match:
-                            {
-                              safe_regex:
-                                {
-                                  regex: "/api/v1/(agent-credentials|catalog|devices/[^/]+/(rotate|posture))",
-                                },
-                            }
-                          route: { cluster: halos }
-                          typed_per_filter_config:
-                            envoy.filters.http.ext_authz:
-                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
-                              disabled: true
-                        - match:
-                            {
-                              safe_regex:
-                                {
-                                  regex: "/api/v1/(hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|me/connections|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+)",
-                                },
-                            }
-                          route: { cluster: halos }
-                          typed_per_filter_config:
-                            envoy.filters.http.ext_authz:
-                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
-                              disabled: true
-                            # The hook sends X-Halo-Client, which this filter would delete.
-                            delete-identity-headers:
-                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
-                              disabled: true
+                        # administrators. There are several routes, because Envoy limits the size of a
+                        # regex. They keep X-Halo-Client, which the hook sends.
+                        # Generated: Envoy paths of devices
+                        # End
                         - match: { prefix: / }
                           route: { cluster: application }
                           # Keep the credential from the application. A route deletes headers after

@@ -33,8 +33,9 @@ http:
         authRequestHeaders: [X-Request-Id]
         authResponseHeadersRegex: >-
           (?i)^(?:$
-          {{- $keep := list "authorization" "content-type" "idempotency-key" "traceparent"
-            "x-forwarded-for" "x-request-id" }}
+          {{- $read := list }}
+          {{- $keep := concat $read (list "authorization" "content-type" "idempotency-key"
+            "traceparent" "x-forwarded-for" "x-request-id") }}
           {{- $next := dict }}
           {{- range $name := $keep }}{{ range $at := until (len $name) }}
             {{- $start := substr 0 $at $name }}

@@ -32,9 +32,9 @@ http:
         authRequestHeaders: [X-Request-Id]
         authResponseHeadersRegex: >-
           (?i)^(?:$
-          {{- $keep := list "authorization" "content-encoding" "content-type" "idempotency-key"
-            "traceparent" "user-agent" "x-forwarded-for" "x-halo-client" "x-model-base-url"
-            "x-request-id" }}
+          {{- $read := list }}
+          {{- $keep := concat $read (list "authorization" "content-encoding" "content-type"
+            "idempotency-key" "traceparent" "x-forwarded-for" "x-request-id") }}
           {{- $next := dict }}
           {{- range $name := $keep }}{{ range $at := until (len $name) }}
             {{- $start := substr 0 $at $name }}

@@ -140,6 +140,7 @@ const getSpend = <Path extends string>(scope: Scope<Path>, requireLead?: Require
     method: 'GET',
     path: `${scope.path}/spend`,
     callers: scope.callers('viewer'),
+    sample: { team: 'shop' },
     repeat: 'slow',
     query: fields({
       ...period,

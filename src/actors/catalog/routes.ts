@@ -33,6 +33,7 @@ const publishCatalog = defineRoute({
     bytesMax: BODY_BYTES_MAX,
   },
   answers: [{ status: 200, description: 'It is stored.', body: fields({}) }],
+  readsHeaders: [PROCESS_HEADER],
   handle: async (call, { ask }) => {
     const { caller, body } = call;
     const identity = parseProcessHeader(call.header(PROCESS_HEADER));
@@ -103,6 +104,7 @@ const reportStatus = defineRoute({
   isFrequent: true,
   body: { struct: reportedStatus, example: { rejected: [] }, bytesMax: BODY_BYTES_MAX },
   answers: [{ status: 200, description: 'It is stored.', body: fields({}) }],
+  readsHeaders: [PROCESS_HEADER],
   handle: async (call, { ask }) => {
     const identity = parseProcessHeader(call.header(PROCESS_HEADER));
     const { id: gateway } = requesterOf(call.caller);

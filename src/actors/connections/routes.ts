@@ -54,6 +54,7 @@ const beginConnection = defineRoute({
   method: 'POST',
   path: '/api/v1/me/connections/{server}',
   callers: ['session'],
+  sample: { server: 'ops' },
   pathParameters: fields({ server: serverName }),
   answers: [
     {
@@ -78,6 +79,7 @@ const finishConnection = defineRoute({
   method: 'GET',
   path: `${CALLBACK_PATH}/{server}`,
   callers: ['session'],
+  sample: { server: 'ops' },
   asks: 'mutation',
   ignoresUnknown: true,
   problemLink: { href: PAGE_PATH, text: 'Back to your connections' },
@@ -112,6 +114,7 @@ const endConnection = defineRoute({
   method: 'DELETE',
   path: '/api/v1/users/{user}/connections/{server}',
   callers: ['session', 'admin'],
+  sample: { server: 'ops' },
   pathParameters: fields({ user: userName(), server: serverName }),
   answers: [{ status: 200, description: 'Halos has no such tokens now.', body: disconnected }],
   handle: async ({ caller, path }, { connections }) => {

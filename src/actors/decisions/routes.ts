@@ -74,6 +74,7 @@ const makeDecision = defineRoute({
   method: 'POST',
   path: '/api/v1/decisions',
   callers: ['gateway', 'device', 'admin'],
+  sites: [],
   repeat: 'safe',
   verifiesGatewayToken: true,
   returnsRef: true,

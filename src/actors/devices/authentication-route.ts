@@ -31,6 +31,7 @@ export const deviceAuthentication: AuthenticationRoute = {
   summary: 'Authenticate a device (forward auth); accepts any method and any subpath',
   path: DEVICE_AUTHENTICATION_PATHS[0],
   credential: 'device',
+  sites: ['devices'],
   answer: {
     status: 200,
     description: 'The device, in the body and in the headers.',

@@ -99,6 +99,7 @@ const enroll = defineRoute({
   method: 'POST',
   path: '/api/v1/enroll',
   callers: ['token-in-body'],
+  sites: ['devices'],
   repeat: 'numbered',
   body: {
     struct: fields({

@@ -78,6 +78,7 @@ const closeFinding = defineRoute({
   method: 'POST',
   path: `${PATH}/{id}/close`,
   callers: ['session', 'admin'],
+  sample: { id: `sec_${'5b'.repeat(24)}` },
   repeat: 'safe',
   pathParameters: fields({ id: findingId }),
   body: { struct: fields({ resolution }), example: { resolution: 'rotated' } },

@@ -75,6 +75,7 @@ const putReport = defineRoute({
   method: 'POST',
   path: '/api/v1/fleet/reports',
   callers: ['device', 'gateway', 'agent'],
+  sites: ['devices'],
   repeat: 'slow',
   // Devices are verified after the pacer, so that a group of reports shares one catch-up read.
   verifiesDeviceCredential: true,

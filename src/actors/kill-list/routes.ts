@@ -57,6 +57,7 @@ const kill = defineRoute({
   method: 'PUT',
   path: '/api/v1/kill-list/{kind}/{id}',
   callers: ['admin'],
+  sample: { kind: 'device' },
   repeat: 'safe',
   pathParameters: byTarget,
   query: fields({
@@ -99,6 +100,7 @@ const lift = defineRoute({
   method: 'DELETE',
   path: '/api/v1/kill-list/{kind}/{id}',
   callers: ['admin'],
+  sample: { kind: 'device' },
   repeat: 'safe',
   pathParameters: byTarget,
   query: fields({

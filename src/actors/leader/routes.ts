@@ -28,6 +28,7 @@ const listTerms = defineRoute({
   method: 'GET',
   path: '/api/v1/leases/{lease}/terms',
   callers: ['viewer'],
+  sample: { lease: 'controller' },
   pathParameters: byLease,
   answers: [
     {
@@ -49,6 +50,7 @@ const stepDown = defineRoute({
   method: 'POST',
   path: '/api/v1/leases/{lease}/step-down',
   callers: ['admin'],
+  sample: { lease: 'controller' },
   pathParameters: byLease,
   answers: [
     {

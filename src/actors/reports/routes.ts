@@ -45,6 +45,7 @@ const putReport = defineRoute({
   path: '/api/v1/reports/{run}/{reporter}',
   // One forged count could force or block a rollback, so devices cannot report.
   callers: ['gateway'],
+  sample: { reporter: '7' },
   repeat: 'safe',
   verifiesGatewayToken: true,
   isFrequent: true,

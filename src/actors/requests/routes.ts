@@ -69,6 +69,7 @@ const createRequest = defineRoute({
   method: 'POST',
   path: '/api/v1/requests',
   callers: ['session', 'device', 'admin'],
+  sites: [],
   repeat: 'safe',
   body: {
     struct: fields({
@@ -131,6 +132,7 @@ const listRequests = (details: RequestDetails) =>
     method: 'GET',
     path: '/api/v1/requests',
     callers: ['session', 'device', 'viewer'],
+    sites: [],
     query: fields({
       ...pages.query,
       ...staleQuery,
@@ -185,6 +187,7 @@ const getRequest = (details: RequestDetails) =>
     method: 'GET',
     path: '/api/v1/requests/{id}',
     callers: ['session', 'device', 'viewer'],
+    sites: [],
     pathParameters: byId,
     answers: [
       {
@@ -293,6 +296,7 @@ const endRequest = defineRoute({
   method: 'POST',
   path: '/api/v1/requests/{id}/end',
   callers: ['session', 'device', 'approver'],
+  sites: [],
   repeat: 'safe',
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },

@@ -47,7 +47,7 @@ function consoleFiles(): Files {
   return files;
 }
 
-type AnyCall = Pick<RouteInput<unknown, unknown, unknown>, 'header'>;
+type AnyCall = Pick<RouteInput<unknown, unknown, unknown, 'accept-encoding'>, 'header'>;
 
 function fileResponse(call: AnyCall, name: string, policy: string): Answer {
   const accepted = call.header('accept-encoding') ?? '';
@@ -76,7 +76,12 @@ async function page(call: AnyCall, { signIn }: RouteContext): Promise<Answer> {
   return fileResponse(call, PAGE, provider === undefined ? POLICY : `${POLICY} ${provider}`);
 }
 
-const STATIC = { method: 'GET', callers: ['anyone'], caching: 'entity-tag' } as const;
+const STATIC = {
+  method: 'GET',
+  callers: ['anyone'],
+  caching: 'entity-tag',
+  readsHeaders: ['accept-encoding'],
+} as const;
 const PAGE_RESPONSE = {
   status: 200,
   description: 'The page.',

@@ -6,7 +6,6 @@
 import { agents } from '#actors/agents/contract.js';
 import { AgentCredentials, agentAuthenticatingActor } from '#actors/agents/http/authentication.js';
 import { agentAuthenticator } from '#actors/agents/http/bearer.js';
-import { calls } from '#actors/calls/contract.js';
 import { DeviceCredentials } from '#actors/devices/authentication.js';
 import { devices } from '#actors/devices/contract.js';
 import { scimRoutes } from '#actors/directory/scim/http/routes.js';
@@ -58,6 +57,7 @@ import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import { shedsConnections } from './shed-connections.js';
 import type { KnownTokens } from './token-files.js';
+import { usageCallerOf } from './usage-callers.js';
 
 export type ThreadSnapshot = FrontSnapshot & {
   readonly connections: ConnectionCounts;
@@ -296,7 +296,7 @@ export class FrontServer {
           confirm: (caller, route) => this.holders.confirm(caller, route),
         },
         scim: scimAuthenticator(() => this.directoryTokens),
-        usage: usageAuthenticator((token) => services.ask(calls).admitExport(token)),
+        usage: usageAuthenticator((token) => usageCallerOf(services.ask, token)),
         agent: agentAuthenticator(this.modules.agentTokens),
         device: deviceAuthenticator(services.ask),
         gateway: new GatewayCallers((digest, sink) =>

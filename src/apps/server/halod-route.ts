@@ -20,6 +20,7 @@ export const halodRoute = defineRoute({
   method: 'GET',
   path: '/api/v1/halod',
   callers: ['anyone'],
+  sites: ['devices', 'agents'],
   repeat: 'slow',
   caching: 'entity-tag',
   answers: [

@@ -89,6 +89,7 @@ import { usageRoutes } from './self-service/usage-routes.js';
 import { listedRoles } from './teams/listed-roles.js';
 import { teamRoutes } from './teams/routes.js';
 import { unprovisionedUsers } from './unprovisioned-users.js';
+import { USAGE_CALLER_PROBLEMS } from './usage-callers.js';
 
 /** What a module adds to the HTTP threads. */
 interface ModuleApi {
@@ -187,7 +188,9 @@ const OTHER_ROUTES = [
 export const ROUTES: readonly Route[] = [
   ...APIS.flatMap(({ routes }) => routes),
   ...OTHER_ROUTES,
-].map((route) => withAgentProblems(withDeviceProblems(withSessionProblems(route))));
+].map((route) =>
+  withUsageProblems(withAgentProblems(withDeviceProblems(withSessionProblems(route)))),
+);
 
 type ModuleRoute = (typeof MODULE_APIS)[keyof typeof MODULE_APIS]['routes'][number];
 
@@ -198,6 +201,11 @@ declare module '#client/api/operations.js' {
 function withDeviceProblems(route: Route): Route {
   if (!route.callers.includes('device') || route.verifiesDeviceCredential) return route;
   return { ...route, problems: [...route.problems, ...DEVICE_REJECTIONS] };
+}
+
+function withUsageProblems(route: Route): Route {
+  if (!route.callers.includes('usage')) return route;
+  return { ...route, problems: [...route.problems, ...USAGE_CALLER_PROBLEMS] };
 }
 
 function withAgentProblems(route: Route): Route {

@@ -2,7 +2,7 @@
 
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
-import type { Route, RouteCaller } from '../routes/route.js';
+import type { Route, RouteCaller, UsageCaller } from '../routes/route.js';
 import { type AdminTokens, bearerCredential } from './authorization.js';
 import { type BearerKind, isRole, requireRole } from './caller-kinds.js';
 import { TokenUnknown } from './failed-attempts.js';
@@ -80,20 +80,20 @@ export function scimAuthenticator(tokens: () => AdminTokens): BearerAuthenticato
 }
 
 /**
- * Authenticates the token with which a device's agents report usage. `admit` returns the token's
- * device, or null if the token is invalid.
+ * Authenticates the token with which a device's agents report usage. `admit` returns null for an
+ * invalid token, and rejects if its device may no longer report.
  */
 export function usageAuthenticator(
-  admit: (token: string) => Promise<string | null>,
+  admit: (token: string) => Promise<UsageCaller | null>,
 ): BearerAuthenticator {
   return {
     authenticate: (token) => {
       // A client may send another collector's credential, which must not lock out administrators.
       if (!token.startsWith('halo_usage_')) throw new TokenUnknown('agent');
       return async () => {
-        const device = await admit(token);
-        if (device === null) throw new TokenUnknown('agent');
-        return { caller: { kind: 'usage', device }, freshSinceMs: 0 };
+        const caller = await admit(token);
+        if (caller === null) throw new TokenUnknown('agent');
+        return { caller, freshSinceMs: 0 };
       };
     },
   };

@@ -36,7 +36,6 @@ import {
   type LateAnswer,
   type Route,
   type RouteContext,
-  type RouteInput,
 } from './route.js';
 import { RouteCall } from './route-call.js';
 import { Router } from './router.js';
@@ -187,7 +186,7 @@ export class RouteServer {
       if (confirming !== undefined) await confirming;
       freshSinceMs = Math.min(freshSinceMs, ahead?.sinceMs ?? freshSinceMs);
       const context = this.contextOf(call, ahead);
-      let answer = await route.handle(call as unknown as RouteInput<never, never, never>, context);
+      let answer = await route.handle(call as unknown as Parameters<Route['handle']>[0], context);
       if (exchange.hasEnded) return;
       if (
         answer.whenLate !== undefined &&

@@ -42,11 +42,18 @@ export type RouteCaller =
       /** Always set on a route whose `agentAudience` is that of hooks. */
       readonly job?: Job | undefined;
     }
-  | { readonly kind: 'usage'; readonly device: string }
+  | UsageCaller
   | { readonly kind: 'scim'; readonly name: string }
   | DeviceCaller
   | { readonly kind: 'unverified-device'; readonly credentialDigest: string }
   | { readonly kind: 'gateway'; readonly id: string; readonly tokenDigest?: string };
+
+/** The usage token of a device that is neither revoked nor killed. */
+export interface UsageCaller {
+  readonly kind: 'usage';
+  readonly device: string;
+  readonly user: string;
+}
 
 /** A signed-in user, authenticated before the handler runs. */
 export interface UserCaller {
@@ -67,15 +74,15 @@ export interface DeviceCaller {
 }
 
 /** A request that has passed authentication and validation. */
-export interface RouteInput<Path, Query, Body> {
+export interface RouteInput<Path, Query, Body, Header extends RequestHeader = never> {
   readonly path: Path;
   readonly query: Query;
   readonly body: Body;
   readonly caller: RouteCaller;
   /** The `Idempotency-Key` in the form that actors take; undefined if there is none. */
   idempotency(principal: string): Idempotency | undefined;
-  /** The first value of a header. */
-  header(name: RequestHeader): string | undefined;
+  /** The first value of a header that every proxy sends, or that is in `Route.readsHeaders`. */
+  readonly header: (name: Header | 'host' | 'authorization') => string | undefined;
   cookies(): ReadonlyMap<string, string>;
   /** Overrides `Route.problemLink` with a local path. `text` defaults to the route's. */
   setProblemLink(href: string, text?: string): void;
@@ -151,6 +158,15 @@ export interface ResponseShape {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+/** A proxy that laptops or agents can reach. The routes that it does not forward stay private. */
+export type PublicSite = 'devices' | 'agents';
+
+const SITES: Partial<Record<CallerKind, PublicSite>> = {
+  device: 'devices',
+  usage: 'devices',
+  agent: 'agents',
+};
+
 /** An entry in the route table. Create it with `defineRoute`, which types the handler. */
 export interface Route {
   readonly operationId: string;
@@ -165,6 +181,15 @@ export interface Route {
    * After a change, `npm run docs:generate` updates the table that the clients use.
    */
   readonly repeat: Repeat;
+  /**
+   * The public sites whose bundled proxies forward the route. Default: that of each kind of caller
+   * that uses one. After a change, `npm run docs:generate` updates the files in `deploy/proxy`.
+   */
+  readonly sites: readonly PublicSite[];
+  /** The headers that the handler reads, which the proxies of those sites then forward too. */
+  readonly readsHeaders?: readonly RequestHeader[];
+  /** Valid values for the parameters that are required, and that take no device ID. */
+  readonly sample?: Readonly<Record<string, unknown>>;
   /** The audience that the token of an `agent` caller must have. */
   readonly agentAudience?: string;
   /** The format of errors and the media type. Default: problem details (RFC 9457) and JSON. */
@@ -229,7 +254,7 @@ export interface Route {
    */
   readsAhead?(body: never, context: RouteContext): readonly ActorContract[];
   handle(
-    call: RouteInput<never, never, never>,
+    call: RouteInput<never, never, never, RequestHeader>,
     context: RouteContext,
   ): Answer<unknown> | Promise<Answer<unknown>>;
 }
@@ -244,6 +269,7 @@ export interface AuthenticationRoute {
   readonly path: string;
   /** The OpenAPI security scheme. */
   readonly credential: 'device' | 'session' | 'agent';
+  readonly sites?: readonly PublicSite[];
   readonly query?: Struct<unknown, unknown>;
   readonly answer: ResponseShape & Required<Pick<ResponseShape, 'body'>>;
   readonly headers: Readonly<Record<string, string>>;
@@ -283,8 +309,8 @@ interface DefinedRoute<Verb extends Method, Template extends string, Types> exte
 }
 
 /**
- * The entries of some routes in `Operations` (`client/api/operations.ts`). A route must keep its type
- * on the way there: one that is annotated as `Route` cannot be called by name.
+ * The entries of some routes in `Operations` (`client/api/operations.ts`). A route must keep its
+ * type on the way there: one that is annotated as `Route` cannot be called by name.
  */
 export type OperationsOf<Routes extends DefinedRoute<Method, string, unknown>> = {
   [One in Routes as string extends One['path']
@@ -292,10 +318,18 @@ export type OperationsOf<Routes extends DefinedRoute<Method, string, unknown>> =
     : `${One['method']} ${One['path']}`]: NonNullable<One['types']>;
 };
 
-interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
-  extends Omit<
+interface TypedRoute<
+  Path,
+  Query,
+  Body,
+  Shapes extends readonly TypedShape[],
+  Header extends RequestHeader,
+> extends Omit<
     Route,
     | 'repeat'
+    | 'sites'
+    | 'readsHeaders'
+    | 'sample'
     | 'pathParameters'
     | 'query'
     | 'body'
@@ -305,6 +339,10 @@ interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
     | 'handle'
   > {
   readonly repeat?: Repeat;
+  readonly sites?: readonly PublicSite[];
+  readonly readsHeaders?: readonly Header[];
+  readonly sample?: NoInfer<Partial<NonNullable<Path>> | Partial<NonNullable<Query>>> &
+    Route['sample'];
   readonly pathParameters?: Struct<Path, unknown> | Struct<Path, never>;
   readonly query?: Struct<Query, unknown> | Struct<Query, never>;
   readonly body?: {
@@ -322,7 +360,7 @@ interface TypedRoute<Path, Query, Body, Shapes extends readonly TypedShape[]>
   readonly problems?: readonly Problem[];
   readsAhead?(body: Body, context: RouteContext): readonly ActorContract[];
   handle(
-    call: RouteInput<Path, Query, Body>,
+    call: RouteInput<Path, Query, Body, NoInfer<Header>>,
     context: RouteContext,
   ): NoInfer<AnswerOf<Shapes[number]> | Promise<AnswerOf<Shapes[number]>>>;
 }
@@ -338,11 +376,12 @@ export function defineRoute<
   Query = undefined,
   Body = undefined,
   const Shapes extends readonly TypedShape[] = [],
+  const Header extends RequestHeader = never,
 >({
   asks,
   problems = [],
   ...route
-}: TypedRoute<Path, Query, Body, Shapes> & {
+}: TypedRoute<Path, Query, Body, Shapes, Header> & {
   readonly method: Verb;
   readonly path: Template;
 }): DefinedRoute<Verb, Template, { query: Query; body: Body; response: BodyOf<Shapes[number]> }> {
@@ -350,7 +389,8 @@ export function defineRoute<
   const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
   const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];
   const { repeat = route.writes ? 'never' : defaultRepeat(method) } = route;
-  return { ...route, repeat, problems: all } as never;
+  const { sites = callers.flatMap((kind) => SITES[kind] ?? []) } = route;
+  return { ...route, repeat, sites, problems: all } as never;
 }
 
 /** The caller as audit records name it. Throws unless it is an admin token or a user. */

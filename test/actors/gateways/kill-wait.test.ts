@@ -36,7 +36,7 @@ function wait(resultAt: (nowMs: number) => object) {
     if (result instanceof ApiError) throw result;
     return { items: [result], ...KILL };
   };
-  const api = { limitedTo: () => ({ get }) } as unknown as Api;
+  const api = { limitedTo: () => ({ call: get }) } as unknown as Api;
   return waitForGateways(api, KILL, { forMs: 30_000, connectedOnly: false }, clock);
 }
 

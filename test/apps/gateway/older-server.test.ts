@@ -24,7 +24,9 @@ for (const [path, fields] of Object.entries(CASES)) {
     const server = createServer(async (request, response) => {
       sent = await text(request);
       const isUnknown = sent.includes(`"${path.split('/').at(-1)}"`);
-      const errors = [{ pointer: `/admissions/0${path}`, detail: 'is not a known field' }];
+      const errors = [
+        { pointer: `/admissions/0${path}`, detail: 'must be omitted: unknown field' },
+      ];
       const body = isUnknown
         ? { code: 'validation_failed', status: 422, errors }
         : { admissions: [{ admitted: true }] };

@@ -105,8 +105,8 @@ t.test('devices are listed as a table, over pages, up to the limit', async (t) =
   t.strictSame(
     calls.map((call) => call.path),
     [
-      '/api/v1/devices?limit=500&user=Ann+B',
-      '/api/v1/devices?limit=499&user=Ann+B&cursor=c%2F2',
+      '/api/v1/devices?user=Ann%20B&limit=500',
+      '/api/v1/devices?user=Ann%20B&limit=499&cursor=c%2F2',
       '/api/v1/users/Ann%20B',
     ],
   );

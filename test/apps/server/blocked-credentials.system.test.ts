@@ -4,11 +4,14 @@
  * "Effects of deprovisioning" in sso.md, the secrets in service.md, and "What a restore repeats" in
  * backup.md.
  */
-import { chmodSync, readdirSync, readFileSync } from 'node:fs';
+
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { runHaloServer } from '#apps/server/commands/program.js';
+import type { BearerKind } from '#http/callers/caller-kinds.js';
+import type { SecretKind } from '#identity/secrets.js';
 import { agentSite, PUBLIC_URL } from '../../fixtures/agents/site.js';
 import { IdentityProvider } from '../../fixtures/http/identity-provider.js';
 import { scimAt } from '../../fixtures/http/scim-client.js';
@@ -39,21 +42,21 @@ const SUSPENDED: Effect = ['rejected', 'allowed'];
 const ENDED: Effect = ['rejected', 'rejected'];
 const UNAFFECTED: Effect = ['allowed', 'allowed'];
 
-interface Row {
+interface Row<Declared> {
   /** Its name in `SecretKinds` or `BearerKind`. */
-  readonly declared: string;
+  readonly declared: Declared;
   readonly kill: Effect;
   readonly deprovisioning: Effect;
   /** What a restore does to the old secret of a rotation whose overlap still lasts. */
   readonly rotation: 'none' | 'overlap continues' | 'overlap ends';
 }
 
-const row = (
-  declared: string,
+const row = <const Declared extends SecretKind | BearerKind>(
+  declared: Declared,
   kill: Effect,
   deprovisioning: Effect,
-  rotation: Row['rotation'],
-): Row => ({
+  rotation: Row<Declared>['rotation'],
+): Row<Declared> => ({
   declared,
   kill,
   deprovisioning,
@@ -61,7 +64,7 @@ const row = (
 });
 
 /** A revocation ends every kind, and so does a rotation without an overlap. */
-const TABLE: Readonly<Record<Kind, Row>> = {
+const TABLE = {
   'named admin token': row('admin', SUSPENDED, SUSPENDED, 'overlap continues'),
   'named viewer token': row('admin', SUSPENDED, SUSPENDED, 'overlap continues'),
   'unnamed admin token': row('admin', UNAFFECTED, UNAFFECTED, 'overlap continues'),
@@ -76,11 +79,16 @@ const TABLE: Readonly<Record<Kind, Row>> = {
   'gateway token in use': row('gateway', UNAFFECTED, UNAFFECTED, 'overlap ends'),
   'unused gateway token': row('gateway', UNAFFECTED, ENDED, 'overlap ends'),
   'named SCIM token': row('scim', UNAFFECTED, UNAFFECTED, 'overlap continues'),
-};
+} satisfies Record<Kind, Row<string>>;
 const KINDS = Object.keys(TABLE) as Kind[];
 
-/** The kinds that no replica on PostgreSQL accepts, so that they cannot have a row. */
-const NOT_ACCEPTED_HERE = {
+type WithoutRow = Exclude<SecretKind | BearerKind, (typeof TABLE)[Kind]['declared']>;
+
+/**
+ * The kinds that no replica on PostgreSQL accepts, so that they cannot have a row. A new kind of
+ * credential fails the build until it has a row in `TABLE`, or a reason here.
+ */
+const NOT_ACCEPTED_HERE: Record<WithoutRow, string> = {
   job: 'Only halo-shadow accepts it, from a file.',
   login: 'Sign-in links exist only on a single server without an identity provider.',
 };
@@ -176,21 +184,8 @@ function effectOn(kind: Kind, user: User): Effect {
 const duringBlocks: Expected = (kind, user) => effectOn(kind, user)[0];
 const afterBlocks: Expected = (kind, user) => effectOn(kind, user)[1];
 
-t.test('every kind of credential that the source declares has a row', async (t) => {
-  const folder = new URL('../../../../src/', import.meta.url);
-  const source = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => readFileSync(new URL(name, folder), 'utf8'))
-    .join('\n');
-  const secrets = [...source.matchAll(/interface SecretKinds \{([^}]*)/g)].flatMap(
-    ([, body]) => body!.match(/[\w-]+(?='?: true;)/g) ?? [],
-  );
-  const bearers = /type BearerKind =([^;]*)/.exec(source)![1]!.match(/[\w-]+/g)!;
-  const withRow = Object.values(TABLE).map(({ declared }) => declared);
-  t.strictSame(
-    new Set([...secrets, ...bearers]),
-    new Set([...withRow, ...Object.keys(NOT_ACCEPTED_HERE)]),
-  );
+t.test('each row agrees with its credential, and no kind with a row is excused', async (t) => {
+  for (const kind of KINDS) t.notOk(TABLE[kind].declared in NOT_ACCEPTED_HERE, kind);
   for (const kind of KINDS)
     t.equal(issued.rotated[kind].rotate === undefined, TABLE[kind].rotation === 'none', kind);
 });

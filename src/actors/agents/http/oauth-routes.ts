@@ -24,6 +24,7 @@ const exchangeToken = defineRoute({
   method: 'POST',
   path: TOKEN_PATH,
   callers: ['token-in-body'],
+  sites: ['agents'],
   // A workload's token and its holder's proof can be used only once.
   repeat: 'never',
   dialect: oauthDialect,
@@ -138,6 +139,7 @@ const getJwks = defineRoute({
   method: 'GET',
   path: JWKS_PATH,
   callers: ['anyone'],
+  sites: ['agents'],
   answers: [
     {
       status: 200,
@@ -159,6 +161,7 @@ function metadataRoute<Path extends string>(operationId: string, path: Path) {
     method: 'GET',
     path,
     callers: ['anyone'],
+    sites: path === METADATA_PATH ? ['agents'] : [],
     answers: [{ status: 200, description: 'The metadata.', body: jsonObject('See RFC 8414.') }],
     handle: (_call, { agentTokens: { keys } }) => ({
       status: 200,

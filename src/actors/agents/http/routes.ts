@@ -23,6 +23,7 @@ const issueCredential = defineRoute({
   method: 'POST',
   path: '/api/v1/agent-credentials',
   callers: ['session', 'device'],
+  sites: ['devices', 'agents'],
   repeat: 'safe',
   showsKillReason: true,
   body: {
@@ -68,6 +69,7 @@ const revokeToken = defineRoute({
   method: 'PUT',
   path: '/api/v1/revocations/{jti}',
   callers: ['admin'],
+  sample: { jti: 'agt_0190a1b2-c3d4-7e5f-8a9b-0c1d2e3f4a5d' },
   repeat: 'safe',
   pathParameters: fields({ jti: revocation.schema.jti }),
   body: { struct: fields({ reason: revocation.schema.reason }), example: { reason: 'Leaked.' } },

@@ -30,6 +30,8 @@ function byRef<Path extends string>(path: Path, operationId: string, locate: Loc
     method: 'GET',
     path,
     callers: ['gateway', 'device', 'auditor'],
+    sites: [],
+    sample: { ref: '7' },
     pathParameters: fields({
       ref: name('A ref, or a sequence number if it consists only of digits.'),
     }),

@@ -65,6 +65,7 @@ const releaseAnyHold = defineRoute({
   method: 'POST',
   path: '/api/v1/holds/{id}/release',
   callers: ['admin'],
+  sample: { id: 'stuck' },
   repeat: 'safe',
   pathParameters: fields({ id: openHold.schema.id }),
   body: {
@@ -87,6 +88,7 @@ const purgeBudget = defineRoute({
   method: 'POST',
   path: '/api/v1/budgets/{name}/purge',
   callers: ['admin'],
+  sample: { name: 'spend' },
   repeat: 'slow',
   pathParameters: fields({ name: budget.schema.name }),
   body: {

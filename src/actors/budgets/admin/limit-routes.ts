@@ -69,6 +69,7 @@ const getBudget = defineRoute({
   method: 'GET',
   path: '/api/v1/budgets/{name}',
   callers: ['viewer'],
+  sample: { name: 'spend' },
   pathParameters: byName,
   query: fields({
     explain: optional(nameWithText('The subject to explain.')),
@@ -129,6 +130,7 @@ const getBudgetHistory = defineRoute({
   method: 'GET',
   path: '/api/v1/budgets/{name}/history',
   callers: ['viewer'],
+  sample: { name: 'spend' },
   pathParameters: byName,
   query: fields({
     subject: optional(nameWithText('The subject. If omitted, all subjects are added up.')),
@@ -176,6 +178,7 @@ const setBudgetLimit = (writerOf: FindWriter) =>
     method: 'PUT',
     path: '/api/v1/budgets/{name}/limits/{subject}',
     callers: ['admin'],
+    sample: { name: 'spend', subject: 'ann' },
     repeat: 'safe',
     pathParameters: bySubject,
     body: {
@@ -203,6 +206,7 @@ const removeBudgetLimit = (writerOf: FindWriter) =>
     method: 'DELETE',
     path: '/api/v1/budgets/{name}/limits/{subject}',
     callers: ['admin'],
+    sample: { name: 'spend', subject: 'ann' },
     repeat: 'safe',
     pathParameters: bySubject,
     answers: [
@@ -230,6 +234,7 @@ const adjustBudget = defineRoute({
   method: 'POST',
   path: '/api/v1/budgets/{name}/adjust',
   callers: ['admin'],
+  sample: { name: 'spend' },
   repeat: 'safe',
   pathParameters: byName,
   body: {

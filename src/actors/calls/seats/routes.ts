@@ -26,6 +26,7 @@ function getSeatUsage<Path extends string>(scope: Scope<Path>, requireLead?: Req
     method: 'GET',
     path: `${scope.path}/seat-usage`,
     callers: scope.callers('viewer'),
+    sample: { team: 'shop' },
     repeat: 'slow',
     query: fields({
       ...period,

@@ -86,7 +86,7 @@ const listCommand = (withDecisions: WithDecisions): CommandSpec => ({
   options: [{ name: 'active', help: 'Only active mandates' }, LIMIT, ...ONE_SHOT_OPTIONS],
   prepare: ({ given }) => {
     const limit = limitOf(given);
-    const query = { limit, status: given.on('active') ? ('active' as const) : undefined };
+    const query = { status: given.on('active') ? ('active' as const) : undefined };
     const place = oneShotLocation(given);
     if (place === undefined) {
       const request = operation('GET /api/v1/mandates', { query });
@@ -96,7 +96,7 @@ const listCommand = (withDecisions: WithDecisions): CommandSpec => ({
     requirePolicy(place.policyDir);
     return new Offline((output) =>
       withDecisions(place, output, async (ask) => {
-        const found = await storedMandates(ask, query);
+        const found = await storedMandates(ask, { ...query, limit });
         return { refs: [], shown: () => shownList(found, limit) };
       }),
     );

@@ -40,6 +40,7 @@ const registerMandate = defineRoute({
   method: 'POST',
   path: '/api/v1/mandates',
   callers: ['approver', 'device'],
+  sites: [],
   repeat: 'safe',
   body: {
     struct: fields({ jws: opaque(MANDATE_BYTES_MAX, 'A compact JWS of type `halo-mandate+jwt`.') }),
@@ -105,6 +106,7 @@ const revokeMandate = defineRoute({
   method: 'POST',
   path: '/api/v1/mandates/{id}/revoke',
   callers: ['session', 'device', 'approver'],
+  sites: [],
   repeat: 'safe',
   pathParameters: byId,
   body: {
@@ -125,6 +127,8 @@ const getSigner = defineRoute({
   method: 'GET',
   path: '/api/v1/mandate-signers/{key}',
   callers: ['viewer', 'device'],
+  sample: { key: 'BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwc' },
+  sites: [],
   pathParameters: fields({ key: signerKey }),
   answers: [{ status: 200, description: 'The claims to sign with.', body: mandateSigner }],
   problems: [mandateProblems.mandate_signer_unknown],

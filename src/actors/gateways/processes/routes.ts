@@ -38,6 +38,7 @@ const reportProcess = defineRoute({
       body: fields({ awaited: yesOrNo('Whether kills await the calling process.') }),
     },
   ],
+  readsHeaders: [PROCESS_HEADER],
   handle: async (call, { ask }) => {
     const { id: gateway } = requesterOf(call.caller);
     const identity = parseProcessHeader(call.header(PROCESS_HEADER));

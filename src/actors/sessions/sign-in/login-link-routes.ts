@@ -153,6 +153,7 @@ const useLink = defineRoute({
     directoryProblems.user_inactive,
     sessionProblems.roles_awaited,
   ],
+  readsHeaders: ['origin', 'sec-fetch-site'],
   handle: async (call, context) => {
     const { signIn, ask } = context;
     const { user, groups, ref, creator } = readLink(call.query, context);

@@ -65,6 +65,7 @@ const login = defineRoute({
     },
   ],
   problems: PROVIDER_PROBLEMS,
+  readsHeaders: ['sec-fetch-mode'],
   handle: async (call, { signIn }) => {
     const { query } = call;
     const { settings } = signIn;
@@ -143,6 +144,7 @@ const logout = defineRoute({
     },
   ],
   problems: [httpProblems.cross_site_request],
+  readsHeaders: ['origin', 'sec-fetch-site'],
   handle: async (call, { signIn, ask }) => {
     const sent = { secFetchSite: call.header('sec-fetch-site'), origin: call.header('origin') };
     if (!isSameOrigin(sent, signIn.settings.origin)) {

@@ -45,6 +45,7 @@ const decideCall = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/calls',
   callers: ['device', 'agent'],
+  readsHeaders: [SENDER_HEADER],
   repeat: 'safe',
   agentAudience: HOOKS_AUDIENCE,
   showsKillReason: true,

@@ -57,6 +57,7 @@ const getLimits = defineRoute({
   method: 'GET',
   path: '/api/v1/limits',
   callers: ['viewer'],
+  sample: { user: 'ann' },
   query: fields({
     user: optional(userName()),
     agent: optional(name('An agent. Without `user`, it acts for no user.')),

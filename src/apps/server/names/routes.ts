@@ -33,6 +33,7 @@ const checkName = defineRoute({
   method: 'GET',
   path: '/api/v1/names/{kind}/{name}',
   callers: ['viewer'],
+  sample: { kind: 'team' },
   pathParameters: fields({ kind: nameKind, name: name('The name to check.') }),
   answers: [
     {

@@ -17,6 +17,7 @@ const search = defineRoute({
   method: 'GET',
   path: '/api/v1/search',
   callers: ['viewer'],
+  sample: { q: 'a' },
   query: fields({
     q: nameWithText('A part of a name, or the beginning of an ID.'),
     kind: optional(

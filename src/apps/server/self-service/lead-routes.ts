@@ -36,6 +36,7 @@ const getLedTeam = defineRoute({
   method: 'GET',
   path: '/api/v1/me/teams/{team}',
   callers: ['session'],
+  sample: { team: 'shop' },
   pathParameters: fields({ team }),
   answers: [
     {
@@ -65,6 +66,7 @@ const decideAsLead = (word: 'approve' | 'deny') =>
     path: `/api/v1/me/teams/{team}/requests/{id}/${word}`,
     callers: ['session'],
     repeat: 'safe',
+    sample: { team: 'shop' },
     pathParameters: fields({ team, id: accessRequest.schema.id }),
     body: {
       struct: fields({ reason: nameWithText('Human-readable reason.') }),

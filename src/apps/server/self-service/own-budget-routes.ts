@@ -97,6 +97,7 @@ const requestMore = defineRoute({
   method: 'POST',
   path: '/api/v1/me/budgets/{name}/requests',
   callers: ['session', 'device'],
+  sample: { name: 'own' },
   repeat: 'safe',
   pathParameters: byName,
   body: {
@@ -133,6 +134,7 @@ const setOwnCap = defineRoute({
   method: 'POST',
   path: '/api/v1/me/budgets/{name}/cap',
   callers: ['session', 'device'],
+  sample: { name: 'prompt' },
   repeat: 'safe',
   pathParameters: byName,
   body: {

@@ -16,6 +16,7 @@ export const promptRoute = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/prompts',
   callers: ['device'],
+  readsHeaders: ['user-agent'],
   repeat: 'safe',
   asks: 'read',
   body: {

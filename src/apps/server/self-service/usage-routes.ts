@@ -5,8 +5,6 @@ import { calls } from '#actors/calls/contract.js';
 import { callProblems } from '#actors/calls/problems.js';
 import { usageToken } from '#actors/calls/seats/schemas.js';
 import { catalogs } from '#actors/catalog/contract.js';
-import { devices } from '#actors/devices/contract.js';
-import { deviceProblems } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/requester.js';
 import { isLoopback } from '#cli/options/option-values.js';
 import { BASE_URL_HEADER, OTLP_PATH, readExport } from '#coding-agents/claude-code/usage-events.js';
@@ -52,6 +50,7 @@ const exportLogs = defineRoute({
   method: 'POST',
   path: `${OTLP_PATH}/v1/logs`,
   callers: ['usage'],
+  readsHeaders: [BASE_URL_HEADER],
   dialect: OTLP,
   isFrequent: true,
   body: {
@@ -74,21 +73,11 @@ const exportLogs = defineRoute({
       }),
     },
   ],
-  problems: [
-    callProblems.seat_export_invalid,
-    callProblems.seat_rate_exceeded,
-    callProblems.seat_usage_off,
-    deviceProblems.device_killed,
-    deviceProblems.device_not_found,
-    deviceProblems.device_revoked,
-  ],
+  problems: [callProblems.seat_export_invalid, callProblems.seat_rate_exceeded],
   handle: async (request, { ask }) => {
     const { caller, body } = request;
     if (caller.kind !== 'usage') throw new TokenUnknown('agent');
-    const { device } = caller;
-    const { user, revokedAtMs, killed } = await ask(devices).get(device);
-    if (revokedAtMs) throw problemError(deviceProblems.device_revoked);
-    if (killed) throw problemError(deviceProblems.device_killed);
+    const { device, user } = caller;
     const found = readExport(body);
     if (found === undefined) throw problemError(callProblems.seat_export_invalid);
     // A proxy with a fixed list of headers can send an empty one for a header that was absent.
