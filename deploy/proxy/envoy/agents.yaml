@@ -98,6 +98,39 @@ static_resources:
                         # rest of the Halos API stays private. There are several routes, because Envoy
                         # limits the size of a regex. They keep X-Halo-Client, which the hook sends.
                         # Generated: Envoy paths of agents
+                        - match:
+                            safe_regex:
+                              regex: "/([.]well-known/jwks[.]json|[.]well-known/oauth-authorization-server)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
+                        - match:
+                            safe_regex:
+                              regex: "/api/v1/(agent-credentials|decisions/[^/]+|halod|hooks|hooks/calls)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
+                        - match:
+                            safe_regex:
+                              regex: "/(api/v1/(hooks/calls/[^/]+/cancel)|oauth/token)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
                         # End
                         - match: { prefix: / }
                           route: { cluster: application }

@@ -102,6 +102,61 @@ static_resources:
                         # administrators. There are several routes, because Envoy limits the size of a
                         # regex. They keep X-Halo-Client, which the hook sends.
                         # Generated: Envoy paths of devices
+                        - match:
+                            safe_regex:
+                              regex: "/api/v1/(agent-credentials|auth/compliant-device|auth/device|catalog)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
+                        - match:
+                            safe_regex:
+                              regex: "/api/v1/(decisions/[^/]+|devices/[^/]+/posture|devices/[^/]+/rotate|enroll)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
+                        - match:
+                            safe_regex:
+                              regex: "/api/v1/(fleet/reports|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
+                        - match:
+                            safe_regex:
+                              regex: "/api/v1/(hooks/prompts|me/budgets|me/budgets/[^/]+/cap)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
+                        - match:
+                            safe_regex:
+                              regex: "/api/v1/(me/budgets/[^/]+/requests|me/connections|otlp/v1/logs|seat-usage/token)"
+                          route: { cluster: halos }
+                          typed_per_filter_config:
+                            envoy.filters.http.ext_authz:
+                              "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                              disabled: true
+                            delete-identity-headers:
+                              "@type": type.googleapis.com/envoy.config.route.v3.FilterConfig
+                              disabled: true
                         # End
                         - match: { prefix: / }
                           route: { cluster: application }

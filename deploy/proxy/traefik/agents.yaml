@@ -33,7 +33,7 @@ http:
         authRequestHeaders: [X-Request-Id]
         authResponseHeadersRegex: >-
           (?i)^(?:$
-          {{- $read := list }}
+          {{- $read := list "x-halo-client" }}
           {{- $keep := concat $read (list "authorization" "content-type" "idempotency-key"
             "traceparent" "x-forwarded-for" "x-request-id") }}
           {{- $next := dict }}
@@ -61,7 +61,7 @@ http:
     agent-tokens:
       rule: >-
         Host(`tools.example.com`) && !HeaderRegexp(`Connection`, `(?i)halo`)
-        && PathRegexp(`^/(oauth/token|api/v1/(agent-credentials|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|decisions/[^/]+)|[.]well-known/(jwks[.]json|oauth-authorization-server))$`)
+        && PathRegexp(`^/(api/v1/(agent-credentials|decisions/[^/]+|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel)|[.]well-known/jwks[.]json|[.]well-known/oauth-authorization-server|oauth/token)$`)
       entryPoints: [websecure]
       tls: {}
       middlewares: [agent-tokens-headers, agent-tokens-body]

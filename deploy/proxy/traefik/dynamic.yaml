@@ -32,7 +32,7 @@ http:
         authRequestHeaders: [X-Request-Id]
         authResponseHeadersRegex: >-
           (?i)^(?:$
-          {{- $read := list }}
+          {{- $read := list "user-agent" "x-halo-client" "x-model-base-url" }}
           {{- $keep := concat $read (list "authorization" "content-encoding" "content-type"
             "idempotency-key" "traceparent" "x-forwarded-for" "x-request-id") }}
           {{- $next := dict }}
@@ -60,7 +60,7 @@ http:
     enrollment:
       rule: >-
         Host(`agents.example.com`) && !HeaderRegexp(`Connection`, `(?i)halo`)
-        && PathRegexp(`^/api/v1/(halod|enroll|auth/device|fleet/reports|agent-credentials|catalog|hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|seat-usage/token|otlp/v1/logs|me/connections|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+|devices/[^/]+/(rotate|posture))$`)
+        && PathRegexp(`^/api/v1/(agent-credentials|auth/compliant-device|auth/device|catalog|decisions/[^/]+|devices/[^/]+/posture|devices/[^/]+/rotate|enroll|fleet/reports|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|hooks/prompts|me/budgets|me/budgets/[^/]+/cap|me/budgets/[^/]+/requests|me/connections|otlp/v1/logs|seat-usage/token)$`)
       entryPoints: [websecure]
       tls: {}
       middlewares: [enrollment-headers, enrollment-body]

@@ -1,5 +1,4 @@
 /** `halo connection list` and `halo connection revoke`. */
-
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';

@@ -1,5 +1,4 @@
 /** Audit events for connections to MCP servers. They hold names and URLs, never tokens. */
-
 import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import type { Redo } from '#storage/writes/redo.js';

@@ -2,7 +2,6 @@
  * What `halo devices` and `halo enroll-token` do: each function calls the API, and formats the
  * response.
  */
-
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';

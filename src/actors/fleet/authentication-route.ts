@@ -13,6 +13,7 @@ export const COMPLIANT_DEVICE_PATHS = [
 
 export const compliantDeviceAuthentication: AuthenticationRoute = {
   ...deviceAuthentication,
+  sites: [],
   operationId: 'authenticateCompliantDevice',
   summary: 'Authenticate a device and require a compliant posture; accepts any method and subpath',
   path: COMPLIANT_DEVICE_PATHS[0],

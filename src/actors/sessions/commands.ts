@@ -1,5 +1,4 @@
 /** `halo session`: lists and ends sessions, and extends the time until users must sign in again. */
-
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';

@@ -1,5 +1,4 @@
 /** Agent tokens for a CI job or another workload, which has no enrolled device. */
-
 import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '#actors/agents/oauth-names.js';

@@ -1,5 +1,4 @@
 /** Lets a command that takes a device's ID accept its name too. */
-
 import type { ResponseOf } from '#client/api/operations.js';
 import { isDeviceType } from '#policy/request/user-name.js';
 import type { Output, ServerCommand } from '../program/command.js';

@@ -1,5 +1,4 @@
 /** Sends the admissions of one event-loop iteration in one request. */
-
 import type { Clock } from '../../runtime/time/clock.js';
 import { unknownFieldsOf } from '../api/unknown-fields.js';
 import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';

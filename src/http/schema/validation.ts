@@ -1,5 +1,4 @@
 /** Validates input against a struct. Errors name the field, never the received value. */
-
 import { type Failure, type Struct, validate } from 'superstruct';
 import { UNKNOWN_FIELD_CODE } from '#client/api/unknown-fields.js';
 import { type FieldError, HttpProblem } from '../problems/problem-details.js';

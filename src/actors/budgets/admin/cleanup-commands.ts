@@ -2,7 +2,6 @@
  * The `halo budget` commands that clean up: they release the reservations (holds) that a crashed
  * gateway left open, and purge the counters of users or other subjects that are long idle.
  */
-
 import type { Api } from '#cli/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';

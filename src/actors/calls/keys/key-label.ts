@@ -1,5 +1,4 @@
 /** An API key as `halo spend` displays it, and the ID that such a label stands for. */
-
 import { type Api, ApiError } from '#cli/api/api.js';
 import { optionalGet } from '#cli/api/unknown-name.js';
 import { operation } from '#client/api/operations.js';

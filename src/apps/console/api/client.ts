@@ -1,5 +1,4 @@
 /** Calls to the public API, with the session cookie or an admin token. */
-
 import {
   type ApiRequest,
   type CheckedInput,

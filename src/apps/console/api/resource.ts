@@ -1,5 +1,4 @@
 /** Polled reads. Components with the same URL and interval share a request and its response. */
-
 import { useLayoutEffect } from 'preact/hooks';
 import type { ApiRequest } from '#client/api/operations.js';
 import { after, localMs } from '../clock.js';

@@ -2,7 +2,6 @@
  * A list that is short enough to load whole, so that the browser searches, sorts and pages it. If
  * the server has more rows, those controls are left out, because they would miss some.
  */
-
 import type { ComponentChildren, VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { mapped } from '../api/resource.js';

@@ -1,5 +1,4 @@
 /** Filters that storage matches only by a whole name. The console completes a part of one. */
-
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import type { ApiRequest } from '#client/api/operations.js';

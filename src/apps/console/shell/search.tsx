@@ -1,5 +1,4 @@
 /** The Ctrl-K palette: screens, and records by a part of their name or the start of their ID. */
-
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';

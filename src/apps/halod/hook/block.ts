@@ -1,5 +1,4 @@
 /** Blocks a tool call that the hook could not decide. */
-
 import type { Console } from '#cli/program/console.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';

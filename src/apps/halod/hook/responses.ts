@@ -1,5 +1,4 @@
 /** Words the server's decision for the model and its user. */
-
 import { printable } from '#cli/program/console.js';
 import type { ResponseOf } from '#client/api/operations.js';
 import { confirmationAdvice } from '#coding-agents/hooks/links.js';

@@ -5,7 +5,6 @@
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
  */
-
 import { isAbsolute } from 'node:path';
 import { parseChoice } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';

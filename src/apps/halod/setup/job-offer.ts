@@ -1,5 +1,4 @@
 /** Verifies a workload's connection, and finds out whether its job gets the hook. */
-
 import { METADATA_PATH } from '#actors/agents/oauth-names.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';

@@ -2,7 +2,6 @@
  * Enrolls this machine with a local `halo up`, using its admin token. This grants nothing new: a
  * user who can read that token can already create enrollment tokens.
  */
-
 import { hostname } from 'node:os';
 import { findLocalServer, type LocalServer } from '#cli/api/local-server.js';
 import { readText } from '#cli/files/private-file.js';

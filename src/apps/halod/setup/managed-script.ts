@@ -2,7 +2,6 @@
  * `halod setup --print --managed`: a script that a device management tool runs as root. It installs
  * `halod` where users cannot change it, and writes the client's managed settings.
  */
-
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path/posix';

@@ -1,5 +1,4 @@
 /** What the server offers a client: its gateway, MCP servers and hook mode. */
-
 import { isLoopback } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { operation, type ResponseOf } from '#client/api/operations.js';

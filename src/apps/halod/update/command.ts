@@ -2,7 +2,6 @@
  * `halod update`: replaces this program with the version of its server. Only a user starts it,
  * because a server must not be able to push code to devices.
  */
-
 import { hash } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';

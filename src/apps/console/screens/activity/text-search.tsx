@@ -1,5 +1,4 @@
 /** Searches the text of calls, one short request at a time, until its page is full. */
-
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ResponseOf } from '#client/api/operations.js';

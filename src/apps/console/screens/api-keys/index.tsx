@@ -1,5 +1,4 @@
 /** One API key's page, and what other screens load from this folder. */
-
 import type { ComponentProps, VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

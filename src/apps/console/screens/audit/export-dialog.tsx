@@ -1,5 +1,4 @@
 /** Exports a period: as a download, or with a command if it is too large for a browser. */
-
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { api, type Query } from '../../api/client.js';

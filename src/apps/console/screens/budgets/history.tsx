@@ -1,5 +1,4 @@
 /** Daily usage as a chart or a table, and as CSV. */
-
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';

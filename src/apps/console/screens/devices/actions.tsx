@@ -1,5 +1,4 @@
 /** Enrolling, rotating and revoking, for administrators and for a device's owner. */
-
 import type { VNode } from 'preact';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';

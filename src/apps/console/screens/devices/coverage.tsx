@@ -1,5 +1,4 @@
 /** Which coding agents run their hook, as the devices report it. */
-
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { COVERAGE_STATES, type CoverageState, GATEWAY_CONFLICTS } from '#coding-agents/coverage.js';

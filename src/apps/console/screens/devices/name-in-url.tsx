@@ -1,5 +1,4 @@
 /** Lets a URL or a filter that takes a device's ID accept its name too. */
-
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';

@@ -1,5 +1,4 @@
 /** Lets a form that takes a device's ID accept its name too. */
-
 import type { VNode } from 'preact';
 import type { ApiRequest, ResponseOf } from '#client/api/operations.js';
 import { ApiError, api, get } from '../../api/client.js';

@@ -1,5 +1,4 @@
 /** Secrets that have reached a model provider. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import type { Finding } from '../../api/types.js';

@@ -1,10 +1,17 @@
 /** A device's posture and how to fix it, for the Fleet, device and My access screens. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { DevicePosture } from '../../api/types.js';
-import { Badge, Card, Facts, InlineCode, Named, Notice, type Tone } from '../../components/layout.js';
+import {
+  Badge,
+  Card,
+  Facts,
+  InlineCode,
+  Named,
+  Notice,
+  type Tone,
+} from '../../components/layout.js';
 import { type Column, Rows } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';

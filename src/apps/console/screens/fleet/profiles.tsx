@@ -1,5 +1,4 @@
 /** The profiles and client versions that devices report, and the devices that differ. */
-
 import type { VNode } from 'preact';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';

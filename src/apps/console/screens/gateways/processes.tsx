@@ -1,5 +1,4 @@
 /** The processes that share a gateway's token. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { mapped, type Resource } from '../../api/resource.js';

@@ -1,5 +1,4 @@
 /** Marks the kills that match nothing, which gateways acknowledge like any other. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

@@ -1,5 +1,4 @@
 /** Fills a list of models from those that gateways serve, one family at a time. */
-
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { allowsModel, listedNames } from '#client/admissions/model-lists.js';

@@ -1,5 +1,4 @@
 /** The user's own logins at MCP servers. */
-
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';

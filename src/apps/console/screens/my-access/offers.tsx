@@ -1,5 +1,4 @@
 /** What a user can request: temporary access, and exceptions to rules. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useSession } from '../../api/session.js';

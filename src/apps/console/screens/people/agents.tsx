@@ -1,5 +1,4 @@
 /** The agents that have acted for a user, derived from recent decisions in the audit log. */
-
 import type { VNode } from 'preact';
 import { api, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

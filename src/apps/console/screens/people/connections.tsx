@@ -1,5 +1,4 @@
 /** A user's logins at MCP servers, on their page. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

@@ -1,5 +1,4 @@
 /** The permanent roles of `roles.yaml`. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

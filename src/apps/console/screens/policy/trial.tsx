@@ -1,5 +1,4 @@
 /** What the files on trial would have changed. The server sends commands only to auditors. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

@@ -1,5 +1,4 @@
 /** Explains why a budget's usage differs from the spend report for the same subject and period. */
-
 import type { VNode } from 'preact';
 import { DAY_MS } from '#runtime/time/units.js';
 import { useResource } from '../../api/resource.js';

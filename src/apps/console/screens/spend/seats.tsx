@@ -1,5 +1,4 @@
 /** The self-reported usage of subscription seats. It has its own card, apart from billed money. */
-
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import type { ApiRequest } from '#client/api/operations.js';

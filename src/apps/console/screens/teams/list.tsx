@@ -1,5 +1,4 @@
 /** Every team on one line. */
-
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

@@ -1,5 +1,4 @@
 /** `halo audit redo`: applies the restore rule to a server that already runs on restored data. */
-
 import { join } from 'node:path';
 import type { RedoRequest } from '#actors/audit-chain/cli/redo-command.js';
 import { serverSource } from '#actors/audit-chain/cli/source.js';

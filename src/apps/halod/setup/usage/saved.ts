@@ -1,5 +1,4 @@
 /** The device's usage token. It is saved, so that a client never waits for the server. */
-
 import { join } from 'node:path';
 import { replacePrivateFile } from '#cli/files/private-file.js';
 import { operation, type ResponseOf } from '#client/api/operations.js';
