@@ -104,7 +104,7 @@ static_resources:
                         # Generated: Envoy paths of devices
                         - match:
                             safe_regex:
-                              regex: "/api/v1/(agent-credentials|auth/compliant-device|auth/device|catalog)"
+                              regex: "/api/v1/(agent-credentials|auth/device|catalog|decisions/[^/]+)"
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
@@ -115,7 +115,7 @@ static_resources:
                               disabled: true
                         - match:
                             safe_regex:
-                              regex: "/api/v1/(decisions/[^/]+|devices/[^/]+/posture|devices/[^/]+/rotate|enroll)"
+                              regex: "/api/v1/(devices/[^/]+/posture|devices/[^/]+/rotate|enroll|fleet/reports|halod)"
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
@@ -126,7 +126,7 @@ static_resources:
                               disabled: true
                         - match:
                             safe_regex:
-                              regex: "/api/v1/(fleet/reports|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel)"
+                              regex: "/api/v1/(hooks|hooks/calls|hooks/calls/[^/]+/cancel|hooks/prompts|me/budgets)"
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
@@ -137,7 +137,7 @@ static_resources:
                               disabled: true
                         - match:
                             safe_regex:
-                              regex: "/api/v1/(hooks/prompts|me/budgets|me/budgets/[^/]+/cap)"
+                              regex: "/api/v1/(me/budgets/[^/]+/cap|me/budgets/[^/]+/requests|me/connections)"
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
@@ -148,7 +148,7 @@ static_resources:
                               disabled: true
                         - match:
                             safe_regex:
-                              regex: "/api/v1/(me/budgets/[^/]+/requests|me/connections|otlp/v1/logs|seat-usage/token)"
+                              regex: "/api/v1/(otlp/v1/logs|seat-usage/token)"
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:

@@ -60,7 +60,7 @@ http:
     enrollment:
       rule: >-
         Host(`agents.example.com`) && !HeaderRegexp(`Connection`, `(?i)halo`)
-        && PathRegexp(`^/api/v1/(agent-credentials|auth/compliant-device|auth/device|catalog|decisions/[^/]+|devices/[^/]+/posture|devices/[^/]+/rotate|enroll|fleet/reports|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|hooks/prompts|me/budgets|me/budgets/[^/]+/cap|me/budgets/[^/]+/requests|me/connections|otlp/v1/logs|seat-usage/token)$`)
+        && PathRegexp(`^/api/v1/(agent-credentials|auth/device|catalog|decisions/[^/]+|devices/[^/]+/posture|devices/[^/]+/rotate|enroll|fleet/reports|halod|hooks|hooks/calls|hooks/calls/[^/]+/cancel|hooks/prompts|me/budgets|me/budgets/[^/]+/cap|me/budgets/[^/]+/requests|me/connections|otlp/v1/logs|seat-usage/token)$`)
       entryPoints: [websecure]
       tls: {}
       middlewares: [enrollment-headers, enrollment-body]
