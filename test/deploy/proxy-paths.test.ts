@@ -9,7 +9,7 @@ import { HOOKS_AUDIENCE } from '#identity/job.js';
 const { PROXY_FILES, routesOf } = await import(pathToFileURL('scripts/proxy-files.mjs').href);
 
 /** The syntax around a regular expression for the paths that go to Halos. */
-const PATTERN = /(?:@halos path_regexp |location ~ |PathRegexp\(`|regex: ")([^\s`"]+)/g;
+const PATTERN = /(?:@halos path_regexp |location ~ |PathRegexp\(`|^ +regex: ")([^\s`"]+)/gm;
 
 t.test('the proxy files are current; `npm run docs:generate` updates them', async (t) => {
   for (const [file, update] of Object.entries<(text: string) => string>(PROXY_FILES)) {

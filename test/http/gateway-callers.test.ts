@@ -10,7 +10,7 @@ t.test('every route for gateways rejects the cached token of a removed gateway',
   const installation = newInstallation();
   const storage = ['--data-dir', join(installation.directory, 'data')];
   // Each HTTP thread has its own cache.
-  const server = await HaloServer.start(installation, storage, ['--http-threads', '1']);
+  const server = await HaloServer.start(installation, storage, ['--front-threads', '1']);
   t.teardown(() => server.stop('SIGKILL'));
   const routes = ROUTES.filter(({ verifiesGatewayToken }) => verifiesGatewayToken);
   t.ok(routes.length > 0);

@@ -45,12 +45,17 @@ static_resources:
                   # Delete identity headers that the client sent, in any spelling: many applications
                   # read X.Halo.User as X-Halo-User. Envoy has already removed the headers that
                   # Connection lists, and does not forward that list.
-                  - name: envoy.filters.http.header_mutation
+                  - name: delete-identity-headers
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
                       mutations:
                         request_mutations:
                           - remove_on_match: { key_matcher: { contains: halo } }
+                  - name: envoy.filters.http.header_mutation
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
+                      mutations:
+                        request_mutations:
                           # Halos' HTTP library hangs on names with characters other than letters,
                           # digits and hyphens. The pattern leaves pseudo-headers such as :path.
                           - remove_on_match:

@@ -73,7 +73,8 @@ t.test('an import keeps reports with their receipt times', async (t) => {
   const onFiles = await start(['--data-dir', dataDir]);
   device = await onFiles.enroll();
   await sendReport(onFiles, device.credential, BAD);
-  const { receivedAt } = (await sendReport(onFiles, device.credential, GOOD)).json;
+  const { receivedAt, validUntil } = (await sendReport(onFiles, device.credential, GOOD)).json;
+  t.ok(validUntil > receivedAt, 'halod learns when it must report again');
   await onFiles.stop();
   const ran = await importAndRetire(dataDir, file('owner', database.ownerUrl), keyFile);
   t.equal(ran.exitCode, 0, ran.err);

@@ -139,8 +139,8 @@ document.addEventListener('visibilitychange', () => {
 });
 
 /**
- * Polls a request while the component and the tab are visible. With an interval of 0, it reloads only
- * after a change, an outage or a return to the tab.
+ * Polls a request while the component and the tab are visible. With an interval of 0, it reloads
+ * only after a change, an outage or a return to the tab.
  */
 export function useResource<T>(of: ApiRequest<T> | undefined, intervalMs = POLL_MS): Resource<T> {
   const poller = of && pollerOf(of.url, intervalMs);

@@ -151,3 +151,5 @@ export function FleetScreen(): VNode {
     </Page>
   );
 }
+
+export { OwnPosture } from './posture.js';

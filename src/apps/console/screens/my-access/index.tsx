@@ -18,7 +18,6 @@ import type { ApiKeys } from '../api-keys/list.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import type { OwnFindings } from '../findings/index.js';
-import { OwnPosture } from '../fleet/posture.js';
 import type { LimitsCard } from '../models/limits-card.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { LazyUsage } from '../spend/lazy-usage.js';
@@ -98,7 +97,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
       {isNew && deviceCard}
       <LazyFindings user={user} />
       <SignInDue me={me} />
-      <OwnPosture />
+      <LazyPosture />
       <LedTeams me={me} />
       <div class="columns">
         <Catalog me={me} />
@@ -160,6 +159,8 @@ export { ConnectionsScreen } from './connections.js';
 export { LedTeamScreen } from './team.js';
 
 const LazyApiKeys = lazyCard<ComponentProps<typeof ApiKeys>>('api-keys', 'ApiKeys');
+
+const LazyPosture = lazyCard('fleet', 'OwnPosture');
 
 const LazyFindings = lazyCard<ComponentProps<typeof OwnFindings>>('findings', 'OwnFindings');
 
