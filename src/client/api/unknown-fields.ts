@@ -8,13 +8,13 @@ export const UNKNOWN_FIELD_CODE = 'unknown_field';
 const OLDER_DETAIL = /unknown field|no such field/;
 
 /**
- * The last part of each such entry's pointer. A field whose value is invalid does not count,
- * because leaving it out would hide a fault.
+ * The last part of each such entry's pointer. Empty if the request has any other fault, because
+ * leaving out a field must not hide it.
  */
 export function unknownFieldsOf({ errors }: Readonly<Record<string, unknown>>): string[] {
-  return (Array.isArray(errors) ? errors.filter(isRecord) : [])
-    .filter(({ code, detail }) =>
-      code === undefined ? OLDER_DETAIL.test(String(detail)) : code === UNKNOWN_FIELD_CODE,
-    )
-    .map(({ pointer }) => String(pointer).split('/').at(-1) ?? '');
+  const entries = Array.isArray(errors) ? errors.filter(isRecord) : [];
+  const areUnknown = entries.every(({ code, detail }) =>
+    code === undefined ? OLDER_DETAIL.test(String(detail)) : code === UNKNOWN_FIELD_CODE,
+  );
+  return areUnknown ? entries.map(({ pointer }) => String(pointer).split('/').at(-1) ?? '') : [];
 }

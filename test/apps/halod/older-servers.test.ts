@@ -43,3 +43,22 @@ t.test('a hook sends nothing further if a fact is invalid, or another field unkn
     t.strictSame(sent, [ACTION]);
   }
 });
+
+t.test('a server that lacks one of the first facts gets none, and no project', async (t) => {
+  const actions = [{ ...ACTION, subcommands: ['git'] }];
+  const bodies: object[] = [];
+  const { send } = serverWith({ pointer: '/actions/0/subcommands', detail: 'unknown field' });
+  await withFallback({ ...BODY, actions } as unknown as HookBody, (body) => {
+    bodies.push(body);
+    return send(body);
+  });
+  t.strictSame(bodies.slice(1), [{ agent: 'codex', actions: [{ action: 'shell:run' }] }]);
+});
+
+t.test('no field counts as unknown in a request that has another fault', async (t) => {
+  const errors = [
+    { pointer: '/agent', detail: 'must be claude-code or codex' },
+    { pointer: '/actions/0/unrecoverable', detail: 'must be omitted: unknown field' },
+  ];
+  t.strictSame(unknownFieldsOf({ errors }), []);
+});

@@ -15,8 +15,28 @@ const AGENT_ATTEMPTS = 8;
 
 /** Marks an action behind `ssh`. A server that lacks it would take the action for a local one. */
 const REMOTE = 'remote';
-/** Of all releases, only 1.0 lacks this fact. It has no confirmations in the console either. */
-const PROJECT = 'project';
+/**
+ * The facts of release 1.1, which are sent together or not at all. A server infers them for a call
+ * without `project`, and otherwise takes an absent one for its default.
+ */
+const FIRST_FACTS: readonly string[] = [
+  'project',
+  'repository',
+  'subcommands',
+  'dryRun',
+  'printed',
+  'environment',
+  'sql',
+  'discardsWork',
+  'branch',
+  'rewrites',
+  'place',
+  'homePath',
+  'projectPath',
+  'namesOnly',
+  'deletes',
+  'recursive',
+];
 
 type Send = (body: HookBody) => Promise<HookResult>;
 
@@ -27,14 +47,19 @@ type Send = (body: HookBody) => Promise<HookResult>;
 export async function withFallback(body: HookBody, send: Send): Promise<HookResult> {
   const result = await sendKnown(body, send, isOptional);
   const needsLink = result.decision === 'deny' && result.reasons?.[0] === 'confirmation_required';
-  if (!needsLink || result.link !== undefined || !result.omitted.includes(PROJECT)) return result;
+  const hadFacts = !result.omitted.some(isFirstFact);
+  if (!needsLink || result.link !== undefined || hadFacts) return result;
   // Only a newer replica knows confirmations. A rejected attempt is quick and leaves no record.
-  const toNewer = () => sendKnown(body, send, (name) => name !== PROJECT && isOptional(name));
+  const toNewer = () => sendKnown(body, send, (name) => !isFirstFact(name) && isOptional(name));
   for (let attempt = 0; attempt < CONFIRMATION_ATTEMPTS; attempt += 1) {
     const newer = await unlessRejected(toNewer);
     if (newer !== undefined) return newer;
   }
   return result;
+}
+
+function isFirstFact(name: string): boolean {
+  return FIRST_FACTS.includes(name);
 }
 
 function isOptional(name: string): boolean {
@@ -52,8 +77,9 @@ async function sendKnown(
     return { ...(await send(without(body, omitted))), omitted };
   } catch (error) {
     const unknown = error instanceof CallError ? error.unknownFields : [];
-    const more = unknown.filter((name) => mayOmit(name) && !omitted.includes(name));
-    if (more.length === 0) throw error;
+    const canOmit = (name: string) => mayOmit(name) && !omitted.includes(name);
+    if (unknown.length === 0 || !unknown.every(canOmit)) throw error;
+    const more = unknown.some(isFirstFact) ? [...unknown, ...FACT_NAMES] : unknown;
     return sendKnown(body, send, mayOmit, [...omitted, ...more]);
   }
 }

@@ -33,9 +33,9 @@ export type Offer = Pick<
   | 'mcp'
 >;
 
-/** The response of `GET /hooks`. */
 type Catalog = ResponseOf<'GET /api/v1/catalog'>['items'][number];
 
+/** The response of `GET /hooks`. */
 export type HookSettings = ResponseOf<'GET /api/v1/hooks'>;
 
 /** An administrator must change the server or its policy before this agent can be set up. */

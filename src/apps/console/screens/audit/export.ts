@@ -17,9 +17,9 @@ function midnight(date: string | undefined, days: number): string | undefined {
   return Number.isNaN(time.getTime()) ? undefined : time.toISOString();
 }
 
-/** The API's parameters for two dates, which are both included. */
 type Period = Pick<QueryOf<'GET /api/v1/audit/export'>, 'since' | 'until'>;
 
+/** The API's parameters for two dates, which are both included. */
 export function periodOf(from: string | undefined, to: string | undefined): Period {
   return { since: midnight(from, 0), until: midnight(to, 1) };
 }

@@ -59,7 +59,7 @@ function command(
   { name = '', platform }: Values,
   clients: readonly string[],
 ): string {
-  const download = `${location.origin}/api/v1/halod`;
+  const download = location.origin + api('GET /api/v1/halod').url;
   const enroll = `enroll --url ${location.origin}`;
   if (platform === 'windows') {
     return windowsEnrollment({ url: location.origin, token, name, clients });

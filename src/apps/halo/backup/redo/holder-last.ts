@@ -1,4 +1,5 @@
 /** Orders a redo that has only one admin token, and must kill or deprovision its holder. Pure. */
+import { operation } from '#client/api/operations.js';
 import {
   endsRestriction,
   type Redo,
@@ -20,7 +21,8 @@ export function blocksUser({ grants, calls }: Repeat): boolean {
 }
 
 function concernsKill({ calls }: Repeat): boolean {
-  return calls.some((call) => requestAt(call, 0).url.startsWith('/api/v1/kill-list/'));
+  const list = operation('GET /api/v1/kill-list').url;
+  return calls.some((call) => requestAt(call, 0).url.startsWith(`${list}/`));
 }
 
 /**
