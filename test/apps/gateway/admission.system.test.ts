@@ -188,9 +188,8 @@ t.test('revocation ends a running call at its next recheck, and expiry does not'
   await server.admin('PUT', `/api/v1/revocations/${claimsOf(token).jti}`, { reason: 'leaked' });
   matches(t, (await ofDevice.ended).text, containing('device_revoked'));
   matches(t, (await ofAgent.ended).text, containing('agent_token_revoked'));
-  const body = {
-    admissions: [{ id: 'revoked-token', credential: token, audience: 'halo:gateway' }],
-  };
+  const admission = { id: 'revoked', audience: 'halo:gateway', clientAddress: '192.0.2.7' };
+  const body = { admissions: [{ ...admission, credential: token }] };
   const { json } = await server.call('POST', '/api/v1/admissions', {
     token: await site.gatewayToken(),
     body,
