@@ -35,7 +35,7 @@ type ParametersOf<Name> = Name extends `${string}{${infer First}}${infer Rest}`
 type FieldsOf<Value> = Value extends object ? keyof Value : never;
 
 /** The compiler finds an unknown field only in a literal. This finds one in any value. */
-type WithoutOthers<Given, Known> = Given & {
+type WithoutOthers<Given, Known> = Known & {
   readonly [Field in Exclude<FieldsOf<Given>, FieldsOf<Known>>]?: UnknownField;
 };
 
@@ -55,13 +55,24 @@ type PathPart<Name> = [ParametersOf<Name>] extends [never]
   ? { readonly path?: never }
   : { readonly path: { readonly [Parameter in ParametersOf<Name>]: string | number } };
 
+/**
+ * The query and body that suit every operation of a union. A caller that chooses its operation at
+ * run time would otherwise compile as long as one of them accepts the input.
+ */
+type PartsOfEach<Name extends OperationName, Query, Body> = (
+  Name extends unknown
+    ? (parts: Part<'query', Query, QueryOf<Name>> & Part<'body', Body, BodyOf<Name>>) => void
+    : never
+) extends (parts: infer Parts) => void
+  ? Parts
+  : never;
+
 /** What a caller passes with an operation's name. `Query` and `Body` are inferred from it. */
 export type InputOf<Name extends OperationName, Query, Body> = {
   readonly query?: Query;
   readonly body?: Body;
 } & PathPart<Name> &
-  Part<'query', Query, QueryOf<Name>> &
-  Part<'body', Body, BodyOf<Name>>;
+  PartsOfEach<Name, Query, Body>;
 
 /** The operations that need no input. */
 export type PlainOperationName = {
