@@ -95,8 +95,10 @@ export class HookRequests {
     if (!(error instanceof ForeignResponse) && error.status !== 0) return false;
     try {
       // Never cut short, because its failure can allow the call.
-      if (!isDevice(this.caller))
-        return 'mode' in (await this.call(operation('GET /api/v1/hooks'), false));
+      if (!isDevice(this.caller)) {
+        const { mode } = await this.call(operation('GET /api/v1/hooks'), false);
+        return mode !== undefined;
+      }
       const probe = await this.call(AUTHENTICATE, false);
       return probe.device?.id === this.caller.identity.id;
     } catch (failure) {
