@@ -190,7 +190,7 @@ t.test('every replica reports a failing webhook, and its recovery', async (t) =>
   const metrics = async () => (await fetch(`${one.metricsUrl}/metrics`)).text();
   await shows(metrics, /^halo_delivery_backlog\{destination="access-request-webhook"\} 1$/m);
   const api = {
-    get: async (path: string) => (await one.admin('GET', path)).json,
+    call: async (name: string) => (await one.admin('GET', name.slice('GET '.length))).json,
   } as unknown as Api;
   const status = async () => (await showStatus(api)).text;
   await shows(status, /access-request-webhook +1 waiting.*failing: .*401/);

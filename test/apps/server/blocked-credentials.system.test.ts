@@ -10,8 +10,6 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { runHaloServer } from '#apps/server/commands/program.js';
-import type { BearerKind } from '#http/callers/caller-kinds.js';
-import type { SecretKind } from '#identity/secrets.js';
 import { agentSite, PUBLIC_URL } from '../../fixtures/agents/site.js';
 import { IdentityProvider } from '../../fixtures/http/identity-provider.js';
 import { scimAt } from '../../fixtures/http/scim-client.js';
@@ -23,75 +21,25 @@ import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../fixtures/programs/halo-server.js';
 import { runInProcess, urlFileOf } from '../../fixtures/programs/run-in-process.js';
 import {
+  type Effect,
+  ENDED,
+  KINDS,
+  type Kind,
+  NOT_ACCEPTED_HERE,
+  SUSPENDED,
+  TABLE,
+  UNAFFECTED,
+} from './fixtures/credential-table.js';
+import {
   AUDIENCE,
   type Credential,
   credentialsOf,
   HOME,
-  type Kind,
   tokenOf,
   WHY,
   WITHIN_MS,
   writeTokens,
 } from './fixtures/credentials.js';
-
-type Outcome = 'allowed' | 'rejected';
-/** The outcome while the block lasts, and after it has been lifted. */
-type Effect = readonly [Outcome, Outcome];
-
-const SUSPENDED: Effect = ['rejected', 'allowed'];
-const ENDED: Effect = ['rejected', 'rejected'];
-const UNAFFECTED: Effect = ['allowed', 'allowed'];
-
-interface Row<Declared> {
-  /** Its name in `SecretKinds` or `BearerKind`. */
-  readonly declared: Declared;
-  readonly kill: Effect;
-  readonly deprovisioning: Effect;
-  /** What a restore does to the old secret of a rotation whose overlap still lasts. */
-  readonly rotation: 'none' | 'overlap continues' | 'overlap ends';
-}
-
-const row = <const Declared extends SecretKind | BearerKind>(
-  declared: Declared,
-  kill: Effect,
-  deprovisioning: Effect,
-  rotation: Row<Declared>['rotation'],
-): Row<Declared> => ({
-  declared,
-  kill,
-  deprovisioning,
-  rotation,
-});
-
-/** A revocation ends every kind, and so does a rotation without an overlap. */
-const TABLE = {
-  'named admin token': row('admin', SUSPENDED, SUSPENDED, 'overlap continues'),
-  'named viewer token': row('admin', SUSPENDED, SUSPENDED, 'overlap continues'),
-  'unnamed admin token': row('admin', UNAFFECTED, UNAFFECTED, 'overlap continues'),
-  session: row('session', SUSPENDED, ENDED, 'none'),
-  'session on a sibling host': row('access', SUSPENDED, ENDED, 'none'),
-  device: row('device', SUSPENDED, ENDED, 'overlap ends'),
-  'enrollment token': row('enroll', SUSPENDED, ENDED, 'none'),
-  'enrollment token for another user': row('enroll', SUSPENDED, ENDED, 'none'),
-  'API key': row('key', SUSPENDED, ENDED, 'overlap continues'),
-  'agent token': row('agent', SUSPENDED, ENDED, 'none'),
-  'usage token': row('usage', SUSPENDED, ENDED, 'none'),
-  'gateway token in use': row('gateway', UNAFFECTED, UNAFFECTED, 'overlap ends'),
-  'unused gateway token': row('gateway', UNAFFECTED, ENDED, 'overlap ends'),
-  'named SCIM token': row('scim', UNAFFECTED, UNAFFECTED, 'overlap continues'),
-} satisfies Record<Kind, Row<string>>;
-const KINDS = Object.keys(TABLE) as Kind[];
-
-type WithoutRow = Exclude<SecretKind | BearerKind, (typeof TABLE)[Kind]['declared']>;
-
-/**
- * The kinds that no replica on PostgreSQL accepts, so that they cannot have a row. A new kind of
- * credential fails the build until it has a row in `TABLE`, or a reason here.
- */
-const NOT_ACCEPTED_HERE: Record<WithoutRow, string> = {
-  job: 'Only halo-shadow accepts it, from a file.',
-  login: 'Sign-in links exist only on a single server without an identity provider.',
-};
 
 /** Each user is named after what happens to them, or to their credentials. */
 const USERS = ['killed', 'deprovisioned', 'teammate', 'revoked', 'rotated', 'overlapping'] as const;
