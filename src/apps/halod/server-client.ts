@@ -382,6 +382,8 @@ export class ServerClient {
     const outage = outageOfResponse(failure.status, { ...body });
     // Quick repetitions would only add to an overload, so it gets as few as a refused connection.
     failure.outage = failure.code === 'overloaded' ? 'refused' : outage;
+    // A bad replica asks for a short pause. A long one, as during maintenance, concerns them all.
+    if (failure.retryAfterMs > RETRY_AFTER_MS_MAX) failure.outage = undefined;
     failure.unknownFields = unknownFieldsOf({ ...body });
     return failure;
   }
