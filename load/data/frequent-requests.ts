@@ -38,7 +38,8 @@ interface Hold {
 export function writeServerFiles(directory: string): string[] {
   const files = policyFiles('ann', 'http://127.0.0.1').map(([path, text]) => [
     path.replace('policy/', ''),
-    path.endsWith('budgets.yaml') ? text + SHARED_BUDGET : text,
+    // The `mcp` key concerns none of these requests, and older releases reject it.
+    path.endsWith('budgets.yaml') ? text + SHARED_BUDGET : text.replace(/^mcp:.*\n/m, ''),
   ]);
   const policy = writeFiles(join(directory, 'policy'), Object.fromEntries(files));
   const keyFile = join(directory, 'token-key.pem');
