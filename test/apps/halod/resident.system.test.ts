@@ -70,7 +70,7 @@ async function laptop(t: Test, prefix = 'home-') {
     t,
     async (request, response) => {
       const body = await text(request);
-      const path = request.url!.split('/').at(-1)!;
+      const path = request.url!.split('?')[0]!.split('/').at(-1)!;
       server.paths.push(path);
       if (path === 'calls') server.calls.push({ ...JSON.parse(body), ...request.headers });
       if (path === 'calls') server.connections.push(request.socket);
