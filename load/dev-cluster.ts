@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pathCommands } from '#cli/program/checkout-path.js';
+import { pathCommands } from '#command-line/program/checkout-path.js';
 import { postJson } from './data/devices.js';
 import { LoadDatabases } from './servers/databases.js';
 import { startHalo } from './servers/halo-servers.js';

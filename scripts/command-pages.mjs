@@ -6,7 +6,7 @@ import { runHalod } from '../dist/src/apps/halod/program.js';
 import { runHaloServer } from '../dist/src/apps/server/commands/program.js';
 import { runHaloShadow } from '../dist/src/apps/shadow/commands/program.js';
 import { runHaloVerify } from '../dist/src/apps/verify/program.js';
-import { environmentName } from '../dist/src/cli/options/option-table.js';
+import { environmentName } from '../dist/src/command-line/options/option-table.js';
 
 const PROGRAMS = {
   halo: runHalo,

@@ -5,7 +5,7 @@
 
 import { CallRecorder } from '#apps/gateway/calls/call-recorder.js';
 import { runHaloGateway } from '#apps/gateway/commands/program.js';
-import { processConsole } from '#cli/program/console.js';
+import { processConsole } from '#command-line/program/console.js';
 
 const [variant, ...args] = process.argv.slice(2);
 if (variant === 'unrecorded') CallRecorder.prototype.record = (_call, _facts, settle) => settle?.();

@@ -1,5 +1,5 @@
 /** A load run's report as text for a terminal. */
-import { LINE_WIDTH, wrappedLines } from '#cli/program/console.js';
+import { LINE_WIDTH, wrappedLines } from '#command-line/program/console.js';
 import type { FsyncTimes } from '../harness/disk.js';
 import type { Measured } from '../harness/rounds.js';
 import { isSmokeTest } from '../harness/warm-up.js';

@@ -5,7 +5,7 @@
 import { Command } from 'commander';
 import { readShadowOptions, SHADOW_OPTIONS } from '#apps/shadow/options.js';
 import { ShadowService } from '#apps/shadow/shadow-service.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
 import { runService } from '#startup/run-service.js';
 
 const command = new Command();

@@ -1,7 +1,7 @@
 /** The file in which `halo prices update` keeps a newer catalog, next to the price file. */
 import { dirname, join } from 'node:path';
-import { hasCode, readText, whyUnreadable } from '#cli/files/private-file.js';
-import { dependencyVersion } from '#cli/program/version.js';
+import { hasCode, readText, whyUnreadable } from '#command-line/files/private-file.js';
+import { dependencyVersion } from '#command-line/program/version.js';
 import { replaceFile } from '#runtime/files/atomic-file.js';
 import { parseObject } from '#runtime/json.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';

@@ -4,8 +4,8 @@
  */
 
 import { define, type Infer, nullable, object, optional, record } from 'superstruct';
-import { loadConfigFile } from '#cli/files/config-file.js';
-import { readText } from '#cli/files/private-file.js';
+import { loadConfigFile } from '#command-line/files/config-file.js';
+import { readText } from '#command-line/files/private-file.js';
 import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 
 export const DOLLARS_MAX = 1_000;

@@ -1,6 +1,6 @@
 /** Downloads and parses the publisher's price data. */
-import { whyUnreadable } from '#cli/files/private-file.js';
-import { setupOutbound } from '#cli/options/setup-outbound.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
+import { setupOutbound } from '#command-line/options/setup-outbound.js';
 import type { OutboundClient } from '#http/outbound/client.js';
 import { fetchWith } from '#http/outbound/fetch.js';
 import { OutboundError } from '#http/outbound/outbound-error.js';

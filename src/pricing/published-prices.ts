@@ -11,7 +11,7 @@ import {
   type PriceOptions,
   type Provider,
 } from '@pydantic/genai-prices';
-import { dependencyVersion } from '#cli/program/version.js';
+import { dependencyVersion } from '#command-line/program/version.js';
 import { isSameModel } from '#policy/names/aliases.js';
 import { type CatalogData, PRICE_KEYS } from './catalog-data.js';
 import { CATALOG_PACKAGE } from './catalog-file.js';

@@ -1,4 +1,4 @@
-import { isLoopback } from '#cli/options/option-values.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 
 /** Prices decide how fast budgets are used, so nothing on the network may change them. */
 export function isProtected(address: string): boolean {

@@ -6,7 +6,7 @@
  */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, readOrCreatePrivateFile, readText } from '#cli/files/private-file.js';
+import { hasCode, readOrCreatePrivateFile, readText } from '#command-line/files/private-file.js';
 import type { AdminToken } from '#http/callers/authorization.js';
 import { ROLES } from '#identity/roles.js';
 import { digestOf, mintSecret, type SecretKind } from '#identity/secrets.js';

@@ -3,9 +3,9 @@
  * later.
  */
 
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parseWholeNumber, readPath } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { parseWholeNumber, readPath } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 /** The levels of pino. `silent` is for tests. */
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;

@@ -1,6 +1,6 @@
 /** Opens storage directly, for commands that do not call a server. */
-import { readDatabaseUrl } from '#cli/files/private-file.js';
-import type { DataLocation } from '#cli/options/data-location.js';
+import { readDatabaseUrl } from '#command-line/files/private-file.js';
+import type { DataLocation } from '#command-line/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
 import { isPresent } from '#runtime/files/is-present.js';
 import { silentLog } from '#runtime/log/log.js';

@@ -1,4 +1,4 @@
-import { readDatabaseUrl } from '#cli/files/private-file.js';
+import { readDatabaseUrl } from '#command-line/files/private-file.js';
 import { describe } from '#runtime/failure.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';
 import type { StoreSource } from '#storage/open-store.js';

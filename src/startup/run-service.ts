@@ -3,7 +3,12 @@
  * ensures that the process exits on time even if something hangs.
  */
 import { isatty } from 'node:tty';
-import { EXIT_DONE, EXIT_FAILED, EXIT_USAGE, exitCodeOf } from '#cli/program/exit-codes.js';
+import {
+  EXIT_DONE,
+  EXIT_FAILED,
+  EXIT_USAGE,
+  exitCodeOf,
+} from '#command-line/program/exit-codes.js';
 import { CodedError, describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import { openLog } from '#runtime/log/pino-log.js';

@@ -3,7 +3,7 @@
  * and threads in `open`; this class reports readiness and shuts everything down in order.
  */
 import type { Remote } from 'comlink';
-import type { ListenAddress } from '#cli/options/option-values.js';
+import type { ListenAddress } from '#command-line/options/option-values.js';
 import { MetricsListener } from '#http/metrics/exposition.js';
 import type { MetricsSnapshot } from '#http/metrics/text-format.js';
 import type { Readiness } from '#http/routes/probe-routes.js';

@@ -1,5 +1,5 @@
 /** Describes a job's run, and what the job has checked out. */
-import type { Received } from '#cli/api/read-response.js';
+import type { Received } from '#command-line/api/read-response.js';
 import type { callSummary, jobRun } from './schemas.js';
 
 type Run = Received<typeof jobRun>;

@@ -1,6 +1,6 @@
 /** A call's summary as one line of a command's output. */
 
-import type { Received } from '#cli/api/read-response.js';
+import type { Received } from '#command-line/api/read-response.js';
 import { checkoutText, checkoutWarning, runText } from './run-text.js';
 import type { callSummary } from './schemas.js';
 

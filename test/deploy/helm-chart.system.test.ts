@@ -12,7 +12,11 @@ import {
 } from '#apps/server/commands/import/options.js';
 import { readServeOptions, SERVE_OPTIONS } from '#apps/server/options.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '#apps/shadow/options.js';
-import { declareOptions, gatherOptions, type OptionSpec } from '#cli/options/option-table.js';
+import {
+  declareOptions,
+  gatherOptions,
+  type OptionSpec,
+} from '#command-line/options/option-table.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
 import {

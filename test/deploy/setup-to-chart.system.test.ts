@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } f
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { parse } from 'yaml';
-import { environmentName } from '#cli/options/option-table.js';
+import { environmentName } from '#command-line/options/option-table.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';

@@ -9,7 +9,7 @@ import { GATEWAY_OPTIONS } from '#apps/gateway/options.js';
 import { EXIT_REVOKED } from '#apps/halod/commands.js';
 import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { SHADOW_OPTIONS } from '#apps/shadow/options.js';
-import { EXIT_USAGE } from '#cli/program/exit-codes.js';
+import { EXIT_USAGE } from '#command-line/program/exit-codes.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { unitValues } from './fixtures/units.js';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
-import { ModuleOptionsList } from '#cli/options/module-options.js';
+import { ModuleOptionsList } from '#command-line/options/module-options.js';
 import type { Route } from '#http/routes/route.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { call } from '../fixtures/http/http-client.js';

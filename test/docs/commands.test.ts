@@ -8,7 +8,7 @@ import { runHalo } from '#apps/halo/program.js';
 import { runHalod } from '#apps/halod/program.js';
 import { runHaloServer } from '#apps/server/commands/program.js';
 import { runHaloShadow } from '#apps/shadow/commands/program.js';
-import type { Console } from '#cli/program/console.js';
+import type { Console } from '#command-line/program/console.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));

@@ -11,7 +11,7 @@ import {
   isFullyAcknowledged,
   type ListPosition,
 } from '#actors/kill-list/ack-status.js';
-import { Api, ApiError } from '#cli/api/api.js';
+import { Api, ApiError } from '#command-line/api/api.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { call } from '../fixtures/gateway/client.js';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';

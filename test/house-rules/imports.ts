@@ -69,7 +69,7 @@ const FOR_ACTORS = [
   'storage/writes',
   'summaries',
   'audit/verifier',
-  'cli',
+  'command-line',
   'client',
   'client/api',
   'client/repeats',
@@ -98,10 +98,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // Every client shares these two, including the console.
   'client/api': ['runtime'],
   'client/repeats': [],
-  'coding-agents': ['runtime', 'audit', 'policy', 'cli'],
+  'coding-agents': ['runtime', 'audit', 'policy', 'command-line'],
   'http/outbound': ['runtime'],
-  cli: [...FOUNDATION, 'client/api', 'client/repeats', 'http/outbound'],
-  pricing: ['runtime', 'policy', 'cli', 'http/outbound'],
+  'command-line': [...FOUNDATION, 'client/api', 'client/repeats', 'http/outbound'],
+  pricing: ['runtime', 'policy', 'command-line', 'http/outbound'],
   http: [
     ...FOUNDATION,
     'storage/writes',
@@ -110,9 +110,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'client/repeats',
     'http/outbound',
   ],
-  delivery: [...FOUNDATION, 'storage/writes', 'cli', 'http', 'http/outbound'],
-  startup: [...FOUNDATION, 'cli', 'identity', 'http', 'http/outbound'],
-  summaries: ['runtime', 'policy', 'cli', 'client', 'coding-agents', 'http'],
+  delivery: [...FOUNDATION, 'storage/writes', 'command-line', 'http', 'http/outbound'],
+  startup: [...FOUNDATION, 'command-line', 'identity', 'http', 'http/outbound'],
+  summaries: ['runtime', 'policy', 'command-line', 'client', 'coding-agents', 'http'],
   actors: FOR_ACTORS,
   'apps/console': ['client/api', 'client/repeats'],
   'apps/server': FOR_SERVERS,
@@ -122,7 +122,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'runtime',
     'audit',
     'policy',
-    'cli',
+    'command-line',
     'client',
     'coding-agents',
     'http',
@@ -134,12 +134,11 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'apps/shadow/commands': FOR_COMMANDS,
   'apps/gateway/commands': FOR_COMMANDS,
   apps: FOR_COMMANDS,
+  // The installed programs start here, and no other layer may import them.
+  cli: ['apps', 'command-line', 'runtime'],
 };
 
-const ENTRY_POINT = /^src\/cli\/[^/]+$/;
-
 function layerOf(path: string): string {
-  if (ENTRY_POINT.test(path)) return 'apps';
   const layers = Object.keys(MAY_IMPORT).filter((layer) => path.startsWith(`src/${layer}/`));
   return layers.sort((one, other) => other.length - one.length)[0] ?? path;
 }
@@ -255,7 +254,8 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/storage/file/',
       'src/storage/postgres/',
       'src/audit/verifier/',
-      'src/cli/',
+      'src/cli/halod.ts',
+      'src/command-line/',
       'src/startup/',
       'src/apps/server/',
       'src/apps/demo/',
@@ -322,7 +322,7 @@ const OWN_CONNECTIONS = [
   'src/apps/console/',
   'src/apps/halod/',
   'src/apps/demo/',
-  'src/cli/api/api.ts',
+  'src/command-line/api/api.ts',
   // It opens the sockets of the database driver, which speaks no HTTP.
   'src/storage/postgres/connection/host-resolver.ts',
 ];

@@ -1,6 +1,6 @@
 /** Which prices an unattended download may change. */
 import t from 'tap';
-import { dependencyVersion } from '#cli/program/version.js';
+import { dependencyVersion } from '#command-line/program/version.js';
 import { type CatalogData, parseCatalogData } from '#pricing/catalog-data.js';
 import { BUNDLED_CATALOG, CATALOG_PACKAGE } from '#pricing/catalog-file.js';
 import { type ReviewedPrices, reviewDownload } from '#pricing/download-review.js';

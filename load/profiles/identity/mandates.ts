@@ -4,7 +4,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { USES_MAX } from '#actors/decisions/mandates/schemas.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { claimsOf, DEPLOY, KEYS, signed, writeMandatePolicy } from '#test/fixtures/mandates.js';
 import { HttpConnections } from '../../generators/http-connections.js';
 import { nowMs } from '../../generators/open-loop.js';

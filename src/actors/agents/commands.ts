@@ -1,10 +1,10 @@
-import { readAs } from '#cli/api/read-response.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup } from '#cli/program/command.js';
-import { type CommandOutput, Offline } from '#cli/program/command.js';
-import { factsText } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { readAs } from '#command-line/api/read-response.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandGroup } from '#command-line/program/command.js';
+import { type CommandOutput, Offline } from '#command-line/program/command.js';
+import { factsText } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { deliveryOf } from './cli/deliver.js';
 import { explanation, JTI_PATTERN, revocation } from './schemas.js';
 

@@ -1,10 +1,18 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
-import { readOrCreatePrivateFile, readText, whyUnreadable } from '#cli/files/private-file.js';
-import { defineOptions, type LateStartup, type ServerBasics } from '#cli/options/module-options.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { readPath } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import {
+  readOrCreatePrivateFile,
+  readText,
+  whyUnreadable,
+} from '#command-line/files/private-file.js';
+import {
+  defineOptions,
+  type LateStartup,
+  type ServerBasics,
+} from '#command-line/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { readPath } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 

@@ -1,8 +1,8 @@
 import { array } from 'superstruct';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandSpec } from '#cli/program/command.js';
-import { type Column, minor } from '#cli/program/console.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandSpec } from '#command-line/program/command.js';
+import { type Column, minor } from '#command-line/program/console.js';
+import { screenfulTable } from '#command-line/program/screenful.js';
 import { fields } from '#http/schema/schema.js';
 import { teamSummary } from './schemas.js';
 

@@ -1,13 +1,14 @@
 /** The `halo key` commands, which list, create, change, rotate and revoke API keys. */
 
 import { array } from 'superstruct';
-import { type Api, ApiError } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
-import { warnAndAsk } from '#cli/api/warn-and-ask.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
-import type { CommandGroup, CommandSpec, Output } from '#cli/program/command.js';
+import { operation } from '#client/api/operations.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { isUnknownUser, warnOfUnknownUser } from '#command-line/api/unknown-user.js';
+import { warnAndAsk } from '#command-line/api/warn-and-ask.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
+import type { CommandGroup, CommandSpec, Output } from '#command-line/program/command.js';
 import {
   below,
   type Column,
@@ -15,9 +16,8 @@ import {
   printable,
   tableText,
   timeColumn,
-} from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
-import { operation } from '#client/api/operations.js';
+} from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { fields } from '#http/schema/schema.js';
 import { ambiguityOf, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, roundedText } from '#runtime/text/dollars.js';

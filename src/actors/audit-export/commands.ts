@@ -1,7 +1,7 @@
-import type { Api } from '#cli/api/api.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { type Column, tableText } from '#cli/program/console.js';
+import type { Api } from '#command-line/api/api.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandOutput, CommandSpec } from '#command-line/program/command.js';
+import { type Column, tableText } from '#command-line/program/console.js';
 import { type sink, sinkList } from './schemas.js';
 
 type Row = Received<typeof sink>;

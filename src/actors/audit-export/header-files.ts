@@ -1,5 +1,5 @@
 /** The headers that a webhook sink reads from files, such as a SIEM's credential. */
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { onlySecret } from '#runtime/text/secret-lines.js';
 
 const NAME = /^[A-Za-z][\w-]{0,63}$/;

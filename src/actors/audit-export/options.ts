@@ -1,5 +1,5 @@
-import { defineOptions, SECRETS_GROUP } from '#cli/options/module-options.js';
-import { readPath } from '#cli/options/option-values.js';
+import { defineOptions, SECRETS_GROUP } from '#command-line/options/module-options.js';
+import { readPath } from '#command-line/options/option-values.js';
 import { auditExportLease } from '#storage/writes/lease-names.js';
 import type { SinkSettings } from './sink-settings.js';
 

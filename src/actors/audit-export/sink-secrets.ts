@@ -1,5 +1,5 @@
 /** The files that a sink reads again for each delivery. */
-import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import { readHeaderValue } from './header-files.js';
 import type { SinkSettings } from './sink-settings.js';
 

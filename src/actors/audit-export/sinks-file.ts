@@ -5,9 +5,9 @@
 
 import { dirname, resolve } from 'node:path';
 import { array, define, dynamic, type Failure, optional, type Struct } from 'superstruct';
-import { loadConfigFile, startupErrors } from '#cli/files/config-file.js';
-import { othersCanRead } from '#cli/files/private-file.js';
-import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { loadConfigFile, startupErrors } from '#command-line/files/config-file.js';
+import { othersCanRead } from '#command-line/files/private-file.js';
+import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import { isWebhookAddress, webhookAddressExpected } from '#delivery/webhook-address.js';
 import { fields, integerBetween, opaque, textLike, UNKNOWN_FIELD } from '#http/schema/schema.js';
 import { CodedError } from '#runtime/failure.js';

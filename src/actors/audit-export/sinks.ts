@@ -1,4 +1,4 @@
-import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import { JsonLinesFile } from '#delivery/json-lines-file.js';
 import { postWebhook } from '#delivery/webhook.js';
 import type { OutboundClient } from '#http/outbound/client.js';

@@ -1,11 +1,11 @@
-import type { Api } from '#cli/api/api.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { type Column, printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
-import { numberText } from '#cli/program/progress-line.js';
-import { newestOnTop, screenfulTable } from '#cli/program/screenful.js';
 import type { BodyOf } from '#client/api/operations.js';
+import type { Api } from '#command-line/api/api.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandOutput, CommandSpec } from '#command-line/program/command.js';
+import { type Column, printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
+import { numberText } from '#command-line/program/progress-line.js';
+import { newestOnTop, screenfulTable } from '#command-line/program/screenful.js';
 import { type archive, archiveList, movedArchives } from './schemas.js';
 
 type Row = Received<typeof archive>;

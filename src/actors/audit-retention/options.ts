@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
-import { defineOptions } from '#cli/options/module-options.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parseDurationMs, parsePath } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { defineOptions } from '#command-line/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { parseDurationMs, parsePath } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { AUDIT_ARCHIVE_LEASE } from '#storage/writes/lease-names.js';
 

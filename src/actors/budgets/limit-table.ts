@@ -1,6 +1,6 @@
 /** The table of a caller's limits in a terminal, for `halo limits` and `halod status`. */
-import type { Received } from '#cli/api/read-response.js';
-import { below, type Column, factsText, tableText } from '#cli/program/console.js';
+import type { Received } from '#command-line/api/read-response.js';
+import { below, type Column, factsText, tableText } from '#command-line/program/console.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { effectiveLimits } from './limit-schemas.js';
 import {

@@ -1,5 +1,5 @@
 /** Puts a caller's effective limits into words, for `halo`, `halod`, the console and previews. */
-import type { Received } from '#cli/api/read-response.js';
+import type { Received } from '#command-line/api/read-response.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import type { effectiveLimits } from './limit-schemas.js';
 

@@ -1,6 +1,8 @@
 /** The tables and CSV of `halo spend` and `halo calls`. */
 
-import type { Received } from '#cli/api/read-response.js';
+import { ADDED_FIELDS } from '#client/calls/added-fields.js';
+import { senderOf } from '#coding-agents/hooks/sender.js';
+import type { Received } from '#command-line/api/read-response.js';
 import {
   below,
   type Column,
@@ -9,11 +11,9 @@ import {
   LINE_WIDTH,
   printable,
   tableText,
-} from '#cli/program/console.js';
-import { numberText } from '#cli/program/progress-line.js';
-import { cutNote } from '#cli/program/screenful.js';
-import { ADDED_FIELDS } from '#client/calls/added-fields.js';
-import { senderOf } from '#coding-agents/hooks/sender.js';
+} from '#command-line/program/console.js';
+import { numberText } from '#command-line/program/progress-line.js';
+import { cutNote } from '#command-line/program/screenful.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { callerLabel } from '#summaries/displayed-names.js';

@@ -1,6 +1,6 @@
-import { defineOptions } from '#cli/options/module-options.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parseWholeNumber } from '#cli/options/option-values.js';
+import { defineOptions } from '#command-line/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { parseWholeNumber } from '#command-line/options/option-values.js';
 
 /** How long and how many call records are kept. Daily totals do not depend on it. */
 export interface CallRetention {

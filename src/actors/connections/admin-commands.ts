@@ -1,13 +1,14 @@
 /** `halo connection list` and `halo connection revoke`. */
-import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { forKnownUser } from '#cli/api/unknown-user.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { below, type Column, minor, tableText, timeColumn } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+
 import { operation } from '#client/api/operations.js';
+import type { Api } from '#command-line/api/api.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { forKnownUser } from '#command-line/api/unknown-user.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import type { CommandOutput, CommandSpec } from '#command-line/program/command.js';
+import { below, type Column, minor, tableText, timeColumn } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { PAGE_MAX } from './contract.js';
 import { disconnected, listedConnection } from './schemas.js';
 

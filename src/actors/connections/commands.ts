@@ -1,6 +1,6 @@
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { wrappedFactsText } from '#cli/program/console.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
+import { wrappedFactsText } from '#command-line/program/console.js';
 import { LIST, REVOKE } from './admin-commands.js';
 import { leftoverCommand, leftoverDetail, leftoverTitle } from './leftover-text.js';
 import { type connectionCheck, connectionChecks, type leftoverConnections } from './schemas.js';

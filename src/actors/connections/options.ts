@@ -1,9 +1,9 @@
 /** The server's options for connections, and the file with their keys. */
 import { hkdfSync } from 'node:crypto';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
-import { defineOptions } from '#cli/options/module-options.js';
-import type { OptionSpec } from '#cli/options/option-table.js';
-import { readPath } from '#cli/options/option-values.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
+import { defineOptions } from '#command-line/options/module-options.js';
+import type { OptionSpec } from '#command-line/options/option-table.js';
+import { readPath } from '#command-line/options/option-values.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 import { secretLines } from '#runtime/text/secret-lines.js';

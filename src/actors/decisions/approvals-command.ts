@@ -1,10 +1,10 @@
-import type { Api } from '#cli/api/api.js';
-import { fetchItems, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput } from '#cli/program/command.js';
-import { blockText, type Column, factsOfRow, tableText } from '#cli/program/console.js';
-import { terminalWidth } from '#cli/program/terminal-width.js';
 import { operation } from '#client/api/operations.js';
+import type { Api } from '#command-line/api/api.js';
+import { fetchItems, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandOutput } from '#command-line/program/command.js';
+import { blockText, type Column, factsOfRow, tableText } from '#command-line/program/console.js';
+import { terminalWidth } from '#command-line/program/terminal-width.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { checkoutText, checkoutWarning, runText } from '#summaries/run-text.js';
 import { summaryText } from '#summaries/summary-text.js';

@@ -4,24 +4,24 @@
  */
 
 import { REF_PATTERN } from '#audit/format/format.js';
-import { resolveEntity } from '#cli/api/device-name.js';
-import { LIMIT, limitOf } from '#cli/api/pages.js';
-import { readAs } from '#cli/api/read-response.js';
+import { resolveEntity } from '#command-line/api/device-name.js';
+import { LIMIT, limitOf } from '#command-line/api/pages.js';
+import { readAs } from '#command-line/api/read-response.js';
 import {
   ONE_SHOT_OPTIONS,
   type OneShotLocation,
   oneShotLocation,
-} from '#cli/options/data-location.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { REASON_OPTION, reasonOf } from '#cli/options/reason-option.js';
+} from '#command-line/options/data-location.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { REASON_OPTION, reasonOf } from '#command-line/options/reason-option.js';
 import {
   type CommandOutput,
   type CommandSpec,
   Offline,
   type Output,
-} from '#cli/program/command.js';
-import { factsText } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/program/command.js';
+import { factsText } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { name } from '#http/schema/schema.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { entityNamed } from '#policy/request/entity-name.js';

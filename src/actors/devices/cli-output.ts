@@ -3,10 +3,12 @@
  * response.
  */
 
-import type { Api } from '#cli/api/api.js';
-import { fetchItems, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput } from '#cli/program/command.js';
+import { operation } from '#client/api/operations.js';
+import { SIGN_IN } from '#coding-agents/registry/sign-in.js';
+import type { Api } from '#command-line/api/api.js';
+import { fetchItems, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandOutput } from '#command-line/program/command.js';
 import {
   below,
   type Column,
@@ -14,9 +16,7 @@ import {
   minor,
   tableText,
   timeColumn,
-} from '#cli/program/console.js';
-import { operation } from '#client/api/operations.js';
-import { SIGN_IN } from '#coding-agents/registry/sign-in.js';
+} from '#command-line/program/console.js';
 import { CodedError } from '#runtime/failure.js';
 import { deviceProblems } from './problems.js';
 import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schemas.js';

@@ -1,11 +1,11 @@
 /** Declares `halo devices` and `halo enroll-token`. `cli-output.ts` implements them. */
-import { forDevice } from '#cli/api/device-name.js';
-import { LIMIT, limitOf } from '#cli/api/pages.js';
-import { forKnownUser } from '#cli/api/unknown-user.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
-import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { forDevice } from '#command-line/api/device-name.js';
+import { LIMIT, limitOf } from '#command-line/api/pages.js';
+import { forKnownUser } from '#command-line/api/unknown-user.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
+import { OVERLAP, overlapSeconds } from '#command-line/options/overlap-option.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {
   listDevices,

@@ -1,5 +1,5 @@
 /** The command that the console shows for a Windows device. It runs in PowerShell 5.1 and 7. */
-import { powerShellWord } from '#cli/program/windows-word.js';
+import { powerShellWord } from '#command-line/program/windows-word.js';
 
 export interface WindowsEnrollment {
   readonly url: string;

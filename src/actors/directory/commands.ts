@@ -1,10 +1,15 @@
-import type { Api } from '#cli/api/api.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { warnOfUnknownUser } from '#cli/api/unknown-user.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup, CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
-import { factsText } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { Api } from '#command-line/api/api.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { warnOfUnknownUser } from '#command-line/api/unknown-user.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type {
+  CommandGroup,
+  CommandOutput,
+  CommandSpec,
+  Output,
+} from '#command-line/program/command.js';
+import { factsText } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { listedRoleText } from './listed-role-text.js';
 import { receipt, relinkedUsers } from './schemas.js';
 

@@ -1,5 +1,5 @@
 /** The server’s option that lets administrators change the policy’s files through Halos. */
-import { defineOptions, SECRETS_GROUP } from '#cli/options/module-options.js';
+import { defineOptions, SECRETS_GROUP } from '#command-line/options/module-options.js';
 
 export const editOptions = defineOptions({
   name: 'edits',

@@ -1,10 +1,10 @@
-import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { parseChoice } from '#cli/options/option-values.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { blockText, printable } from '#cli/program/console.js';
 import { operation } from '#client/api/operations.js';
 import { providersText } from '#client/secret-findings.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { parseChoice } from '#command-line/options/option-values.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
+import { blockText, printable } from '#command-line/program/console.js';
 import { finding, RESOLUTIONS } from './schemas.js';
 
 const PAGE_MAX = 500;

@@ -1,4 +1,4 @@
-import { defineOptions } from '#cli/options/module-options.js';
+import { defineOptions } from '#command-line/options/module-options.js';
 
 const KEY_LABEL = 'halos/secret-findings/v1';
 

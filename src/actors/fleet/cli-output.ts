@@ -1,4 +1,4 @@
-import type { Received } from '#cli/api/read-response.js';
+import type { Received } from '#command-line/api/read-response.js';
 import {
   below,
   type Column,
@@ -6,7 +6,7 @@ import {
   minor,
   tableText,
   timeColumn,
-} from '#cli/program/console.js';
+} from '#command-line/program/console.js';
 import type { devicePosture, fleetDevice, fleetSummary } from './schemas.js';
 
 type Device = Received<typeof fleetDevice>;

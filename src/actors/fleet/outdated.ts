@@ -1,6 +1,7 @@
 /** The devices whose `halod` is older than the server. */
-import { packageVersion } from '#cli/program/version.js';
+
 import { compareVersions, isVersion } from '#coding-agents/profiles/client-version.js';
+import { packageVersion } from '#command-line/program/version.js';
 import type { Device } from '../devices/views/state.js';
 
 /** As many as one problem on the overview can name. */

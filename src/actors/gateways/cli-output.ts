@@ -1,8 +1,8 @@
-import { type Api, ApiError } from '#cli/api/api.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput, ServerCommand } from '#cli/program/command.js';
-import { type Column, factsText, minor, timeColumn } from '#cli/program/console.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandOutput, ServerCommand } from '#command-line/program/command.js';
+import { type Column, factsText, minor, timeColumn } from '#command-line/program/console.js';
+import { screenfulTable } from '#command-line/program/screenful.js';
 import {
   createdGateway,
   type gateway,

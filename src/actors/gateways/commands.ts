@@ -1,6 +1,6 @@
-import { parseDurationMs } from '#cli/options/option-values.js';
-import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
+import { OVERLAP, overlapSeconds } from '#command-line/options/overlap-option.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import {
   createGateway,

@@ -1,6 +1,6 @@
 /** `halo kill --wait`: waits for acknowledgments. A silent gateway counts as unconfirmed. */
 
-import { type Api, ApiError } from '#cli/api/api.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import {

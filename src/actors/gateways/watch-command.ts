@@ -1,8 +1,8 @@
-import { type Api, ApiError } from '#cli/api/api.js';
-import { outboundTo } from '#cli/api/server-route.js';
-import type { Output } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
 import { followKillList, type KillEntry, type KillListEvent } from '#client/gateway.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { outboundTo } from '#command-line/api/server-route.js';
+import type { Output } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
 import { agentWith } from '#http/outbound/agent.js';
 import { systemClock } from '#runtime/time/clock.js';
 

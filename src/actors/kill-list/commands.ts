@@ -3,14 +3,14 @@
  * gateways have acknowledged it.
  */
 
-import type { Api } from '#cli/api/api.js';
-import { resolveDevice } from '#cli/api/device-name.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { forKnownUser } from '#cli/api/unknown-user.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
+import type { Api } from '#command-line/api/api.js';
+import { resolveDevice } from '#command-line/api/device-name.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { forKnownUser } from '#command-line/api/unknown-user.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandOutput, CommandSpec, Output } from '#command-line/program/command.js';
 import {
   below,
   type Column,
@@ -18,10 +18,10 @@ import {
   paragraphText,
   printable,
   timeColumn,
-} from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
-import { newestOnTop, screenfulTable } from '#cli/program/screenful.js';
-import { terminalWidth } from '#cli/program/terminal-width.js';
+} from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
+import { newestOnTop, screenfulTable } from '#command-line/program/screenful.js';
+import { terminalWidth } from '#command-line/program/terminal-width.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
 import { storedName } from '#summaries/displayed-names.js';

@@ -2,12 +2,12 @@
  * Checks the target of `halo kill`: a mistyped name would block nothing but look like a success.
  */
 
-import { type Api, ApiError } from '#cli/api/api.js';
-import { nameWarnings, optionalGet } from '#cli/api/unknown-name.js';
-import { isUnknownUser, unknownUserText } from '#cli/api/unknown-user.js';
-import type { Output } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
 import { operation } from '#client/api/operations.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { nameWarnings, optionalGet } from '#command-line/api/unknown-name.js';
+import { isUnknownUser, unknownUserText } from '#command-line/api/unknown-user.js';
+import type { Output } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
 import { namesInLabel, storedName } from '#summaries/displayed-names.js';
 import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
 import { wouldStopOwnToken } from './own-kill.js';

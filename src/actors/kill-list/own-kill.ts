@@ -1,6 +1,6 @@
 /** Detects that `halo kill` stops the admin token that it runs with. */
 
-import { type Api, ApiError } from '#cli/api/api.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
 import type { KillTarget } from './contract.js';
 
 /**

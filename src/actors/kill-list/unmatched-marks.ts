@@ -2,8 +2,8 @@
  * Asks the server which kills match nothing that it knows, such as a mistyped model, so that `halo
  * kill` can mark them in its output.
  */
-import { type Api, ApiError } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
 import type { KillTarget } from './contract.js';
 import { unmatchedKills } from './schemas.js';
 

@@ -1,8 +1,8 @@
-import type { Api } from '#cli/api/api.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandGroup, CommandOutput } from '#cli/program/command.js';
-import type { Column } from '#cli/program/console.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import type { Api } from '#command-line/api/api.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandGroup, CommandOutput } from '#command-line/program/command.js';
+import type { Column } from '#command-line/program/console.js';
+import { screenfulTable } from '#command-line/program/screenful.js';
 import {
   type begunTerm,
   endingTerm,

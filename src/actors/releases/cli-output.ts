@@ -1,6 +1,12 @@
-import type { Received } from '#cli/api/read-response.js';
-import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import type { Received } from '#command-line/api/read-response.js';
+import {
+  type Column,
+  factsText,
+  minor,
+  tableText,
+  timeColumn,
+} from '#command-line/program/console.js';
+import { screenfulTable } from '#command-line/program/screenful.js';
 import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
 import type { trial, trialDetails } from './schemas.js';
 

@@ -1,10 +1,10 @@
 import { array } from 'superstruct';
-import { type Api, ApiError } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import { replacePrivateFile } from '#cli/files/private-file.js';
-import type { OptionSpec } from '#cli/options/option-table.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
+import type { OptionSpec } from '#command-line/options/option-table.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
 import { fields } from '#http/schema/schema.js';
 import { systemRandom } from '#runtime/random.js';
 import { analysisText, type Details, detailsText, listText, type Summary } from './cli-output.js';

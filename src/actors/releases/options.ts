@@ -1,6 +1,6 @@
-import { defineOptions } from '#cli/options/module-options.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parseDurationMs, readPath } from '#cli/options/option-values.js';
+import { defineOptions } from '#command-line/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { parseDurationMs, readPath } from '#command-line/options/option-values.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 
 export interface ControllerTiming {

@@ -1,7 +1,13 @@
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { formatDuration } from '#cli/options/option-values.js';
-import type { CommandOutput } from '#cli/program/command.js';
-import { below, type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { formatDuration } from '#command-line/options/option-values.js';
+import type { CommandOutput } from '#command-line/program/command.js';
+import {
+  below,
+  type Column,
+  factsText,
+  tableText,
+  timeColumn,
+} from '#command-line/program/console.js';
 import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { accessRequest } from './schemas.js';

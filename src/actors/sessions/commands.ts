@@ -1,14 +1,15 @@
 /** `halo session`: lists and ends sessions, and extends the time until users must sign in again. */
-import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { forKnownUser } from '#cli/api/unknown-user.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup, CommandOutput } from '#cli/program/command.js';
-import { below, type Column, minor, tableText, timeColumn } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+
 import { operation } from '#client/api/operations.js';
+import type { Api } from '#command-line/api/api.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { forKnownUser } from '#command-line/api/unknown-user.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandGroup, CommandOutput } from '#command-line/program/command.js';
+import { below, type Column, minor, tableText, timeColumn } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { EXTENSION_SECONDS_MAX, extendedSignIns, revokedSessions, session } from './schemas.js';
 
 type Session = Received<typeof session>;

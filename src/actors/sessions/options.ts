@@ -1,15 +1,19 @@
 /** The server's sign-in options, and the settings that HTTP threads get from them. */
 
-import { defineOptions, type LateStartup, type ServerBasics } from '#cli/options/module-options.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import {
+  defineOptions,
+  type LateStartup,
+  type ServerBasics,
+} from '#command-line/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import {
   formatDuration,
   isLoopback,
   parseDurationMs,
   parsePath,
-} from '#cli/options/option-values.js';
-import { parseHttpsUrl, SIGN_IN_GROUP } from '#cli/options/public-url.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/options/option-values.js';
+import { parseHttpsUrl, SIGN_IN_GROUP } from '#command-line/options/public-url.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { SIGN_IN_KEY_LABEL } from '#identity/seal.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import { readClientSecret } from './sign-in/client-secret.js';

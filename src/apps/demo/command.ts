@@ -1,9 +1,13 @@
 /** Declares `halo-server demo` and checks that it can only create a throwaway local server. */
 import type { Command } from 'commander';
-import { declareOptions, environmentName, gatherOptions } from '#cli/options/option-table.js';
-import { parseListenAddress } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import {
+  declareOptions,
+  environmentName,
+  gatherOptions,
+} from '#command-line/options/option-table.js';
+import { parseListenAddress } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 const DEFAULT_LISTEN = '127.0.0.1:8080';
 const LOOPBACK = ['127.0.0.1', '::1', 'localhost'];

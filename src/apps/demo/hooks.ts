@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readHookPolicies, readHookSchema } from '#apps/halo/init/starter-policy.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
 import { EMPLOYEE, laptopOf } from './people.js';

@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { signMandate } from '#actors/decisions/mandates/jws.js';
 import { newMandateId } from '#actors/decisions/mandates/signing.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
 import { SIGN_INS } from './people.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import type { ServeOptions } from '#apps/server/options.js';
 import { Server } from '#apps/server/server.js';
-import { pathCommands } from '#cli/program/checkout-path.js';
+import { pathCommands } from '#command-line/program/checkout-path.js';
 import { removeReplaced, replaceFile } from '#runtime/files/atomic-file.js';
 import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';

@@ -1,11 +1,11 @@
 /** Publishes the gateway's URL, models and MCP servers, for `halod setup` and the console. */
 
 import { hash } from 'node:crypto';
-import { reachableUrl } from '#cli/api/local-server.js';
 import { CATALOG_LIMITS } from '#client/catalog.js';
 import type { GatewayProcess } from '#client/gateway.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
+import { reachableUrl } from '#command-line/api/local-server.js';
 import { isSameModel } from '#policy/names/aliases.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';

@@ -1,6 +1,6 @@
 /** `halo-gateway serve` as a process: its files, listeners and ready file. */
 
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { MetricsListener } from '#http/metrics/exposition.js';
 import type { MetricFamily } from '#http/metrics/families.js';
 import { CodedError, describe } from '#runtime/failure.js';

@@ -1,7 +1,5 @@
 /** Assembles a gateway from its configuration: admission, budgets, routes and the listener. */
 
-import { whyUnreadable } from '#cli/files/private-file.js';
-import type { ListenAddress } from '#cli/options/option-values.js';
 import { AdmissionClient } from '#client/admissions/admission-client.js';
 import {
   type GatewayProcess,
@@ -11,6 +9,8 @@ import {
   type UsageEvent,
 } from '#client/gateway.js';
 import type { RunningCalls } from '#client/usage/running-calls.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
+import type { ListenAddress } from '#command-line/options/option-values.js';
 import type { MetricFamily } from '#http/metrics/families.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';

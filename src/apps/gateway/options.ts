@@ -1,12 +1,12 @@
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import {
   type ListenAddress,
   parseChoice,
   parseDurationMs,
   parseListenAddress,
   readPath,
-} from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import { LOG_LEVELS, type LogLevel } from '#startup/backend-options.js';
 

@@ -1,7 +1,7 @@
 /** `halo completion`: scripts for bash, zsh and fish, generated from the declared commands. */
 import { Argument, type Command } from 'commander';
-import type { CommandSpec } from '#cli/program/command.js';
-import type { Console } from '#cli/program/console.js';
+import type { CommandSpec } from '#command-line/program/command.js';
+import type { Console } from '#command-line/program/console.js';
 
 type Offer = readonly [word: string, description: string];
 

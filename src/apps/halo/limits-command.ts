@@ -3,11 +3,11 @@ import { array } from 'superstruct';
 import { listedApiKey } from '#actors/api-keys/schemas.js';
 import { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import { limitsTable } from '#actors/budgets/limit-table.js';
-import type { Api } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
-import type { CommandSpec } from '#cli/program/command.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { Api } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { isUnknownUser, warnOfUnknownUser } from '#command-line/api/unknown-user.js';
+import type { CommandSpec } from '#command-line/program/command.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { fields } from '#http/schema/schema.js';
 
 const KINDS = ['team', 'key', 'agent'] as const;

@@ -31,7 +31,7 @@ import { LOGIN_LINK_COMMAND } from '#actors/sessions/sign-in/commands.js';
 import { COMMAND_TEXT_COMMANDS } from '#apps/server/hooks/commands.js';
 import type { ModuleName } from '#apps/server/modules.js';
 import { LIST_USERS_COMMAND } from '#apps/server/search/user-command.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
 import { LIMITS_COMMAND } from './limits-command.js';
 
 /** Direct storage access is loaded only by the commands that use it. */

@@ -1,7 +1,7 @@
 /** Reads a folder of a Git branch. Nothing is checked out, so nothing in the repository can run. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { withoutCredentials } from '#cli/program/console.js';
+import { withoutCredentials } from '#command-line/program/console.js';
 
 /** A shallow fetch of a policy repository takes seconds. */
 const GIT_MS_MAX = 120_000;

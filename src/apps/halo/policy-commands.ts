@@ -5,13 +5,13 @@
 
 import { join, resolve } from 'node:path';
 import { policyFiles } from '#actors/decisions/schemas.js';
-import { readAs } from '#cli/api/read-response.js';
-import { policyDirectoryOf } from '#cli/files/setup-policy.js';
-import { parsePath } from '#cli/options/option-values.js';
-import type { CommandGroup } from '#cli/program/command.js';
-import { type CommandSpec, Offline } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { policyDirectoryOf } from '#command-line/files/setup-policy.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import type { CommandGroup } from '#command-line/program/command.js';
+import { type CommandSpec, Offline } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { TRIAL } from './policy-trial.js';
 
 const CHECK: CommandSpec = {

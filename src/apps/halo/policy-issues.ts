@@ -1,4 +1,4 @@
-import { printable } from '#cli/program/console.js';
+import { printable } from '#command-line/program/console.js';
 import type { ConfigIssue } from '#runtime/yaml/issue.js';
 
 type ReportedIssue = Omit<ConfigIssue<string>, 'severity'> & { readonly severity: string };

@@ -1,11 +1,11 @@
 /** The part of `halo policy check` that looks for names that match nothing. */
 
 import { observedNames } from '#apps/server/names/schemas.js';
-import type { Api } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import type { Output } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
 import { matches } from '#client/admissions/hold-plan.js';
+import type { Api } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import type { Output } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
 import { NameCheck, type ObservedNames, unknownNameText } from '#policy/names/name-check.js';
 import { isNameKind, type PolicyNames } from '#policy/names/references.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';

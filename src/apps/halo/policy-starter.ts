@@ -1,9 +1,9 @@
 /** `halo policy starter`: writes this release's starter policy, to compare an existing one with. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { CommandOutput } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { CommandOutput } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { starterFiles } from './init/policy-files.js';
 
 export function writeStarter(directory: string): CommandOutput {

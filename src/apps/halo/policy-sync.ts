@@ -31,9 +31,9 @@ import {
   readOrigin,
   VERSION_PREFIX,
 } from '#apps/server/policy/policy-origin.js';
-import { replacePrivateFile } from '#cli/files/private-file.js';
-import type { CommandOutput } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
+import type { CommandOutput } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
 import { intendedFileName, isPolicyFile, trialFileName } from '#policy/files/file-names.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
 import { systemRandom } from '#runtime/random.js';

@@ -1,8 +1,8 @@
 /** `halo policy trial`: what the files on trial would have changed. */
 import { policyTrial } from '#apps/server/policy/schemas.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandSpec } from '#cli/program/command.js';
-import { hangingLines, printable } from '#cli/program/console.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandSpec } from '#command-line/program/command.js';
+import { hangingLines, printable } from '#command-line/program/console.js';
 import { issueLine } from './policy-issues.js';
 
 type Trial = Received<typeof policyTrial>;

@@ -1,5 +1,5 @@
 /** Declares `halo prices update`. */
-import { type CommandGroup, type CommandSpec, Offline } from '#cli/program/command.js';
+import { type CommandGroup, type CommandSpec, Offline } from '#command-line/program/command.js';
 
 const UPDATE: CommandSpec = {
   usage: 'update [PRICE-FILE]',

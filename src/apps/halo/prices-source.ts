@@ -1,8 +1,8 @@
 /** Reads the price data of `halo prices update` from a file or a URL. */
 import { createReadStream } from 'node:fs';
-import { whyUnreadable } from '#cli/files/private-file.js';
-import { parsePath } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { downloadPriceSource, readPriceText } from '#pricing/price-source.js';
 import { isProtected } from '#pricing/source-url.js';
 

@@ -2,11 +2,11 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
-import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
-import { parsePath } from '#cli/options/option-values.js';
-import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, printable, tableText } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import type { CommandOutput } from '#command-line/program/command.js';
+import { type Column, printable, tableText } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { planUpdate } from '#pricing/catalog-changes.js';
 import {
   catalogDateMs,

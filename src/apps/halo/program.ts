@@ -1,21 +1,21 @@
 import { existsSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { declareVerify } from '#apps/verify/program.js';
-import { Api, ApiError, type ApiOptions } from '#cli/api/api.js';
+import { Api, ApiError, type ApiOptions } from '#command-line/api/api.js';
 import {
   DEV_TOKEN_FILE,
   findDevServerUrl,
   findLocalServer,
   findSetupDirectory,
-} from '#cli/api/local-server.js';
-import { othersCanRead } from '#cli/files/private-file.js';
+} from '#command-line/api/local-server.js';
+import { othersCanRead } from '#command-line/files/private-file.js';
 import {
   declareOptions,
   type GivenOptions,
   gatherOptions,
   type OptionSpec,
-} from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
+} from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
 import {
   type CommandOutput,
   type CommandSpec,
@@ -23,17 +23,22 @@ import {
   type Output,
   OutputClosed,
   type ServerCommand,
-} from '#cli/program/command.js';
-import { applyConsole, type Console, paragraphText, printable } from '#cli/program/console.js';
+} from '#command-line/program/command.js';
+import {
+  applyConsole,
+  type Console,
+  paragraphText,
+  printable,
+} from '#command-line/program/console.js';
 import {
   EXIT_DONE,
   EXIT_FAILED,
   EXIT_USAGE,
   exitCodeOf,
   UsageError,
-} from '#cli/program/exit-codes.js';
-import { setListingHeight } from '#cli/program/terminal-width.js';
-import { packageVersion } from '#cli/program/version.js';
+} from '#command-line/program/exit-codes.js';
+import { setListingHeight } from '#command-line/program/terminal-width.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { ignoredProxyNote } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { declareBackup } from './backup/command.js';

@@ -1,6 +1,6 @@
 /** The overview's problems in `halo status`, so that it gives the same account as the console. */
-import { type Api, ApiError } from '#cli/api/api.js';
-import { LINE_WIDTH, paragraphText, wrappedLines } from '#cli/program/console.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { LINE_WIDTH, paragraphText, wrappedLines } from '#command-line/program/console.js';
 import { isRecord } from '#runtime/json.js';
 
 export type Problem = Readonly<Record<string, unknown>>;

@@ -1,6 +1,6 @@
 /** `halo status` on a terminal: the essentials on one screen, with the verdict last. */
-import { blockText, paragraphText } from '#cli/program/console.js';
-import { screenful } from '#cli/program/screenful.js';
+import { blockText, paragraphText } from '#command-line/program/console.js';
+import { screenful } from '#command-line/program/screenful.js';
 import { type Problem, problemsText } from './status-problems.js';
 
 export interface StatusSummary {

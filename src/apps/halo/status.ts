@@ -1,14 +1,14 @@
-import { type Api, notHalos } from '#cli/api/api.js';
-import { formatDuration } from '#cli/options/option-values.js';
-import type { CommandOutput } from '#cli/program/command.js';
+import { type Api, notHalos } from '#command-line/api/api.js';
+import { formatDuration } from '#command-line/options/option-values.js';
+import type { CommandOutput } from '#command-line/program/command.js';
 import {
   type Column,
   factsText,
   fittedTableText,
   wrappedFactsText,
   wrappedLines,
-} from '#cli/program/console.js';
-import { terminalWidth } from '#cli/program/terminal-width.js';
+} from '#command-line/program/console.js';
+import { terminalWidth } from '#command-line/program/terminal-width.js';
 import { type DeliveryStatus, deliveriesOf } from '#delivery/outbox/status.js';
 import { isRecord } from '#runtime/json.js';
 import { hookModeText } from './hook-mode-text.js';

@@ -1,5 +1,5 @@
 /** The output of hooks on Windows, where PowerShell can convert it to the console's code page. */
-import type { Console } from '#cli/program/console.js';
+import type { Console } from '#command-line/program/console.js';
 
 /** Escapes what is not ASCII, so it is only for JSON. */
 export function withAsciiOutput(console: Console, platform: NodeJS.Platform): Console {

@@ -3,10 +3,14 @@
 import type { effectiveLimits } from '#actors/budgets/limit-schemas.js';
 import type { accessRequest } from '#actors/requests/schemas.js';
 import type { ownBudget } from '#apps/server/self-service/schemas.js';
-import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
-import { type Console, factsText, printable } from '#cli/program/console.js';
-import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { operation, type ResponseOf } from '#client/api/operations.js';
+import {
+  formatDuration,
+  parseChoice,
+  parseDurationMs,
+} from '#command-line/options/option-values.js';
+import { type Console, factsText, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, UsageError } from '#command-line/program/exit-codes.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { roundedText } from '#runtime/text/dollars.js';
 import { DAY_MS } from '#runtime/time/units.js';

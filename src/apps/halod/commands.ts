@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import type { OptionSpec } from '#cli/options/option-table.js';
-import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
 import { encodeNotice } from '#coding-agents/codex/token-notice.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
+import type { OptionSpec } from '#command-line/options/option-table.js';
+import { parseChoice, parseDurationMs } from '#command-line/options/option-values.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '#command-line/program/exit-codes.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
 import { BUDGET_OPTIONS, budgetCommand } from './budget.js';

@@ -1,9 +1,9 @@
 /** `halod connect`: opens the console page on which the user connects an MCP server. */
 
 import type { connection } from '#actors/connections/schemas.js';
-import { type Console, factsText, printable } from '#cli/program/console.js';
-import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';
+import { type Console, factsText, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, UsageError } from '#command-line/program/exit-codes.js';
 import { spawnDetached } from './detach.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';

@@ -1,5 +1,5 @@
 /** `halod run`: reports the device's facts, and keeps its credential and settings current. */
-import { type Console, printable } from '#cli/program/console.js';
+import { type Console, printable } from '#command-line/program/console.js';
 import { reportCoverage } from './coverage/report.js';
 import { surveyAgents } from './coverage/survey.js';
 import type { Device } from './device.js';

@@ -2,11 +2,11 @@
 import { X509Certificate } from 'node:crypto';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { Device } from './device.js';
 import type { Host } from './host.js';
 import { ServerClient } from './server-client.js';

@@ -6,8 +6,8 @@
  * one of the two saved credentials is the one that the server accepts.
  */
 
-import { printable } from '#cli/program/console.js';
 import { type BodyOf, operation } from '#client/api/operations.js';
+import { printable } from '#command-line/program/console.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import { attempt } from './attempt.js';

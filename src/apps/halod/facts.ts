@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
-import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
+import { hasCode, whyUnreadable } from '#command-line/files/private-file.js';
 import { fromJson, isRecord } from '#runtime/json.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 

@@ -13,8 +13,8 @@ import {
 } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
-import type { Console } from '#cli/program/console.js';
-import { shellWord } from '#cli/program/shell-word.js';
+import type { Console } from '#command-line/program/console.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { replaceByDraft } from '#runtime/files/draft.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
 import { uuidV7 } from '#runtime/random.js';

@@ -1,8 +1,8 @@
 /** The entry of the `halod` bundle. */
 import { resolve } from 'node:path';
-import { printable, processConsole } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_USAGE } from '#cli/program/exit-codes.js';
 import { isCodingAgent } from '#coding-agents/names.js';
+import { printable, processConsole } from '#command-line/program/console.js';
+import { EXIT_DONE, EXIT_USAGE } from '#command-line/program/exit-codes.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { withAsciiOutput } from './ascii-output.js';
 import { startDetached } from './detach.js';

@@ -1,7 +1,12 @@
 import { Command, CommanderError } from 'commander';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import { applyConsole, type Console, printable } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_FAILED, EXIT_USAGE, UsageError } from '#cli/program/exit-codes.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import { applyConsole, type Console, printable } from '#command-line/program/console.js';
+import {
+  EXIT_DONE,
+  EXIT_FAILED,
+  EXIT_USAGE,
+  UsageError,
+} from '#command-line/program/exit-codes.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { COMMANDS, EXIT_REVOKED } from './commands.js';
 import { type Host, systemHost } from './host.js';

@@ -7,9 +7,9 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { unescape as decode } from 'node:querystring';
-import { isLoopback } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { isLoopback } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { exceptionsIn, hostOf, isExempt } from '#http/outbound/no-proxy.js';
 
 const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'all_proxy', 'ALL_PROXY'];

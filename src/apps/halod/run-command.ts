@@ -1,6 +1,6 @@
 /** Runs another program to its end. */
 import { execFile } from 'node:child_process';
-import type { Console } from '#cli/program/console.js';
+import type { Console } from '#command-line/program/console.js';
 
 /** Longer than `halod token` retries during a server restart. */
 const COMMAND_MS_MAX = 30_000;

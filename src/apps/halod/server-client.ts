@@ -5,9 +5,6 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
-import { isLoopback } from '#cli/options/option-values.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
 import type { ApiRequest } from '#client/api/operations.js';
 import { unknownFieldsOf } from '#client/api/unknown-fields.js';
 import { AttemptBudget } from '#client/repeats/attempt-budget.js';
@@ -18,6 +15,9 @@ import {
   repeatRequest,
   type WriteIdentity,
 } from '#client/repeats/repeat-request.js';
+import { isLoopback } from '#command-line/options/option-values.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
 import { parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';

@@ -17,8 +17,8 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { hasCode, whyUnreadable } from '#command-line/files/private-file.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { digestOf } from '#identity/secrets.js';
 import { replaceContent } from '#runtime/files/draft.js';
 import { parseJson } from '#runtime/json.js';

@@ -3,10 +3,14 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'no
 import { join, resolve } from 'node:path';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '#actors/agents/oauth-names.js';
 import { runOf } from '#actors/agents/tokens/run-claims.js';
-import { readOrCreatePrivateFile, readText, whyUnreadable } from '#cli/files/private-file.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';
+import {
+  readOrCreatePrivateFile,
+  readText,
+  whyUnreadable,
+} from '#command-line/files/private-file.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { jobKeyOf } from '#identity/job.js';
 import { digestOf } from '#identity/secrets.js';
 import { parseObject } from '#runtime/json.js';

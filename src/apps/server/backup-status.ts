@@ -1,7 +1,7 @@
 /** The file in which `halo backup --keep` reports its last run to the server. */
 import { readFile } from 'node:fs/promises';
 import { type Infer, is, number, optional, string, type } from 'superstruct';
-import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
+import { hasCode, whyUnreadable } from '#command-line/files/private-file.js';
 import { parseJson } from '#runtime/json.js';
 
 /** Relative to the setup. It is outside the server's data, so a restore leaves it unchanged. */

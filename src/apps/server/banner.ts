@@ -1,8 +1,8 @@
 /** The banner that `halo-server serve --dev` prints once it is ready. */
 import { resolve } from 'node:path';
-import { DEV_TOKEN_FILE } from '#cli/api/local-server.js';
-import { pathCommands } from '#cli/program/checkout-path.js';
-import { shellWord } from '#cli/program/shell-word.js';
+import { DEV_TOKEN_FILE } from '#command-line/api/local-server.js';
+import { pathCommands } from '#command-line/program/checkout-path.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 
 export interface BannerFacts {
   readonly version: string;

@@ -1,7 +1,7 @@
 /** Checks the data directory before a server writes its keys into it. */
 import { accessSync, constants, readdirSync } from 'node:fs';
 import { relative, sep } from 'node:path';
-import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#command-line/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
 import { makeFolder } from '#runtime/files/make-folder.js';
 import type { Log } from '#runtime/log/log.js';

@@ -1,7 +1,7 @@
 /** Entry point of an HTTP thread: one FrontServer and its channels to the actor threads. */
 
 import type { MessagePort } from 'node:worker_threads';
-import { type OutboundSettings, openOutbound } from '#cli/options/outbound-settings.js';
+import { type OutboundSettings, openOutbound } from '#command-line/options/outbound-settings.js';
 import { openFront } from '#http/front/choose-front.js';
 import type { Readiness } from '#http/routes/probe-routes.js';
 import { FrontActors } from '#runtime/actors/front-actors.js';

@@ -1,6 +1,6 @@
 /** An actor thread: opens the thread's storage and hosts its actors. */
 
-import { type OutboundSettings, openOutbound } from '#cli/options/outbound-settings.js';
+import { type OutboundSettings, openOutbound } from '#command-line/options/outbound-settings.js';
 import type { CheckedPolicy } from '#policy/validation/check-policy.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { ActorHost } from '#runtime/actors/actor-host.js';

@@ -9,7 +9,7 @@ import { editOptions } from '#actors/edits/options.js';
 import { findingOptions } from '#actors/findings/options.js';
 import { controllerOptions, forgeOptions } from '#actors/releases/options.js';
 import { signInOptions } from '#actors/sessions/options.js';
-import { ModuleOptionsList, type ResultsOf } from '#cli/options/module-options.js';
+import { ModuleOptionsList, type ResultsOf } from '#command-line/options/module-options.js';
 
 /** In the order of the help. */
 export const MODULE_OPTIONS = new ModuleOptionsList([

@@ -4,10 +4,10 @@
  */
 
 import { join } from 'node:path';
-import { policyDirectoryOf } from '#cli/files/setup-policy.js';
-import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
-import { SECRETS_GROUP } from '#cli/options/module-options.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import { policyDirectoryOf } from '#command-line/files/setup-policy.js';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#command-line/options/data-location.js';
+import { SECRETS_GROUP } from '#command-line/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import {
   type ListenAddress,
   parseChoice,
@@ -16,14 +16,14 @@ import {
   parseNetworks,
   parseWholeNumber,
   readPath,
-} from '#cli/options/option-values.js';
+} from '#command-line/options/option-values.js';
 import {
   OUTBOUND_OPTIONS,
   type OutboundChoices,
   readOutboundOptions,
-} from '#cli/options/outbound-options.js';
-import { PUBLIC_URL_OPTION, readPublicUrl } from '#cli/options/public-url.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/options/outbound-options.js';
+import { PUBLIC_URL_OPTION, readPublicUrl } from '#command-line/options/public-url.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { FRONT_CHOICES, type FrontChoice } from '#http/front/choose-front.js';
 import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS } from '#runtime/leases/lease.js';
 import {

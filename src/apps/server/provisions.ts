@@ -2,7 +2,7 @@
 
 import { createHash, createPublicKey } from 'node:crypto';
 import type { Provisions } from '#actors/leader/contract.js';
-import { isLoopback } from '#cli/options/option-values.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 import type { ActorSettings, HttpSettings } from './module-options.js';
 import type { ServeOptions } from './options.js';
 

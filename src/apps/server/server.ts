@@ -6,9 +6,12 @@ import { auditFacts, evidenceProblems, verificationStatus } from '#actors/audit-
 import { policyFacts, policyProblems } from '#actors/decisions/metrics.js';
 import { leader, type Provisions } from '#actors/leader/contract.js';
 import { leaderStatus } from '#actors/leader/metrics.js';
-import { announceDevServer } from '#cli/api/local-server.js';
-import { type OutboundSettings, readOutboundSettings } from '#cli/options/outbound-settings.js';
-import { packageVersion } from '#cli/program/version.js';
+import { announceDevServer } from '#command-line/api/local-server.js';
+import {
+  type OutboundSettings,
+  readOutboundSettings,
+} from '#command-line/options/outbound-settings.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { type ChosenFront, chooseFront, logFront } from '#http/front/choose-front.js';
 import type { MetricsSnapshot } from '#http/metrics/text-format.js';
 import type { Log } from '#runtime/log/log.js';

@@ -1,4 +1,4 @@
-import type { OutboundSettings } from '#cli/options/outbound-settings.js';
+import type { OutboundSettings } from '#command-line/options/outbound-settings.js';
 import { type TermBoardData, termBoardData } from '#runtime/leases/term-board.js';
 import { programFile } from '#runtime/program-file.js';
 import { defaultThreadCounts, type ThreadCounts } from '#runtime/threads/placement.js';

@@ -1,5 +1,5 @@
 /** Compares each candidate with production on the requests it received. Needs no encryption key. */
-import { type Column, tableText } from '#cli/program/console.js';
+import { type Column, tableText } from '#command-line/program/console.js';
 import { fixedDollars, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { Side } from './pair.js';
 import type { FoundPair } from './stored-pairs.js';

@@ -15,9 +15,9 @@ import {
   type Struct,
   string,
 } from 'superstruct';
-import { loadConfigFile, startupErrors } from '#cli/files/config-file.js';
-import { othersCanRead, readText, whyUnreadable } from '#cli/files/private-file.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
+import { loadConfigFile, startupErrors } from '#command-line/files/config-file.js';
+import { othersCanRead, readText, whyUnreadable } from '#command-line/files/private-file.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
 import { type PriceEntry, readPriceFile } from '#pricing/price-file.js';
 import { CodedError } from '#runtime/failure.js';
 import { parseDollars } from '#runtime/text/amount.js';

@@ -1,12 +1,12 @@
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import {
   type ListenAddress,
   parseChoice,
   parseDurationMs,
   parseListenAddress,
   readPath,
-} from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { FRONT_CHOICES, type FrontChoice } from '#http/front/choose-front.js';
 import {
   BACKEND_OPTIONS,

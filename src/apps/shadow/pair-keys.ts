@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { decrypt, encrypt } from '#runtime/aes-gcm.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';

@@ -2,7 +2,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { limiter } from '#actors/limiter/contract.js';
 import { shadowBudget } from '#actors/shadow-budget/contract.js';
-import { readText } from '#cli/files/private-file.js';
+import { readText } from '#command-line/files/private-file.js';
 import type { AdminToken } from '#http/callers/authorization.js';
 import { type ChosenFront, openFront } from '#http/front/choose-front.js';
 import type { FrontSnapshot } from '#http/metrics/front-metrics.js';

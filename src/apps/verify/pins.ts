@@ -11,8 +11,8 @@ import { isOnCurve, isPublicKey } from '#audit/verifier/public-key.js';
 import { isFault, readRecordLine } from '#audit/verifier/record-line.js';
 import { keyIdOf } from '#audit/verifier/signatures.js';
 import { type IntroducedKey, statementFault } from '#audit/verifier/statement-rules.js';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { withoutComments } from '#runtime/text/secret-lines.js';
 
 /**

@@ -8,18 +8,18 @@ import { Command, CommanderError } from 'commander';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
 import type { Pins } from '#audit/verifier/chain-verifier.js';
 import type { Finding, Status, VerificationResult } from '#audit/verifier/findings.js';
-import { readDatabaseUrl, whyUnreadable } from '#cli/files/private-file.js';
+import { readDatabaseUrl, whyUnreadable } from '#command-line/files/private-file.js';
 import {
   declareOptions,
   type GivenOptions,
   gatherOptions,
   type OptionSpec,
-} from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
-import { applyConsole, type Console, printable } from '#cli/program/console.js';
-import { EXIT_USAGE, UsageError } from '#cli/program/exit-codes.js';
-import { numberText, ProgressLine } from '#cli/program/progress-line.js';
-import { packageVersion } from '#cli/program/version.js';
+} from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import { applyConsole, type Console, printable } from '#command-line/program/console.js';
+import { EXIT_USAGE, UsageError } from '#command-line/program/exit-codes.js';
+import { numberText, ProgressLine } from '#command-line/program/progress-line.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { type ChainLocation, chainPath } from './chain-location.js';
 import type { FileFormatProblem } from './file-format.js';
 import { notesOn } from './notes.js';

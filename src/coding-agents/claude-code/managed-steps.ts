@@ -1,6 +1,6 @@
 /** Installs Claude Code's managed settings, and the helper that adds a user's profile to them. */
 
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { MANAGED_HOME, type ManagedSteps } from '../parts/setup.js';
 import type { Setting } from '../settings/table.js';
 import { managedDirectory, POLICY_HELPER } from './managed-settings.js';

@@ -1,6 +1,6 @@
 /** The settings that connect Copilot CLI to Halos. */
-import { shellWord } from '#cli/program/shell-word.js';
-import { powerShellWord } from '#cli/program/windows-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
+import { powerShellWord } from '#command-line/program/windows-word.js';
 import type { SetupPart, Target } from '../parts/setup.js';
 import { tokenLine } from '../settings/command-line.js';
 import {

@@ -1,5 +1,5 @@
 /** The events that the plugin for OpenCode sends, and OpenCode's tools. */
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { isRecord } from '#runtime/json.js';
 import { UnusableCall } from '../hooks/actions.js';
 import { mcpNames } from '../hooks/mcp-names.js';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import type { ManagedSteps, SetupPart, Target } from '../parts/setup.js';
 import { directHookSettings, MODEL_AUDIENCE, tokenCommand } from '../settings/commands.js';
 import { SOURCE } from '../settings/scripts.js';

@@ -1,6 +1,6 @@
 /** Writes the shell commands in a coding agent's settings, and reads them back. */
-import { shellWord } from '#cli/program/shell-word.js';
-import { cmdWord, windowsLine } from '#cli/program/windows-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
+import { cmdWord, windowsLine } from '#command-line/program/windows-word.js';
 import type { Target } from '../parts/setup.js';
 
 /** What a client shows on a machine to which only its settings have traveled. */

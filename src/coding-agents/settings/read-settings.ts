@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { whyUnreadable } from '#cli/files/private-file.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
 import { fromJson } from '#runtime/json.js';
 import { encodingOf } from '#runtime/text/decode-text.js';
 import { scriptFormatOf } from './scripts.js';

@@ -2,7 +2,7 @@
  * Treats the scripts that setup writes as tables, so that they are recorded, compared, updated and
  * removed like any other settings. A plugin has one key, and a shell script one per variable.
  */
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import type { Table } from './table.js';
 
 /** The key of a plugin's whole text. */

@@ -1,7 +1,7 @@
 /** The `webhook` setting of a policy file, and the outbox destination that posts to it. */
 import { isAbsolute } from 'node:path';
 import { defaulted, type Infer, object, optional } from 'superstruct';
-import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import type { OutboundClient } from '#http/outbound/client.js';
 import { withTermTimeout } from '#runtime/leases/term-waiting.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';

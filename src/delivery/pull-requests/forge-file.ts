@@ -2,9 +2,9 @@
 
 import { dirname, resolve } from 'node:path';
 import { defaulted, object, optional } from 'superstruct';
-import { loadConfigFile, startupErrors } from '#cli/files/config-file.js';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
-import { isLoopback } from '#cli/options/option-values.js';
+import { loadConfigFile, startupErrors } from '#command-line/files/config-file.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 import { CodedError } from '#runtime/failure.js';
 import { onlySecret } from '#runtime/text/secret-lines.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';

@@ -3,7 +3,7 @@
  * see, and, with a forge, a job for the outbox in `pull-requests.ts`.
  */
 import { enums, optional } from 'superstruct';
-import type { Received } from '#cli/api/read-response.js';
+import type { Received } from '#command-line/api/read-response.js';
 import type { Info } from '#http/schema/info.js';
 import { fields, opaque } from '#http/schema/schema.js';
 import { DAY_MS } from '#runtime/time/units.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { keepFresh } from '#actors/agents/cli/deliver.js';
 import { readToken } from '#actors/agents/cli/exchange-client.js';
-import type { Output } from '#cli/program/command.js';
+import type { Output } from '#command-line/program/command.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { Issuer } from '../../fixtures/agents/issuer.js';
 import { MockUpstream } from '../../fixtures/http/proxy-upstreams.js';

@@ -4,7 +4,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
-import { CHECKPOINTS_NAME } from '#cli/options/data-location.js';
+import { CHECKPOINTS_NAME } from '#command-line/options/data-location.js';
 import { verdictOf } from '../../fixtures/audit/verify-verdict.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';

@@ -6,7 +6,7 @@ import { verifyPointer } from '#actors/fleet/pointer/jws.js';
 import { FETCH_MAX_MS, fetchPointer } from '#actors/fleet/pointer/registry.js';
 import { runHalo } from '#apps/halo/program.js';
 import { pointerProblems } from '#apps/server/overview/fleet-check.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { OutboundClient } from '#http/outbound/client.js';
 import { HostLookup } from '#http/outbound/host-lookup.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { runHalod } from '#apps/halod/program.js';
-import { packageVersion } from '#cli/program/version.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { matches } from '../../fixtures/match.js';
 import {

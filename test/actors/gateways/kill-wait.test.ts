@@ -3,7 +3,7 @@ import t from 'tap';
 import { waitForGateways } from '#actors/gateways/kill-wait.js';
 import { ackStatusOf, isFullyAcknowledged } from '#actors/kill-list/ack-status.js';
 import { ackStatusFacts } from '#actors/kill-list/wait-output.js';
-import { type Api, ApiError } from '#cli/api/api.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { rejectsWith } from '../../fixtures/match.js';
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '#apps/halo/program.js';
-import type { Console } from '#cli/program/console.js';
+import type { Console } from '#command-line/program/console.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
 import {

@@ -4,7 +4,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { showStatus } from '#apps/halo/status.js';
-import type { Api } from '#cli/api/api.js';
+import type { Api } from '#command-line/api/api.js';
 import { checkSession, seedSessions } from '#load/data/sessions.js';
 import { matches } from '../../fixtures/match.js';
 import { WebhookReceiver } from '../../fixtures/mocks/webhook-receiver.js';

@@ -1,7 +1,7 @@
 /** The console's Mandates screen and the arguments in its inbox, in Chromium. */
 import { join } from 'node:path';
 import t from 'tap';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { claimsOf, delegationForm, exchangeForm, TOOLS } from '../../fixtures/agents/issuer.js';
 import { agentSite, authenticated, exchanged } from '../../fixtures/agents/site.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';

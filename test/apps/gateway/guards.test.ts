@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { claimsOf, delegationForm, exchangeForm, Issuer } from '../../fixtures/agents/issuer.js';
 import { authenticated, exchanged, PUBLIC_URL } from '../../fixtures/agents/site.js';
 import { open } from '../../fixtures/gateway/client.js';

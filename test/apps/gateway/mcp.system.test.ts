@@ -3,7 +3,7 @@ import { discoverAuthorizationServerMetadata } from '@modelcontextprotocol/sdk/c
 import { Client } from '@modelcontextprotocol/sdk/client/index.js';
 import { StreamableHTTPClientTransport } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import t, { type Test } from 'tap';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { PUBLIC_URL } from '../../fixtures/agents/site.js';
 import { open } from '../../fixtures/gateway/client.js';
 import { TestMcpServer } from '../../fixtures/gateway/mcp-server.js';

@@ -9,7 +9,7 @@ import { json } from 'node:stream/consumers';
 import t from 'tap';
 import { GATEWAY_AUDIENCE } from '#apps/gateway/admission/credentials.js';
 import { runHalo } from '#apps/halo/program.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { delegationForm } from '../../fixtures/agents/issuer.js';
 import { exchanged } from '../../fixtures/agents/site.js';
 import { call, requestFor, streamOf } from '../../fixtures/gateway/client.js';

@@ -4,8 +4,8 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
-import { policyDirectoryOf } from '#cli/files/setup-policy.js';
-import { fittedTableText, wrappedFactsText } from '#cli/program/console.js';
+import { policyDirectoryOf } from '#command-line/files/setup-policy.js';
+import { fittedTableText, wrappedFactsText } from '#command-line/program/console.js';
 import { matches, throwsWith } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
-import { readAssignments } from '#cli/files/environment-file.js';
+import { readAssignments } from '#command-line/files/environment-file.js';
 import { matches, throwsWith } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 

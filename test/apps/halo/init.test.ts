@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
 import { runHalo } from '#apps/halo/program.js';
-import { findLocalServer } from '#cli/api/local-server.js';
+import { findLocalServer } from '#command-line/api/local-server.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';

@@ -9,7 +9,7 @@ import t from 'tap';
 import { MEASURES } from '#actors/calls/records/call-store.js';
 import { runHalo } from '#apps/halo/program.js';
 import { serveOptionsOf } from '#apps/server/commands/program.js';
-import { setListingHeight, setTerminalWidth } from '#cli/program/terminal-width.js';
+import { setListingHeight, setTerminalWidth } from '#command-line/program/terminal-width.js';
 import { matches } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 

@@ -8,7 +8,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { WAIT_LEASE_MS } from '#actors/decisions/hooks/job-wait.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { type Client, REAL_CLIENTS } from '../../coding-agents/fixtures/real-clients.js';
 import { claimsOf } from '../../fixtures/agents/issuer.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';

@@ -3,8 +3,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { packageVersion } from '#cli/program/version.js';
 import { managedFiles } from '#coding-agents/claude-code/managed-settings.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { writeFiles } from '../../fixtures/hooks/starter.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';

@@ -7,7 +7,7 @@ import { newTokenKeyPem } from '#actors/agents/options.js';
 import { newConnectionKey } from '#actors/connections/options.js';
 import { MODULE_OPTIONS } from '#apps/server/module-options.js';
 import { readServeOptions } from '#apps/server/options.js';
-import { defineOptions, ModuleOptionsList } from '#cli/options/module-options.js';
+import { defineOptions, ModuleOptionsList } from '#command-line/options/module-options.js';
 import { SIGN_IN_KEY_LABEL } from '#identity/seal.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';

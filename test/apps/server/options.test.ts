@@ -8,15 +8,15 @@ import {
   type ServeOptionName,
   type ServeOptions,
 } from '#apps/server/options.js';
-import { ONE_SHOT_OPTIONS, oneShotLocation } from '#cli/options/data-location.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import { ONE_SHOT_OPTIONS, oneShotLocation } from '#command-line/options/data-location.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
 import {
   formatDuration,
   parseDurationMs,
   parseListenAddress,
   parseNetworks,
-} from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { matches, throwsWith } from '../../fixtures/match.js';
 
 function read(line: string, environment: Record<string, string> = {}): ServeOptions {

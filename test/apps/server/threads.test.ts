@@ -2,7 +2,7 @@ import t from 'tap';
 import { ACTOR_THREADS_MAX, placeActors } from '#apps/server/contracts.js';
 import { MODULES } from '#apps/server/modules.js';
 import { actorThreadSpecs, frontThreadSpecs, serverThreadCounts } from '#apps/server/threads.js';
-import { EXIT_USAGE, exitCodeOf } from '#cli/program/exit-codes.js';
+import { EXIT_USAGE, exitCodeOf } from '#command-line/program/exit-codes.js';
 import { divideConnections } from '#startup/connection-budget.js';
 import { usableCores } from '#startup/cores.js';
 import { threadHeapMaxMib, usableMemoryBytes } from '#startup/heap.js';

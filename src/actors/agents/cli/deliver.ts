@@ -1,12 +1,12 @@
 /** Prints a new token, or writes it to a file and optionally keeps that file fresh. */
 
-import { ApiError } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import { replacePrivateFile } from '#cli/files/private-file.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import type { CommandOutput, Output } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { ApiError } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import type { CommandOutput, Output } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { systemRandom } from '#runtime/random.js';
 import { backoffMs } from '#runtime/time/backoff.js';
 import { type Clock, delay, systemClock } from '#runtime/time/clock.js';

@@ -1,8 +1,8 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { SignJWT } from 'jose';
-import { Api, ApiError, textOf } from '#cli/api/api.js';
-import { unexpectedResponse } from '#cli/api/read-response.js';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { Api, ApiError, textOf } from '#command-line/api/api.js';
+import { unexpectedResponse } from '#command-line/api/read-response.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { digestOf } from '#identity/secrets.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { firstToken } from '#runtime/text/secret-lines.js';

@@ -1,7 +1,7 @@
 /** Loads a workload issuer's keys from the URL or file in its `workloads.yaml` entry. */
 
 import type { IncomingMessage } from 'node:http';
-import { readTextInside, whyUnreadable } from '#cli/files/private-file.js';
+import { readTextInside, whyUnreadable } from '#command-line/files/private-file.js';
 import type { OutboundClient } from '#http/outbound/client.js';
 import { isStalled, OutboundError } from '#http/outbound/outbound-error.js';
 import { readCapped } from '#runtime/read-capped.js';

@@ -2,9 +2,9 @@
  * Declares the `halo audit` commands. Most call a server; `tail`, `export` and `rotate-key` can
  * also open storage directly, for when no server runs.
  */
-import { ApiError, textOf } from '#cli/api/api.js';
-import { resolveEntity } from '#cli/api/device-name.js';
-import { readAs } from '#cli/api/read-response.js';
+import { ApiError, textOf } from '#command-line/api/api.js';
+import { resolveEntity } from '#command-line/api/device-name.js';
+import { readAs } from '#command-line/api/read-response.js';
 import {
   type AuditKey,
   auditKey,
@@ -12,18 +12,22 @@ import {
   type DataLocation,
   dataLocation,
   KEY_OPTION,
-} from '#cli/options/data-location.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { parseDurationMs, parsePath, parseWholeNumber } from '#cli/options/option-values.js';
-import type { CommandGroup } from '#cli/program/command.js';
+} from '#command-line/options/data-location.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import {
+  parseDurationMs,
+  parsePath,
+  parseWholeNumber,
+} from '#command-line/options/option-values.js';
+import type { CommandGroup } from '#command-line/program/command.js';
 import {
   type CommandOutput,
   type CommandSpec,
   Offline,
   type Output,
-} from '#cli/program/command.js';
-import { factsText } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/program/command.js';
+import { factsText } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { isRecord } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { DAY_MS } from '#runtime/time/units.js';

@@ -2,10 +2,10 @@
 
 import { StringDecoder } from 'node:string_decoder';
 import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '#audit/format/format.js';
-import { ApiError } from '#cli/api/api.js';
-import type { CommandOutput, Output } from '#cli/program/command.js';
-import { factsText, printable } from '#cli/program/console.js';
-import { numberText, ProgressLine } from '#cli/program/progress-line.js';
+import { ApiError } from '#command-line/api/api.js';
+import type { CommandOutput, Output } from '#command-line/program/command.js';
+import { factsText, printable } from '#command-line/program/console.js';
+import { numberText, ProgressLine } from '#command-line/program/progress-line.js';
 import { type AtomicFile, replaceFile } from '#runtime/files/atomic-file.js';
 import { omissionText } from '../reading/omissions.js';
 import type { Period } from '../reading/period-export.js';

@@ -1,9 +1,9 @@
 /** The options with which `halo audit tail` and `export` select records, and their parsing. */
 
 import type { EvidenceFilter } from '#audit/format/lookup.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { parseChoice, parseMomentMs } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import { parseChoice, parseMomentMs } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
 import { systemClock } from '#runtime/time/clock.js';

@@ -2,9 +2,9 @@
  * How `halo audit tail` prints a record: as a sentence on a terminal, and with its data elsewhere.
  */
 
-import { textOf } from '#cli/api/api.js';
-import { blockText, printable } from '#cli/program/console.js';
-import { terminalWidth } from '#cli/program/terminal-width.js';
+import { textOf } from '#command-line/api/api.js';
+import { blockText, printable } from '#command-line/program/console.js';
+import { terminalWidth } from '#command-line/program/terminal-width.js';
 import { type ChangeRequest, changeLines, originLines } from '#policy/changes/setting-changes.js';
 import { isRecord } from '#runtime/json.js';
 import { fieldOf, type Sentences, sentenceParts } from '#summaries/sentences.js';

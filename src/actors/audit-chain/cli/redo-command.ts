@@ -1,8 +1,8 @@
 /** Declares `halo audit redo`, which reapplies the changes that a restore has lost. */
 
-import type { Api } from '#cli/api/api.js';
-import { parsePath } from '#cli/options/option-values.js';
-import type { CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
+import type { Api } from '#command-line/api/api.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import type { CommandOutput, CommandSpec, Output } from '#command-line/program/command.js';
 
 export interface RedoRequest {
   readonly paths: readonly string[];

@@ -3,9 +3,9 @@
  * `serverSource` implements it with the API. Another implementation opens storage directly.
  */
 
-import type { Api } from '#cli/api/api.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
 import { operation } from '#client/api/operations.js';
+import type { Api } from '#command-line/api/api.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
 import { parseObject } from '#runtime/json.js';
 import type { OmissionBody } from '../reading/omissions.js';
 import type { Period } from '../reading/period-export.js';

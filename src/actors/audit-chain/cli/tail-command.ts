@@ -2,10 +2,10 @@
  * `halo audit tail`: prints the newest matching records, searching the archives if the live log has
  * too few, and then optionally polls for new ones.
  */
-import { ApiError } from '#cli/api/api.js';
-import type { Output } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
-import { ProgressLine } from '#cli/program/progress-line.js';
+import { ApiError } from '#command-line/api/api.js';
+import type { Output } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
+import { ProgressLine } from '#command-line/program/progress-line.js';
 import { CodedError } from '#runtime/failure.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';

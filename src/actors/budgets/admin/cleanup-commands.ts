@@ -2,14 +2,15 @@
  * The `halo budget` commands that clean up: they release the reservations (holds) that a crashed
  * gateway left open, and purge the counters of users or other subjects that are long idle.
  */
-import type { Api } from '#cli/api/api.js';
-import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { below, type Column, factsText, tableText } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+
 import { type BodyOf, operation } from '#client/api/operations.js';
+import type { Api } from '#command-line/api/api.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandOutput, CommandSpec } from '#command-line/program/command.js';
+import { below, type Column, factsText, tableText } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
 import { amountText, resolveSubject } from './cli-output.js';
 

@@ -1,13 +1,13 @@
 /** The requests behind the `halo budget` commands, and the tables that they print. */
 
-import { type Api, ApiError } from '#cli/api/api.js';
-import { resolveDevice } from '#cli/api/device-name.js';
-import { fetchItems } from '#cli/api/pages.js';
-import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput, Output } from '#cli/program/command.js';
-import { type Column, factsText, minor, tableText } from '#cli/program/console.js';
-import { screenfulTable } from '#cli/program/screenful.js';
 import { type BodyOf, operation } from '#client/api/operations.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { resolveDevice } from '#command-line/api/device-name.js';
+import { fetchItems } from '#command-line/api/pages.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import type { CommandOutput, Output } from '#command-line/program/command.js';
+import { type Column, factsText, minor, tableText } from '#command-line/program/console.js';
+import { screenfulTable } from '#command-line/program/screenful.js';
 import { dollarsText } from '#runtime/text/dollars.js';
 import { amountText as limitInWords } from '../limit-text.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';

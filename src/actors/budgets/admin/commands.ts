@@ -3,23 +3,23 @@
  * checked against the budget’s unit before they are sent.
  */
 
-import type { Api } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import { nameWarnings } from '#cli/api/unknown-name.js';
-import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
-import { warnAndAsk } from '#cli/api/warn-and-ask.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
-import { reasonOf } from '#cli/options/reason-option.js';
+import type { Api } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { nameWarnings } from '#command-line/api/unknown-name.js';
+import { isUnknownUser, warnOfUnknownUser } from '#command-line/api/unknown-user.js';
+import { warnAndAsk } from '#command-line/api/warn-and-ask.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
+import { reasonOf } from '#command-line/options/reason-option.js';
 import type {
   CommandGroup,
   CommandOutput,
   CommandSpec,
   Output,
   ServerCommand,
-} from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { dollarsText, unitWarning } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';

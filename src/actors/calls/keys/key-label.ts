@@ -1,7 +1,8 @@
 /** An API key as `halo spend` displays it, and the ID that such a label stands for. */
-import { type Api, ApiError } from '#cli/api/api.js';
-import { optionalGet } from '#cli/api/unknown-name.js';
+
 import { operation } from '#client/api/operations.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import { optionalGet } from '#command-line/api/unknown-name.js';
 
 const ID_END_LENGTH = 6;
 const KEY_ID = /^key_[\da-f-]{36}$/;

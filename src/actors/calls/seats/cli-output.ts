@@ -1,6 +1,6 @@
 /** Seat usage in `halo spend`. Its headings differ from those of billed money. */
-import type { Received } from '#cli/api/read-response.js';
-import { type Column, printable } from '#cli/program/console.js';
+import type { Received } from '#command-line/api/read-response.js';
+import { type Column, printable } from '#command-line/program/console.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { cost, csvRow, DOLLAR, fieldOf, reportTable, USAGE_COLUMNS } from '../cli-output.js';
 import { SEAT_MEASURES, type seatReport } from './schemas.js';

@@ -2,7 +2,7 @@
  * One request to an address that an MCP server chose. It reaches only public addresses and the
  * server's `privateNetworks`, prefers the declared proxy, and follows no redirect.
  */
-import { readTextInside, whyUnreadable } from '#cli/files/private-file.js';
+import { readTextInside, whyUnreadable } from '#command-line/files/private-file.js';
 import { isWebhookAddress } from '#delivery/webhook-address.js';
 import type { AddressRule, Hosts } from '#http/outbound/address-rule.js';
 import { OutboundClient } from '#http/outbound/client.js';

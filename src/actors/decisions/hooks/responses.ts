@@ -1,8 +1,9 @@
 /** Words a hook call's decision for the model and its user, in `halod` and for a sign-in. */
-import { printable } from '#cli/program/console.js';
+
 import type { ResponseOf } from '#client/api/operations.js';
 import { confirmationAdvice } from '#coding-agents/hooks/links.js';
 import type { HookPart } from '#coding-agents/parts/hook.js';
+import { printable } from '#command-line/program/console.js';
 
 /** The server's response to a hook call. An older server returns fewer fields. */
 export type HookResult = Partial<ResponseOf<'POST /api/v1/hooks/calls'>> & {

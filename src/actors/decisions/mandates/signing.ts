@@ -1,9 +1,9 @@
 /** The work of `halo mandate sign`. */
 
-import { othersCanRead } from '#cli/files/private-file.js';
-import { publicKeyOf, readPrivateKey } from '#cli/files/signing-key.js';
-import type { Output } from '#cli/program/command.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { othersCanRead } from '#command-line/files/private-file.js';
+import { publicKeyOf, readPrivateKey } from '#command-line/files/signing-key.js';
+import type { Output } from '#command-line/program/command.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { signMandate } from './jws.js';

@@ -1,6 +1,6 @@
 import { array, define, object, optional, refine } from 'superstruct';
-import { loadConfigFile, USAGE_ERRORS } from '#cli/files/config-file.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
+import { loadConfigFile, USAGE_ERRORS } from '#command-line/files/config-file.js';
+import { parseDurationMs } from '#command-line/options/option-values.js';
 import { entityNamed } from '#policy/request/entity-name.js';
 import { name, text, wholeNumber } from '#runtime/yaml/yaml-values.js';
 import type { MandateClaims } from './jws.js';

@@ -1,9 +1,13 @@
 /** `halo fleet keygen | sign-pointer`. Neither contacts a server. */
 import { resolve } from 'node:path';
-import { keygenCommand } from '#cli/files/signing-key.js';
-import { parseDurationMs, parsePath, parseWholeNumber } from '#cli/options/option-values.js';
-import { type CommandSpec, type Invocation, Offline } from '#cli/program/command.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { keygenCommand } from '#command-line/files/signing-key.js';
+import {
+  parseDurationMs,
+  parsePath,
+  parseWholeNumber,
+} from '#command-line/options/option-values.js';
+import { type CommandSpec, type Invocation, Offline } from '#command-line/program/command.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { POINTER_LIFETIME_MAX_MS, type PointerClaims, pointerClaims } from './schemas.js';
 

@@ -1,9 +1,9 @@
 /** Implements `halo fleet sign-pointer`. Only that command loads this file. */
 
-import { othersCanRead } from '#cli/files/private-file.js';
-import { readPrivateKey, writeSignedFile } from '#cli/files/signing-key.js';
-import type { CommandOutput, Output } from '#cli/program/command.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { othersCanRead } from '#command-line/files/private-file.js';
+import { readPrivateKey, writeSignedFile } from '#command-line/files/signing-key.js';
+import type { CommandOutput, Output } from '#command-line/program/command.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { signPointer } from './jws.js';
 import { POINTER_BYTES_MAX, type PointerClaims } from './schemas.js';
 

@@ -1,8 +1,14 @@
-import { type Received, readAs } from '#cli/api/read-response.js';
-import { forKnownUser } from '#cli/api/unknown-user.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { type Column, factsText, minor, tableText, timeColumn } from '#cli/program/console.js';
-import { terminalWidth } from '#cli/program/terminal-width.js';
+import { type Received, readAs } from '#command-line/api/read-response.js';
+import { forKnownUser } from '#command-line/api/unknown-user.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
+import {
+  type Column,
+  factsText,
+  minor,
+  tableText,
+  timeColumn,
+} from '#command-line/program/console.js';
+import { terminalWidth } from '#command-line/program/terminal-width.js';
 import { fixedDollars } from '#runtime/text/dollars.js';
 import { fleetProfiles, userProfiles } from './schemas.js';
 

@@ -1,7 +1,7 @@
-import { type Api, ApiError } from '#cli/api/api.js';
-import type { CommandOutput } from '#cli/program/command.js';
-import { below, type Column, factsText, minor, printable } from '#cli/program/console.js';
-import { screenfulTable } from '#cli/program/screenful.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
+import type { CommandOutput } from '#command-line/program/command.js';
+import { below, type Column, factsText, minor, printable } from '#command-line/program/console.js';
+import { screenfulTable } from '#command-line/program/screenful.js';
 import { shortId } from '../../kill-list/ack-status.js';
 import { allGateways } from '../cli-output.js';
 

@@ -1,5 +1,5 @@
 /** Reads the secret with which Halos authenticates to the identity provider. */
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { CodedError } from '#runtime/failure.js';
 
 /** Quotes would become part of the secret, and the provider would reject it. */

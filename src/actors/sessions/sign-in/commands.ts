@@ -1,7 +1,7 @@
 /** `halo login-link`, which signs a user in without an identity provider. */
-import type { Api } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import type { CommandSpec } from '#cli/program/command.js';
+import type { Api } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import type { CommandSpec } from '#command-line/program/command.js';
 import { loginLink } from './schemas.js';
 
 export const LOGIN_LINK_COMMAND: CommandSpec = {

@@ -1,5 +1,5 @@
 /** Reads the standard OpenTelemetry variables. The packages load only if spans are enabled. */
-import { UsageError } from '#cli/program/exit-codes.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import type { Log } from '#runtime/log/log.js';
 import type { SpanExport, SpanProtocol } from './spans.js';
 

@@ -11,7 +11,7 @@ import { callModel, DEMO_MODEL, startDemoGateway } from '#apps/demo/demo-gateway
 import { enroll } from '#apps/demo/people.js';
 import { prepareServer, tokenIn } from '#apps/demo/server-files.js';
 import { Server } from '#apps/server/server.js';
-import type { Console } from '#cli/program/console.js';
+import type { Console } from '#command-line/program/console.js';
 import { fromJson } from '#runtime/json.js';
 import { silentLog } from '#runtime/log/log.js';
 import { delay, systemClock } from '#runtime/time/clock.js';

@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
+import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
 import {
   declareOptions,
   type GivenOptions,
   gatherOptions,
   type OptionSpec,
-} from '#cli/options/option-table.js';
-import { applyConsole, type Console } from '#cli/program/console.js';
-import { runProgram } from '#cli/program/run-program.js';
-import { packageVersion } from '#cli/program/version.js';
+} from '#command-line/options/option-table.js';
+import { applyConsole, type Console } from '#command-line/program/console.js';
+import { runProgram } from '#command-line/program/run-program.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { CONFIG_OPTION, GATEWAY_OPTIONS, readConfigPath, readGatewayOptions } from '../options.js';
 import { INIT_OPTIONS, init } from './init.js';

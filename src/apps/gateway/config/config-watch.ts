@@ -1,5 +1,5 @@
 /** Reloads the configuration and price files when they change. */
-import { readText } from '#cli/files/private-file.js';
+import { readText } from '#command-line/files/private-file.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import { type GatewayConfig, readGatewayConfig } from './config.js';

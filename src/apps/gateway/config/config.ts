@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
-import { loadConfigFile, startupErrors } from '#cli/files/config-file.js';
-import { othersCanRead, readText, whyUnreadable } from '#cli/files/private-file.js';
+import { loadConfigFile, startupErrors } from '#command-line/files/config-file.js';
+import { othersCanRead, readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { type Network, parseNetwork } from '#http/outbound/networks.js';
 import { type CatalogFile, catalogPath, readCatalogFile } from '#pricing/catalog-file.js';
 import { readPrices } from '#pricing/price-file.js';

@@ -1,5 +1,5 @@
 /** Key files that can be replaced while the gateway runs. */
-import { readGoogleCredentials } from '#cli/files/google-credentials.js';
+import { readGoogleCredentials } from '#command-line/files/google-credentials.js';
 import { describe } from '#runtime/failure.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';
 import type { Log } from '#runtime/log/log.js';

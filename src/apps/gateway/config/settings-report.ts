@@ -1,9 +1,9 @@
 /** Reports each version of the gateway's settings to the server, which records what changed. */
 
 import { basename, dirname, relative } from 'node:path';
-import { commitWith } from '#cli/files/committed-files.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
+import { commitWith } from '#command-line/files/committed-files.js';
 import {
   boundedSettings,
   type Setting,

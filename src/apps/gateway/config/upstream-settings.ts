@@ -1,6 +1,6 @@
 /** Turns `providers` and `mcp` entries into settings whose secrets reload with their files. */
 import { resolve } from 'node:path';
-import { isLoopback } from '#cli/options/option-values.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 import { cloudUrl } from '../clouds/cloud.js';
 import type { SecretHeader, UpstreamSettings } from '../http/upstream.js';
 import type { KeyFile } from './key-file.js';

@@ -2,7 +2,7 @@
 
 import { createServer, type IncomingMessage, type RequestListener, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import type { ListenAddress } from '#cli/options/option-values.js';
+import type { ListenAddress } from '#command-line/options/option-values.js';
 import { ConnectionWatch } from '#http/front/connection-watch.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import { hostGroups } from '#policy/request/resource-groups.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
-import type { ListenAddress } from '#cli/options/option-values.js';
+import type { ListenAddress } from '#command-line/options/option-values.js';
 import { describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import { listenFailure } from '#runtime/threads/exclusive-port.js';

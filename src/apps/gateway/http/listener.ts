@@ -1,7 +1,7 @@
 /** The gateway's HTTP listener: probes, routing and draining. */
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { ListenAddress } from '#cli/options/option-values.js';
+import type { ListenAddress } from '#command-line/options/option-values.js';
 import { ConnectionWatch } from '#http/front/connection-watch.js';
 import type { Dialect } from '#pricing/usage.js';
 import { describe } from '#runtime/failure.js';

@@ -2,8 +2,8 @@
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { whyUnreadable } from '#cli/files/private-file.js';
 import { STATUS_LIMITS } from '#client/catalog.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
 import type { CatalogData } from '#pricing/catalog-data.js';
 import { BUNDLED_CATALOG, catalogDateMs } from '#pricing/catalog-file.js';
 import type { DownloadTask } from '#pricing/cpu-tasks.js';

@@ -1,6 +1,6 @@
 /** The last accepted download, which a gateway keeps in `--usage-dir` for its next start. */
 import { array, assert, literal, number, optional, string, type } from 'superstruct';
-import { hasCode, readText } from '#cli/files/private-file.js';
+import { hasCode, readText } from '#command-line/files/private-file.js';
 import { parseCatalogData } from '#pricing/catalog-data.js';
 import { saveCatalog } from '#pricing/catalog-file.js';
 import { CATALOG_PROVIDERS } from '#pricing/catalog-providers.js';

@@ -2,10 +2,10 @@
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
-import { numberText } from '#cli/program/progress-line.js';
+import { ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '#command-line/program/exit-codes.js';
+import { numberText } from '#command-line/program/progress-line.js';
 import { CATALOG_FILE } from '#pricing/catalog-file.js';
 import { CodedError } from '#runtime/failure.js';
 import { syncFolder } from '#runtime/files/atomic-file.js';

@@ -1,8 +1,8 @@
 /** Declares `halo backup` and `halo restore`. */
 import type { Command } from 'commander';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import { parsePath, parseWholeNumber } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import { parsePath, parseWholeNumber } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
 
 const BACKUP_OPTIONS = [
   { name: 'with-keys', help: 'Include the signing key, tokens and provider keys' },

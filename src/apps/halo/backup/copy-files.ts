@@ -2,7 +2,7 @@
 import { constants } from 'node:fs';
 import { chmod, copyFile, open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
-import { hasCode } from '#cli/files/private-file.js';
+import { hasCode } from '#command-line/files/private-file.js';
 import { syncFolder } from '#runtime/files/atomic-file.js';
 import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
 import { fsyncHandle } from '#runtime/files/fsync.js';

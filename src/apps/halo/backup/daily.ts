@@ -5,10 +5,10 @@ import {
   type BackupStatus,
   readBackupStatus,
 } from '#apps/server/backup-status.js';
-import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import { replacePrivateFile } from '#cli/files/private-file.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
 import { isPresent } from '#runtime/files/is-present.js';

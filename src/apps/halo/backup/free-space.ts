@@ -1,6 +1,6 @@
 /** Keeps unattended backups from filling a disk. */
 import { stat, statfs } from 'node:fs/promises';
-import { numberText } from '#cli/program/progress-line.js';
+import { numberText } from '#command-line/program/progress-line.js';
 import { CodedError } from '#runtime/failure.js';
 import { dataFiles } from './live-copy.js';
 import type { Setup } from './setup.js';

@@ -14,7 +14,7 @@ import {
   ARCHIVE_NAME_PATTERN,
   SEGMENT_NAME_PATTERN,
 } from '#audit/format/format.js';
-import { CHECKPOINTS_NAME } from '#cli/options/data-location.js';
+import { CHECKPOINTS_NAME } from '#command-line/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
 import { chainDirectory } from '#storage/file/chain/chain-files.js';

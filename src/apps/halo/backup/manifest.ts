@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { array, is, literal, optional, record, string, type } from 'superstruct';
 import { hashFile } from '#actors/audit-retention/archive-files.js';
-import { whyUnreadable } from '#cli/files/private-file.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
 import { CodedError } from '#runtime/failure.js';
 import { parseJson } from '#runtime/json.js';
 import { filesBelow } from './copy-files.js';

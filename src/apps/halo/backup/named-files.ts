@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { type Document, isAlias, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
 import { retiredKeyFiles } from '#apps/server/audit/retired-keys.js';
-import { readText } from '#cli/files/private-file.js';
+import { readText } from '#command-line/files/private-file.js';
 import { catalogPath } from '#pricing/catalog-file.js';
 import { isBelow, namesIn } from './copy-files.js';
 import type { Setup } from './setup.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseFields } from '#actors/audit-chain/cli/source.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
 import { KIND_KEY_ROTATED } from '#audit/format/format.js';
-import { readText } from '#cli/files/private-file.js';
+import { readText } from '#command-line/files/private-file.js';
 import { policyDigest } from '#policy/validation/check-policy.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { parseAdminTokens } from '#startup/admin-tokens.js';

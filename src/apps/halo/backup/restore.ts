@@ -5,8 +5,8 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
-import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import { type Console, printable } from '#cli/program/console.js';
+import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import { type Console, printable } from '#command-line/program/console.js';
 import { CodedError } from '#runtime/failure.js';
 import { isDiskFull } from '#runtime/files/disk-full.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';

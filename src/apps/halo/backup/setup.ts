@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import type { ServeOptions } from '#apps/server/options.js';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { readUpOptions, type UpOptions } from '../up/options.js';
 
 export interface Setup {

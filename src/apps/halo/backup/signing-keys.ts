@@ -9,8 +9,8 @@ import {
   retiredKeyPath,
 } from '#apps/server/audit/retired-keys.js';
 import { KEYS_MAX, parseKeyring, pemBlocks } from '#audit/format/keyring.js';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
-import { systemUser } from '#cli/files/system-user.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
+import { systemUser } from '#command-line/files/system-user.js';
 import { CodedError } from '#runtime/failure.js';
 import { systemRandom } from '#runtime/random.js';
 import { openData } from '#startup/open-data.js';

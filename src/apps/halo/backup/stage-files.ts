@@ -4,7 +4,7 @@ import { readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { hashFile, replacedName } from '#actors/audit-retention/archive-files.js';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
-import { CHECKPOINTS_NAME } from '#cli/options/data-location.js';
+import { CHECKPOINTS_NAME } from '#command-line/options/data-location.js';
 import { replaceFile } from '#runtime/files/atomic-file.js';
 import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
 import { makeFolder } from '#runtime/files/make-folder.js';

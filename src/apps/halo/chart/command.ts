@@ -1,6 +1,6 @@
 /** Declares `halo chart`. */
 import type { Command } from 'commander';
-import type { Console } from '#cli/program/console.js';
+import type { Console } from '#command-line/program/console.js';
 
 const PARTS = [
   ['values', 'Print the chart’s values for a setup; they contain no secret'],

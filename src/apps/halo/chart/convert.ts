@@ -1,9 +1,9 @@
 /** Converts a setup to a release of the Helm chart. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { readServerOptions } from '../backup/setup.js';
 import { readEnvironmentFile } from '../up/options.js';
 import { addDatabase } from './database.js';

@@ -1,6 +1,6 @@
 /** The Secrets with the database's URLs, and with the certificates that those name. */
 import { resolve } from 'node:path';
-import { readDatabaseUrl } from '#cli/files/private-file.js';
+import { readDatabaseUrl } from '#command-line/files/private-file.js';
 import { warnOfLoopback } from './ingresses.js';
 import { FileObject, type Release } from './release.js';
 

@@ -1,6 +1,6 @@
 /** The Ingresses that take the place of a setup's Caddyfile. */
 import { isIP } from 'node:net';
-import { isLoopback } from '#cli/options/option-values.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 import { GATEWAY_PATHS } from '../init/gateway-paths.js';
 import type { Release } from './release.js';
 

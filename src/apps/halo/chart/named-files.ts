@@ -1,7 +1,7 @@
 /** Moves the files that a YAML file names into the one directory in which a pod has them all. */
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 import { FILE_KEY, type TextEntry, textEntries } from '../backup/named-files.js';
 import { readSetupFile } from './release.js';

@@ -1,7 +1,7 @@
 /** `halo chart values` and `halo chart objects`. Neither changes the setup or calls a cluster. */
 import { isatty } from 'node:tty';
-import { type Console, printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { setupPath } from '../up/options.js';
 import { convertSetup } from './convert.js';
 

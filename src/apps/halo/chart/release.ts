@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { stringify } from 'yaml';
-import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { hasCode, whyUnreadable } from '#command-line/files/private-file.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 /** The API server's limit on the data of a Secret or ConfigMap. */
 const OBJECT_BYTES_MAX = 1024 * 1024;

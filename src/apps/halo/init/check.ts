@@ -3,12 +3,12 @@
  * the very files that `halo init` would write for it, so a new file or key needs no change here.
  */
 
-import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
-import { type Console, hangingLines, printable } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
-import { shellWord } from '#cli/program/shell-word.js';
+import { ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import { type Console, hangingLines, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '#command-line/program/exit-codes.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { systemRandom } from '#runtime/random.js';
 import { ExistingSetup } from './existing-setup.js';
 import { type StarterFile, starterFiles } from './files.js';

@@ -2,8 +2,8 @@
 
 import { BedrockCatalog } from '#apps/gateway/clouds/bedrock-catalog.js';
 import { CLOUD_TYPES, type Cloud, cloudSettings, isRegional } from '#apps/gateway/clouds/cloud.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 const GEOGRAPHY = /^(us-gov|us|eu)-/;
 const PROFILE_OPTION = 'aws-inference-profile';

@@ -1,9 +1,9 @@
 /** Declares `halo init`. */
 import type { Command } from 'commander';
-import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { CLOUD_OPTIONS } from './cloud-options.js';
 
 const OPTIONS = [

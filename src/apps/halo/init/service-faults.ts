@@ -1,5 +1,5 @@
 /** Finds values in a setup's service files that are known to fail, and folders of another owner. */
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { isRecord } from '#runtime/json.js';
 import type { ExistingSetup } from './existing-setup.js';
 import type { Installation } from './installation.js';

@@ -1,8 +1,8 @@
 /** Declares `halo move-to-postgres`. */
 import type { Command } from 'commander';
-import { givenPath } from '#cli/options/data-location.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import type { Console } from '#cli/program/console.js';
+import { givenPath } from '#command-line/options/data-location.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import type { Console } from '#command-line/program/console.js';
 
 const OPTIONS = [
   {

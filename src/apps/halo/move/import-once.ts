@@ -10,8 +10,8 @@ import {
   importedText,
   lockUntilRetired,
 } from '#apps/server/commands/import/run-import.js';
-import { readText, replacePrivateFile } from '#cli/files/private-file.js';
-import type { Console } from '#cli/program/console.js';
+import { readText, replacePrivateFile } from '#command-line/files/private-file.js';
+import type { Console } from '#command-line/program/console.js';
 import { CodedError } from '#runtime/failure.js';
 import { parseObject } from '#runtime/json.js';
 import { systemRandom } from '#runtime/random.js';

@@ -1,10 +1,10 @@
 /** The banner that `halo up` prints once it is ready. */
 import { resolve } from 'node:path';
 import type { GatewayConfig } from '#apps/gateway/config/config.js';
-import { DEFAULT_SETUP_DIR, type LocalServer } from '#cli/api/local-server.js';
-import { printable } from '#cli/program/console.js';
-import { shellWord } from '#cli/program/shell-word.js';
 import { agentsCalling } from '#coding-agents/registry/product.js';
+import { DEFAULT_SETUP_DIR, type LocalServer } from '#command-line/api/local-server.js';
+import { printable } from '#command-line/program/console.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import type { UpOptions } from './options.js';
 
 interface Facts {

@@ -1,7 +1,7 @@
 /** Declares `halo up`. */
 import type { Command } from 'commander';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import type { Console } from '#cli/program/console.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import type { Console } from '#command-line/program/console.js';
 
 const OPTIONS = [
   {

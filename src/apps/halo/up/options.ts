@@ -6,17 +6,17 @@ import { Command } from 'commander';
 import { type GatewayOptions, readGatewayOptions } from '#apps/gateway/options.js';
 import { BACKUP_STATUS_FILE, type DailyBackups } from '#apps/server/backup-status.js';
 import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '#apps/server/options.js';
-import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#cli/api/local-server.js';
-import { EnvironmentFileError, readAssignments } from '#cli/files/environment-file.js';
-import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import { EnvironmentFileError, readAssignments } from '#command-line/files/environment-file.js';
+import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import {
   declareOptions,
   environmentName,
   type GivenOptions,
   gatherOptions,
-} from '#cli/options/option-table.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+} from '#command-line/options/option-table.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { systemClock } from '#runtime/time/clock.js';
 
 const SPECS = [

@@ -10,17 +10,17 @@ import { rolesFile } from '#actors/sessions/settings.js';
 import { type GatewayConfig, readGatewayConfig } from '#apps/gateway/config/config.js';
 import { STOP_EXTRA_MS } from '#apps/gateway/gateway.js';
 import { Server } from '#apps/server/server.js';
-import { Api, ApiError } from '#cli/api/api.js';
+import { Api, ApiError } from '#command-line/api/api.js';
 import {
   ENVIRONMENT_FILE,
   type LocalServer,
   RUNNING_FILE,
   reachableUrl,
-} from '#cli/api/local-server.js';
-import { unmatchedNamesText } from '#cli/api/unknown-name.js';
-import { readText, replacePrivateFile } from '#cli/files/private-file.js';
-import type { GivenOptions } from '#cli/options/option-table.js';
-import type { Console } from '#cli/program/console.js';
+} from '#command-line/api/local-server.js';
+import { unmatchedNamesText } from '#command-line/api/unknown-name.js';
+import { readText, replacePrivateFile } from '#command-line/files/private-file.js';
+import type { GivenOptions } from '#command-line/options/option-table.js';
+import type { Console } from '#command-line/program/console.js';
 import type { MetricFamily } from '#http/metrics/families.js';
 import { CodedError, describe } from '#runtime/failure.js';
 import { isDiskFull } from '#runtime/files/disk-full.js';

@@ -1,9 +1,9 @@
 /** Blocks a tool call that the hook could not decide. */
 
 import type { Reason } from '#actors/decisions/hooks/responses.js';
-import type { Console } from '#cli/program/console.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import type { Console } from '#command-line/program/console.js';
 
 export const EXIT_BLOCKED = 2;
 

@@ -1,8 +1,8 @@
 /** The command line of `halod hook`. */
 
-import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
+import { parseChoice, parseDurationMs } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
 import { withAsciiOutput } from '../ascii-output.js';
 import { deviceOf, type Given, SHARED, stateOf, WORKLOAD_OPTIONS } from '../device-options.js';
 import type { Host } from '../host.js';

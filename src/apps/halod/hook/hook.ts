@@ -13,7 +13,6 @@ import {
   reasonOf,
   responseOf,
 } from '#actors/decisions/hooks/responses.js';
-import { type Console, printable } from '#cli/program/console.js';
 import { operation } from '#client/api/operations.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { unreadableCall } from '#coding-agents/hooks/event-fields.js';
@@ -25,6 +24,7 @@ import {
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import { type Console, printable } from '#command-line/program/console.js';
 import { parseObject } from '#runtime/json.js';
 import { HookRuns } from '../coverage/hook-runs.js';
 import { homeOf } from '../home.js';

@@ -1,8 +1,8 @@
 /** `halod finish`: the last step of a job, which fails if Halos stopped the job's agent. */
 import { resolve } from 'node:path';
-import type { Console } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';
+import type { Console } from '#command-line/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '#command-line/program/exit-codes.js';
 import { delay } from '#runtime/time/clock.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { countUncheckedTools } from '../coverage/unchecked-tools.js';

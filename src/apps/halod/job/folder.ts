@@ -1,9 +1,9 @@
 /** The folder that belongs to one job alone, with its tokens and the record of its setup. */
 import { mkdirSync, rmSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import type { Environment } from '#coding-agents/parts/files.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import { parseObject } from '#runtime/json.js';
 import { type Given, jobDirectoryOf, STATE_NAME } from '../device-options.js';
 import { textOf } from '../hook/project.js';

@@ -1,6 +1,7 @@
 /** Formats the summary for a job's log, and decides whether Halos stopped the job. */
-import { printable } from '#cli/program/console.js';
+
 import type { ResponseOf } from '#client/api/operations.js';
+import { printable } from '#command-line/program/console.js';
 import { dollarsText } from '#runtime/text/dollars.js';
 import type { JournalEntry } from './journal.js';
 

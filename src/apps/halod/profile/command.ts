@@ -1,13 +1,13 @@
 /** `halod profile`, and the profile's part in `halod setup` and `halod status`. */
 
 import { existsSync } from 'node:fs';
-import { blockText, type Console, factsText, printable } from '#cli/program/console.js';
-import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
-import { terminalWidth } from '#cli/program/terminal-width.js';
 import { type Finding, note } from '#coding-agents/finding.js';
 import { type CodingAgent, isProfileAgent, PROFILE_AGENTS } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
 import { entriesOf } from '#coding-agents/profiles/entries.js';
+import { blockText, type Console, factsText, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, EXIT_FAILED } from '#command-line/program/exit-codes.js';
+import { terminalWidth } from '#command-line/program/terminal-width.js';
 import { attempt } from '../attempt.js';
 import { fetchBudgets } from '../budget.js';
 import type { Device } from '../device.js';

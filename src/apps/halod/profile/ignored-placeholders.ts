@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
-import { whyUnreadable } from '#cli/files/private-file.js';
 import { type Finding, note } from '#coding-agents/finding.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
 import { Programs } from '../coverage/programs.js';
 import { readSaved, save } from '../coverage/saved.js';
 import { homeOf } from '../home.js';

@@ -2,8 +2,7 @@
  * `halod policy-helper`, which Claude Code runs when it starts and then every minute. The client
  * does not start if it fails, so it never calls the server and always prints a valid result.
  */
-import type { Console } from '#cli/program/console.js';
-import { EXIT_DONE } from '#cli/program/exit-codes.js';
+
 import {
   callerVersion,
   HELPER_CLIENT,
@@ -18,6 +17,8 @@ import {
   MINIMUM_KEY,
 } from '#coding-agents/profiles/client-version.js';
 import { type Settings, settingsOf } from '#coding-agents/profiles/entries.js';
+import type { Console } from '#command-line/program/console.js';
+import { EXIT_DONE } from '#command-line/program/exit-codes.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { Host } from '../host.js';
 import type { StateDirectory } from '../state.js';

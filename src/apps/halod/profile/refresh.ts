@@ -4,7 +4,6 @@
  * that a rollback always arrives, and a missing consent lifts no restriction.
  */
 
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS, isProfileAgent, perAgent, resolvePerAgent } from '#coding-agents/names.js';
 import {
@@ -13,6 +12,7 @@ import {
   type ProfileOffer,
   type ProfileReport,
 } from '#coding-agents/profiles/delivery.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import { isRecord } from '#runtime/json.js';
 import type { Device } from '../device.js';
 import { recordedInstallations, type Surroundings } from '../setup/installations.js';

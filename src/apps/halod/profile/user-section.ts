@@ -3,7 +3,6 @@ import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import type { ProfileAgent } from '#coding-agents/names.js';
 import type { OtherSettings, SeparateFiles } from '#coding-agents/parts/delivery.js';
 import { combine, without } from '#coding-agents/profiles/combine.js';
@@ -17,6 +16,7 @@ import {
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isSame, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import type { Host } from '../host.js';
 import { entriesIn } from '../setup/record.js';
 import { requireWritable, write } from '../setup/settings-file.js';

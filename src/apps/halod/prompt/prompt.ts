@@ -6,14 +6,14 @@
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
  */
 import { isAbsolute } from 'node:path';
-import { parseChoice } from '#cli/options/option-values.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { EXIT_DONE } from '#cli/program/exit-codes.js';
 import { type BodyOf, operation } from '#client/api/operations.js';
 import { UPDATE_NOTICE } from '#coding-agents/hooks/update-notice.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { HookEvent } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import { parseChoice } from '#command-line/options/option-values.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { EXIT_DONE } from '#command-line/program/exit-codes.js';
 import { parseObject } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { HOUR_MS } from '#runtime/time/units.js';

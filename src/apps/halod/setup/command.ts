@@ -1,11 +1,11 @@
 /** The command line of `halod setup`. */
 
-import { parseChoice } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
-import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { CODING_AGENTS, isNewerAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { parseChoice } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
+import { EXIT_DONE, UsageError } from '#command-line/program/exit-codes.js';
 import { refreshCoverage } from '../coverage/report.js';
 import {
   deviceOf,

@@ -1,8 +1,8 @@
 /** Verifies a workload's connection, and finds out whether its job gets the hook. */
 import { METADATA_PATH } from '#actors/agents/oauth-names.js';
-import { UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { JobClient } from '../hook/job-client.js';
 import type { Host } from '../host.js';

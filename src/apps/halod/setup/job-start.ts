@@ -1,12 +1,12 @@
 /** Prepares a job's folder during setup, and points the job's later steps to it. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { UsageError } from '#cli/program/exit-codes.js';
-import { shellWord } from '#cli/program/shell-word.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { type Environment, variableValue } from '#coding-agents/parts/files.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { realPathOf } from '../hook/disk.js';
 import { repositoryOf } from '../hook/project.js';
 import type { Host } from '../host.js';

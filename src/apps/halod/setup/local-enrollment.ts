@@ -3,12 +3,12 @@
  * user who can read that token can already create enrollment tokens.
  */
 import { hostname } from 'node:os';
-import { findLocalServer, type LocalServer } from '#cli/api/local-server.js';
-import { readText } from '#cli/files/private-file.js';
-import { systemUser } from '#cli/files/system-user.js';
-import { printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';
+import { findLocalServer, type LocalServer } from '#command-line/api/local-server.js';
+import { readText } from '#command-line/files/private-file.js';
+import { systemUser } from '#command-line/files/system-user.js';
+import { printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { firstToken } from '#runtime/text/secret-lines.js';
 import { Daemon } from '../daemon.js';
 import { Device } from '../device.js';

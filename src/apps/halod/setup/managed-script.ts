@@ -5,12 +5,12 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path/posix';
-import { shellWord } from '#cli/program/shell-word.js';
 import { operation } from '#client/api/operations.js';
 import { MANAGED_HOME as HOME, type ManagedSteps } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import type { Setting } from '#coding-agents/settings/table.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import type { Device } from '../device.js';
 import { MANAGED_LAUNCHER, NODE_CHECKS, RECORD_NODES } from './managed-launcher.js';
 import { offerOf } from './offer.js';

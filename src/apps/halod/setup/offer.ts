@@ -1,12 +1,13 @@
 /** What the server offers a client: its gateway, MCP servers and hook mode. */
-import { isLoopback } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+
 import { operation, type ResponseOf } from '#client/api/operations.js';
 import { type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
 import type { Target } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
+import { isLoopback } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import type { Device } from '../device.js';
 import { CallError, isRejected } from '../server-client.js';
 import type { StateDirectory } from '../state.js';

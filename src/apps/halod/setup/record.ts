@@ -5,9 +5,9 @@
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import { readTable, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isTable } from '#coding-agents/settings/table.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import type { Random } from '#runtime/random.js';
 import { write } from './settings-file.js';
 import type { Applied } from './table-edits.js';

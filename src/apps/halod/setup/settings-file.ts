@@ -2,10 +2,10 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { chmod, mkdir, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import { scriptFormatOf } from '#coding-agents/settings/scripts.js';
 import type { Setting, Table } from '#coding-agents/settings/table.js';
 import { patchToml } from '#coding-agents/settings/toml-patch.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import type { Random } from '#runtime/random.js';
 import { apply } from './table-edits.js';
 

@@ -1,7 +1,6 @@
 /** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
 
 import { existsSync } from 'node:fs';
-import { type Console, printable } from '#cli/program/console.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { settingsDirectory, type UserFiles } from '#coding-agents/parts/files.js';
 import type { Target } from '#coding-agents/parts/setup.js';
@@ -11,6 +10,7 @@ import { clientName, MODEL_AUDIENCE } from '#coding-agents/settings/commands.js'
 import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { readTable } from '#coding-agents/settings/read-settings.js';
 import { valueAt } from '#coding-agents/settings/table.js';
+import { type Console, printable } from '#command-line/program/console.js';
 import { HookRuns } from '../coverage/hook-runs.js';
 import { findOtherGateway } from '../coverage/other-gateway.js';
 import type { Device } from '../device.js';

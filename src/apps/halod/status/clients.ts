@@ -1,7 +1,5 @@
 /** Checks each client that `halod setup` or an administrator has configured. */
 
-import { shellWord } from '#cli/program/shell-word.js';
-import { powerShellWord } from '#cli/program/windows-word.js';
 import { operation } from '#client/api/operations.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
 import { CODING_AGENTS, type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
@@ -12,6 +10,8 @@ import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { shellWord } from '#command-line/program/shell-word.js';
+import { powerShellWord } from '#command-line/program/windows-word.js';
 import { type Connected, findOtherGateway } from '../coverage/other-gateway.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';

@@ -1,10 +1,11 @@
 /** Finds the ways in which a client's connection to the gateway differs from that of `halod`. */
-import { isLoopback } from '#cli/options/option-values.js';
+
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
 
 /** `variables` are those that the client has. `hasOwnCa`: `halod` was given `--ca-file`. */

@@ -1,9 +1,9 @@
 /** `halod status`: the state of the device, and a diagnosis of each client's setup. */
 
 import { limitsTable } from '#actors/budgets/limit-table.js';
-import { type Console, factsText } from '#cli/program/console.js';
 import { operation } from '#client/api/operations.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
+import { type Console, factsText } from '#command-line/program/console.js';
 import { budgetRow, fetchBudgets, type OwnBudget, type OwnLimits } from '../budget.js';
 import { reportCoverage } from '../coverage/report.js';
 import { type AgentStatus, surveyAgents } from '../coverage/survey.js';

@@ -5,12 +5,12 @@
 import { hash } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { whyUnreadable } from '#cli/files/private-file.js';
-import { type Console, printable } from '#cli/program/console.js';
-import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
+import { type Console, printable } from '#command-line/program/console.js';
+import { EXIT_DONE, UsageError } from '#command-line/program/exit-codes.js';
 import { replaceByDraft, writeContent } from '#runtime/files/draft.js';
 import { isAlive } from '../caller.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';

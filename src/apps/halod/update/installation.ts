@@ -1,10 +1,10 @@
 /** How this copy of `halod` was installed, which determines how it is updated. */
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, sep } from 'node:path';
-import { shellWord } from '#cli/program/shell-word.js';
-import { windowsWord } from '#cli/program/windows-word.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { MANAGED_HOME } from '#coding-agents/parts/setup.js';
+import { shellWord } from '#command-line/program/shell-word.js';
+import { windowsWord } from '#command-line/program/windows-word.js';
 import type { Host } from '../host.js';
 
 /** The end of its path in the npm package and in a checkout. */

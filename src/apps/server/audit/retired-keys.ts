@@ -6,7 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { KEY_ID_PATTERN } from '#audit/format/format.js';
 import { pemBlocks } from '#audit/format/keyring.js';
-import { readOrCreatePrivateFile } from '#cli/files/private-file.js';
+import { readOrCreatePrivateFile } from '#command-line/files/private-file.js';
 import type { Random } from '#runtime/random.js';
 
 export function retiredKeyPath(signingKeyFile: string, keyId: string): string {

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { type Keyring, parseKeyring, signingKeyPem } from '#audit/format/keyring.js';
-import { hasCode, readOrCreatePrivateFile, readText } from '#cli/files/private-file.js';
+import { hasCode, readOrCreatePrivateFile, readText } from '#command-line/files/private-file.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 import { TextError } from '#runtime/text/decode-text.js';

@@ -1,10 +1,14 @@
 import { Command } from 'commander';
 import { declareDemo } from '#apps/demo/command.js';
-import { declareOptions, type GivenOptions, gatherOptions } from '#cli/options/option-table.js';
-import { parseWholeNumber } from '#cli/options/option-values.js';
-import { applyConsole, type Console } from '#cli/program/console.js';
-import { runProgram } from '#cli/program/run-program.js';
-import { packageVersion } from '#cli/program/version.js';
+import {
+  declareOptions,
+  type GivenOptions,
+  gatherOptions,
+} from '#command-line/options/option-table.js';
+import { parseWholeNumber } from '#command-line/options/option-values.js';
+import { applyConsole, type Console } from '#command-line/program/console.js';
+import { runProgram } from '#command-line/program/run-program.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { readServeOptions, SERVE_OPTIONS } from '../options.js';
 import type { ThreadOverrides } from '../threads.js';
 import { declareImport } from './import/command.js';

@@ -6,7 +6,7 @@ import { readNamedFile } from '#actors/connections/oauth/guarded-request.js';
 import { connectionsFile } from '#actors/connections/settings.js';
 import { releasesFile } from '#actors/releases/settings.js';
 import { requestsFile } from '#actors/requests/settings.js';
-import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import { AcceptedSettings, type SharedSettings } from '#storage/writes/accepted-settings.js';
 import type { ServeOptions } from '../options.js';
 import type { ReloadedFile } from './reloaded-files.js';

@@ -4,8 +4,8 @@
  */
 import { secretFilesOf } from '#actors/audit-export/sink-secrets.js';
 import { readClientSecret } from '#actors/sessions/sign-in/client-secret.js';
-import { readDatabaseUrl } from '#cli/files/private-file.js';
-import { readProxyKey } from '#cli/options/outbound-settings.js';
+import { readDatabaseUrl } from '#command-line/files/private-file.js';
+import { readProxyKey } from '#command-line/options/outbound-settings.js';
 import { readForgeToken } from '#delivery/pull-requests/forge-file.js';
 import { requireRenewable } from '#storage/postgres/connection/renewed-config.js';
 import type { ActorSettings } from '../module-options.js';

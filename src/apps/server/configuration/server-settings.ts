@@ -1,7 +1,7 @@
 /** The server's own settings whose changes are audited. All replicas should have the same. */
 import { basename } from 'node:path';
-import { readText } from '#cli/files/private-file.js';
-import { formatDuration } from '#cli/options/option-values.js';
+import { readText } from '#command-line/files/private-file.js';
+import { formatDuration } from '#command-line/options/option-values.js';
 import type { AdminToken } from '#http/callers/authorization.js';
 import { type Setting, secretSetting, settingsOf, yamlSettings } from '#policy/changes/settings.js';
 import type { ServeOptions } from '../options.js';

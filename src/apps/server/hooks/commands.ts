@@ -1,10 +1,10 @@
 /** `halo command verify | erase`, for the text of allowed commands in the activity log. */
 
-import { readAs } from '#cli/api/read-response.js';
-import { REASON_OPTION, reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { printable } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { REASON_OPTION, reasonOf } from '#command-line/options/reason-option.js';
+import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
+import { printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { erasedCommands, verifiedCommand } from './schemas.js';
 

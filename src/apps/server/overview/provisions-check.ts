@@ -4,7 +4,7 @@ import { workloadsFile } from '#actors/agents/settings.js';
 import { connectionsFile } from '#actors/connections/settings.js';
 import { decisions } from '#actors/decisions/contract.js';
 import type { Provisions, ReplicaStatus } from '#actors/leader/contract.js';
-import { isLoopback } from '#cli/options/option-values.js';
+import { isLoopback } from '#command-line/options/option-values.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 import { replicaName } from './replicas.js';

@@ -3,7 +3,7 @@
 import { directory } from '#actors/directory/contract.js';
 import type { UnknownUser } from '#actors/directory/scim/calls.js';
 import { scimFile } from '#actors/directory/scim/settings.js';
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { unprovisionedUsers } from '../unprovisioned-users.js';
 import type { OverviewContext } from './context.js';

@@ -5,8 +5,8 @@
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { committedFiles } from '#cli/files/committed-files.js';
-import { whyUnreadable } from '#cli/files/private-file.js';
+import { committedFiles } from '#command-line/files/committed-files.js';
+import { whyUnreadable } from '#command-line/files/private-file.js';
 import {
   intendedFileName,
   isPolicyFile,

@@ -10,7 +10,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import { replacePrivateFile } from '#cli/files/private-file.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import { type CheckedPolicy, policyDigest } from '#policy/validation/check-policy.js';
 import { programFile } from '#runtime/program-file.js';
 import type { Random } from '#runtime/random.js';

@@ -1,8 +1,8 @@
-import { fetchItems, LIMIT, limitOf, listingText } from '#cli/api/pages.js';
-import type { Received } from '#cli/api/read-response.js';
-import type { CommandSpec } from '#cli/program/command.js';
-import { type Column, tableText } from '#cli/program/console.js';
 import { operation } from '#client/api/operations.js';
+import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
+import type { Received } from '#command-line/api/read-response.js';
+import type { CommandSpec } from '#command-line/program/command.js';
+import { type Column, tableText } from '#command-line/program/console.js';
 import { listedUser } from './schemas.js';
 
 /** The API's maximum page size. */

@@ -1,11 +1,11 @@
 /** Data sources of the `halo-shadow` commands: storage, or a running worker. */
 
-import { Api } from '#cli/api/api.js';
-import type { Widened } from '#cli/api/read-response.js';
-import { DATA_OPTIONS, dataLocation, givenPath } from '#cli/options/data-location.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { UsageError } from '#cli/program/exit-codes.js';
 import type { ApiRequest } from '#client/api/operations.js';
+import { Api } from '#command-line/api/api.js';
+import type { Widened } from '#command-line/api/read-response.js';
+import { DATA_OPTIONS, dataLocation, givenPath } from '#command-line/options/data-location.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { openData } from '#startup/open-data.js';
 import type { Store } from '#storage/store.js';
 import { SHADOW_LISTEN_DEFAULT } from '../options.js';

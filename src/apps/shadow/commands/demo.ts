@@ -5,8 +5,8 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Api } from '#cli/api/api.js';
-import type { Console } from '#cli/program/console.js';
+import { Api } from '#command-line/api/api.js';
+import type { Console } from '#command-line/program/console.js';
 import { CodedError } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { declareImport } from '#apps/server/commands/import/command.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import { applyConsole, type Console } from '#cli/program/console.js';
-import { runProgram } from '#cli/program/run-program.js';
-import { packageVersion } from '#cli/program/version.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import { applyConsole, type Console } from '#command-line/program/console.js';
+import { runProgram } from '#command-line/program/run-program.js';
+import { packageVersion } from '#command-line/program/version.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '../options.js';
 import { SHADOW_COMMANDS } from './commands.js';
 

@@ -6,7 +6,7 @@ import { signMandate } from '#actors/decisions/mandates/jws.js';
 import { directory } from '#actors/directory/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { requests } from '#actors/requests/contract.js';
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { seededRandom } from '#runtime/random.js';
 import { userParty } from '#storage/writes/audit-event-kinds.js';
 import { keepAlive } from '#test/fixtures/keep-alive.js';

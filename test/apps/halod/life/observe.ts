@@ -1,6 +1,6 @@
 /** Does what a client would do with its settings. It shares no code with `halod status`. */
 import { hash, randomUUID } from 'node:crypto';
-import { shellWord } from '#cli/program/shell-word.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { type Client, FILES, type Laptop } from '../fixtures/laptop.js';
 
 export const HINT = 'CLAUDE_CODE_GATEWAY_HINT_HEADERS';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { runHaloServer } from '#apps/server/commands/program.js';
 import { SERVE_OPTIONS } from '#apps/server/options.js';
-import { environmentName } from '#cli/options/option-table.js';
+import { environmentName } from '#command-line/options/option-table.js';
 import { containing, matches } from '#test/fixtures/match.js';
 
 async function run(

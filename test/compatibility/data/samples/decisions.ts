@@ -1,6 +1,6 @@
 /** Decisions, with their approvals, mandates and confirmations. No command is ever run. */
 
-import { publicKeyOf } from '#cli/files/signing-key.js';
+import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { hookCall } from '#test/apps/server/fixtures/observed-hooks.js';
 import {
   RELEASE_0_1,

@@ -2,7 +2,7 @@
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
 import { KIND_CHECKPOINT, KIND_KEY_ROTATED } from '#audit/format/format.js';
-import { textOf } from '#cli/api/api.js';
+import { textOf } from '#command-line/api/api.js';
 import { isRecord } from '#runtime/json.js';
 import type { AuditEventKindName, AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { ONLY_GRANTS, type Redo, type RedoContext } from '#storage/writes/redo.js';

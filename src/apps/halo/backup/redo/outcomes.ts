@@ -1,5 +1,5 @@
 /** Repeats changes through the API, and words the results. */
-import { type Api, ApiError } from '#cli/api/api.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { isRepeat, type Redo, type Repeat, requestAt } from '#storage/writes/redo.js';
 import type { LostHistory } from './lost-history.js';

@@ -1,9 +1,9 @@
 /** Lets a redo complete although the holder of its admin token is deprovisioned or killed. */
 import { receipt } from '#actors/directory/schemas.js';
 import { killListDocument } from '#actors/kill-list/schemas.js';
-import { Api, ApiError } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
-import { readText } from '#cli/files/private-file.js';
+import { Api, ApiError } from '#command-line/api/api.js';
+import { readAs } from '#command-line/api/read-response.js';
+import { readText } from '#command-line/files/private-file.js';
 import { parseTokens } from '#runtime/text/secret-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { endsRestriction, isRepeat, type Redo } from '#storage/writes/redo.js';

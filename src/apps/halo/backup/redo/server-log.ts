@@ -1,7 +1,7 @@
 /** The audit log of a running server, as the log that a restore has kept. */
 import type { AuditSource, Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_GENESIS, KIND_KEY_ROTATED } from '#audit/format/format.js';
-import { ApiError } from '#cli/api/api.js';
+import { ApiError } from '#command-line/api/api.js';
 import type { KeptLog, KeptRecord } from './branches.js';
 import { enteredEpoch, isRelevant, keyIdAfter, textAt } from './changes.js';
 import { timeOf } from './runs.js';

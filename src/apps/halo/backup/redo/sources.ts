@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
-import { splitLines, textLines } from '#cli/files/text-lines.js';
+import { splitLines, textLines } from '#command-line/files/text-lines.js';
 import { isPresent } from '#runtime/files/is-present.js';
 import { chainDirectory } from '#storage/file/chain/chain-files.js';
 import { StoppedStore } from '#storage/file/directory/stopped-store.js';

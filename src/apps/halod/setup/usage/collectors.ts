@@ -1,11 +1,11 @@
 /** Decides whether a client reports its usage: never if its telemetry is already in use. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import { withoutComments } from '#runtime/text/secret-lines.js';
 import { attempt } from '../../attempt.js';
 import { homeOf } from '../../home.js';

@@ -1,9 +1,9 @@
 /** The device's usage token. It is saved, so that a client never waits for the server. */
 import { join } from 'node:path';
-import { replacePrivateFile } from '#cli/files/private-file.js';
 import { operation, type ResponseOf } from '#client/api/operations.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isSame } from '#coding-agents/settings/table.js';
+import { replacePrivateFile } from '#command-line/files/private-file.js';
 import type { Device } from '../../device.js';
 import type { StateDirectory } from '../../state.js';
 import type { Surroundings } from '../installations.js';

@@ -1,7 +1,7 @@
 /** Adds the `import` command to a program that supports both the file backend and PostgreSQL. */
 import type { Command } from 'commander';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import type { Console } from '#cli/program/console.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import type { Console } from '#command-line/program/console.js';
 import { CHAIN_OPTIONS, IMPORT_OPTIONS, readImportOptions } from './options.js';
 
 /** `hasChain`: whether the program's data includes an audit log. */

@@ -1,9 +1,9 @@
 /** The options of `halo-server import` and `halo-shadow import`. Pure: files are read later. */
 import { join } from 'node:path';
-import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#command-line/options/data-location.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 export interface ImportOptions {
   readonly dataDir: string;

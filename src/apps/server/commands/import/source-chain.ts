@@ -11,7 +11,7 @@ import type { Pins } from '#audit/verifier/chain-verifier.js';
 import type { VerificationResult } from '#audit/verifier/findings.js';
 import { isFault, readRecordLine } from '#audit/verifier/record-line.js';
 import type { LineChunk } from '#audit/verifier/verify-lines.js';
-import { hasCode, readText } from '#cli/files/private-file.js';
+import { hasCode, readText } from '#command-line/files/private-file.js';
 import { CodedError } from '#runtime/failure.js';
 import { keyAfter } from '#storage/chain-linker.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';

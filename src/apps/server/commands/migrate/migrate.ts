@@ -1,7 +1,7 @@
 import { SupersededKills } from '#actors/kill-list/superseded.js';
-import { readDatabaseUrl } from '#cli/files/private-file.js';
-import type { Console } from '#cli/program/console.js';
-import { EXIT_DONE, exitCodeOf } from '#cli/program/exit-codes.js';
+import { readDatabaseUrl } from '#command-line/files/private-file.js';
+import type { Console } from '#command-line/program/console.js';
+import { EXIT_DONE, exitCodeOf } from '#command-line/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
 import { systemRandom } from '#runtime/random.js';
 import { FORMAT_NEWEST } from '#storage/envelope.js';

@@ -1,8 +1,8 @@
 /** The options of `halo-server migrate`. Pure: the URL is read later. */
 
-import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 export type MigrateAction = 'migrate' | 'plan' | 'check' | 'finish' | 'new-epoch';
 

@@ -1,10 +1,10 @@
 /** Declares `halo-server trim-audit`. */
 import type { Command } from 'commander';
 import { readAuditRetention } from '#actors/audit-retention/options.js';
-import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
-import { parsePath } from '#cli/options/option-values.js';
-import type { Console } from '#cli/program/console.js';
-import { UsageError } from '#cli/program/exit-codes.js';
+import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
+import { parsePath } from '#command-line/options/option-values.js';
+import type { Console } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 
 export const TRIM_OPTIONS = [
   { name: 'database-url-file', value: 'FILE', help: 'File with the URL of the tables’ owner' },

@@ -13,7 +13,7 @@ import {
   readDocument,
   type StoredArchive,
 } from '#actors/audit-retention/state.js';
-import type { DataLocation } from '#cli/options/data-location.js';
+import type { DataLocation } from '#command-line/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';

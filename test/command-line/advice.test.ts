@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { Api } from '#cli/api/api.js';
+import { Api } from '#command-line/api/api.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 t.test(

@@ -7,8 +7,8 @@ import {
   minor,
   tableText,
   wrappedLines,
-} from '#cli/program/console.js';
-import { setTerminalWidth } from '#cli/program/terminal-width.js';
+} from '#command-line/program/console.js';
+import { setTerminalWidth } from '#command-line/program/terminal-width.js';
 
 const column = (heading: string, value: string): Column<number> => ({
   heading,

@@ -2,7 +2,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { Api } from '#cli/api/api.js';
+import { Api } from '#command-line/api/api.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 type Reply = (response: ServerResponse) => void;

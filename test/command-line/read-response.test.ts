@@ -1,7 +1,7 @@
 /** The CLI reads responses from older and newer servers through the routes' schemas. */
 import { array, boolean, enums, nullable, optional } from 'superstruct';
 import t from 'tap';
-import { readAs } from '#cli/api/read-response.js';
+import { readAs } from '#command-line/api/read-response.js';
 import { count, fields, name, time } from '#http/schema/schema.js';
 import { containing, throwsWith } from '../fixtures/match.js';
 

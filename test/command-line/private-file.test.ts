@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { readOrCreatePrivateFile, replacePrivateFile } from '#cli/files/private-file.js';
+import { readOrCreatePrivateFile, replacePrivateFile } from '#command-line/files/private-file.js';
 import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { fsyncHandle } from '#runtime/files/fsync.js';
 import { systemRandom } from '#runtime/random.js';
