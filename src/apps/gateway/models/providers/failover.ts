@@ -1,4 +1,20 @@
-/** The providers that one call tries, in order. */
+/**
+ * Chooses the providers that one model call tries, and decides what follows each failed attempt.
+ * A model can list several providers. `Forwarder` sends the attempts, and `AttemptReport` reports
+ * how each one went.
+ *
+ * Order: each attempt goes to the untried provider with the best `RANK`. A provider that is killed,
+ * that the caller may not use, or for which the request cannot be prepared is skipped. A provider
+ * that is paused after recent failures (`provider-health.ts`) comes last, and a call tries only
+ * one of those.
+ *
+ * After a failure, whose kind `HANDLING` describes, the first step that applies is taken:
+ * 1. Fail over, if the client has received nothing and a provider is left. This includes one more
+ *    try at a provider, without the encrypted reasoning that it could not read.
+ * 2. Reject the call with an error of the gateway's own, if the provider's error would keep the
+ *    client from a retry that can succeed (`replacementError`).
+ * 3. Stay, so that the client receives the provider's failure.
+ */
 import type { KillList, KillTarget } from '#client/gateway.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { Model } from '../../config/config.js';
@@ -15,11 +31,56 @@ import {
   THREAD_UNKNOWN,
 } from './provider-errors.js';
 import type { Attempt } from './provider-health.js';
+import { SessionAffinity } from './session-affinity.js';
 
-/** A prompt cache lasts at most an hour, so a session that is idle for longer can move freely. */
-const STICKY_MS = 60 * 60_000;
-/** The provider lacks something that the request names. */
+/** The order of providers, lowest first. Equal ranks keep the order of the configuration. */
+const RANK = {
+  /** The provider has the stored context that the request names, or else the session's cache. */
+  preferred: -3,
+  ordinary: -2,
+  /** The provider failed the session's last call. */
+  avoided: -1,
+  /** The rest of the pause, in ms, is added, so that the pause that ends first ranks best. */
+  paused: 0,
+};
+
+interface Handling {
+  /**
+   * What the failure shows about the provider.
+   * - `failing`: it counts toward a pause, and the session's next call avoids the provider.
+   * - `working`: it can end a pause, and the session stops avoiding any provider.
+   * - `nothing`: neither changes.
+   */
+  readonly shows: 'failing' | 'working' | 'nothing';
+  /** Whether the call may fail over from the provider that the configuration lists first. */
+  readonly leavesPrimary: boolean;
+}
+
+/** The kinds of failure, which `kindOf` tells apart, and how each is handled. */
+const HANDLING = {
+  /** An outage, an overload, a rate limit, a stall, or a problem with the account. */
+  providerFault: { shows: 'failing', leavesPrimary: true },
+  /** Only this request is affected: it is too large for the account, or wants spare capacity. */
+  requestOnly: { shows: 'nothing', leavesPrimary: true },
+  /** Another provider created the request's stored or encrypted context. */
+  foreignContext: { shows: 'working', leavesPrimary: true },
+  /**
+   * The provider lacks a model, file, feature or thread that the request names. Leaving the primary
+   * provider would hide a wrong model name, file ID or URL there.
+   */
+  missingResource: { shows: 'working', leavesPrimary: false },
+} as const satisfies Record<string, Handling>;
+
+type FailureKind = keyof typeof HANDLING;
+
 const MISSING = [MODEL_UNKNOWN, FILE_UNKNOWN, FEATURE_UNKNOWN, THREAD_UNKNOWN];
+
+function kindOf(failure: ProviderFailure, request: ModelRequest): FailureKind {
+  if (MISSING.includes(failure)) return 'missingResource';
+  if (failure === CONTEXT_UNKNOWN) return 'foreignContext';
+  const lacksSpareCapacity = failure.cause === '429' && isQueued(request);
+  return failure.scope === 'request' || lacksSpareCapacity ? 'requestOnly' : 'providerFault';
+}
 
 export interface FailoverHost {
   readonly state: Pick<ModelState, 'health' | 'sessionProviders' | 'reasoning'>;
@@ -40,48 +101,48 @@ export interface FailoverHost {
 export type NextStep = 'fail-over' | 'stay' | Rejection;
 
 export class Failover {
-  /** For the provider of the current or next attempt. */
+  /** The request as it is prepared for the provider of the current or next attempt. */
   request: ModelRequest;
   /** Why the last attempt failed. */
   cause = '';
+
+  // The choice of the next provider.
   private readonly untried: Model[];
-  private preferred: string | undefined;
-  /** The provider that last served the session, and so has its prompt cache. */
-  private readonly cachedAt: string | undefined;
-  /** The provider that failed the session's last call. */
-  private readonly avoided: string | undefined;
-  /** Undefined for an auxiliary route, such as token counting. */
-  private attempt: Attempt | undefined;
-  private hasTriedPaused = false;
-  private hasFailed = false;
-  /** Another provider could serve the call if the client replayed its thread. */
-  private canReplay = false;
-  /** Describes an earlier attempt's failure that a retry may not meet. */
-  private passingFailure: string | undefined;
-  /** A provider that could serve the call without the reasoning up to this mark. */
-  private unreadable: { readonly model: Model; readonly mark: string } | undefined;
   /** The provider that the configuration lists first. */
   private readonly primary: Model | undefined;
+  /** The name of the provider with the rank `preferred`. */
+  private preferred: string | undefined;
+  private readonly affinity: SessionAffinity;
+  private hasTriedPaused = false;
+  /** The current attempt, for `ProviderHealth`. Auxiliary calls, like token counts, have none. */
+  private attempt: Attempt | undefined;
+
+  // What earlier attempts have shown.
+  /** The call has left a provider after a failure that did not show it `working`. */
+  private hasFailed = false;
+  /** Describes the first failure that made the call move and that a retry may not meet again. */
+  private transientFailure: string | undefined;
+  /** Another provider could serve the call if the client resent its whole thread. */
+  private canReplay = false;
+  /** A provider that could serve the call without the encrypted reasoning up to this mark. */
+  private unreadable: { readonly model: Model; readonly mark: string } | undefined;
 
   /**
-   * `session` is undefined unless the client sent one and the model has several providers. Throws
-   * the `Rejection` that `prepare` throws.
+   * Prepares the request for the best provider, or throws the `Rejection` of `prepare`. `session`
+   * is undefined unless the client sent one and the model has several providers.
    */
   constructor(
     private readonly host: FailoverHost,
     model: Model,
-    private readonly session: string | undefined,
+    session: string | undefined,
     private readonly prepare: (candidate: Model) => ModelRequest,
   ) {
     this.untried = [...(model.candidates ?? [model])];
     this.primary = this.untried[0];
-    const last = session === undefined ? undefined : host.state.sessionProviders.get(session);
-    if (last && host.clock.monotonicMs() - last.atMs < STICKY_MS) {
-      if (last.hasFailed) this.avoided = last.provider;
-      else this.cachedAt = last.provider;
-    }
-    this.preferred = this.cachedAt;
+    this.affinity = new SessionAffinity(host.state.sessionProviders, session, host.clock);
+    this.preferred = this.affinity.cachedAt;
     this.request = this.prepareFirst();
+    // Only a prepared request shows where its stored context is.
     this.preferred = this.request.storedAt ?? this.preferred;
   }
 
@@ -108,99 +169,105 @@ export class Failover {
 
   /** Starts the first attempt. Chooses again, as kills and pauses may change during admission. */
   first(): void {
-    if (!this.next()) this.begin(this.request.model);
-  }
-
-  /** Records a failed attempt. If the call moves, `request` is then for the next provider. */
-  failed(failure: ProviderFailure, isWanted: boolean): NextStep {
-    const { attempt, request } = this;
-    const { health } = this.host.state;
-    const isMissing = MISSING.includes(failure);
-    const isUnknown = isMissing || failure === CONTEXT_UNKNOWN;
-    const isOwn = failure.scope === 'request' || (failure.cause === '429' && isQueued(request));
-    this.cause = failure.cause;
-    this.canReplay ||= failure === THREAD_UNKNOWN;
-    if (isUnknown) this.responded(false);
-    else if (attempt && !isOwn) health.failed(attempt, failure);
-    if (!isOwn) this.noteInSession(true);
-    if (failure === CONTEXT_UNKNOWN && request.reasoningMark !== undefined) {
-      this.unreadable ??= { model: request.model, mark: request.reasoningMark };
-    }
-    // Moving would hide a wrong model name, file ID or URL at the preferred provider.
-    const isMistake = isMissing && request.model === this.primary;
-    const described = `${request.model.provider.name} failed (${failure.cause})`;
-    const isLasting =
-      failure.isLasting || (!this.host.retriesRateLimits && failure.cause === '429');
-    if (isWanted && !isMistake && (this.omitsReasoning() || this.next())) {
-      this.hasFailed ||= !isUnknown;
-      if (!failure.isLasting) this.passingFailure ??= described;
-      return 'fail-over';
-    }
-    if (isWanted && this.canReplay && (!isOwn || this.hasFailed)) {
-      const message =
-        'The provider of this thread is failing: retry, or send the whole conversation.';
-      return new Rejection('thread_unavailable', message);
-    }
-    if (failure === CONTEXT_UNKNOWN && this.hasFailed) {
-      // The provider's own error would tell the client that its conversation is lost.
-      return new Rejection('provider_unreachable', 'The provider of this conversation is failing.');
-    }
-    if (!isLasting || this.passingFailure === undefined) return 'stay';
-    // This provider's error would stop the client, although the earlier one may recover.
-    const message = `The provider ${this.passingFailure}, and then ${described}.`;
-    return new Rejection('provider_unreachable', message);
+    if (!this.beginNext()) this.begin(this.request.model);
   }
 
   /**
-   * Call when the provider has generated output (`isServed`) or rejected the request. A rejection
-   * does not pin the session to the provider, because another one might accept the request, for
-   * example if this one lacks the model or a beta flag.
+   * Records a failed attempt, and returns the next step. `canMove` is true while the client waits
+   * and has received nothing. After `fail-over`, `request` is for the next provider.
+   */
+  failed(failure: ProviderFailure, canMove: boolean): NextStep {
+    const { model } = this.request;
+    const kind = kindOf(failure, this.request);
+    const { shows, leavesPrimary } = HANDLING[kind];
+    this.recordFailure(failure, shows);
+
+    const described = `${model.provider.name} failed (${failure.cause})`;
+    const mayLeave = canMove && (leavesPrimary || model !== this.primary);
+    if (mayLeave && (this.beginWithoutReasoning() || this.beginNext())) {
+      this.hasFailed ||= shows !== 'working';
+      if (!failure.isLasting) this.transientFailure ??= described;
+      return 'fail-over';
+    }
+    return this.replacementError(failure, kind, canMove, described) ?? 'stay';
+  }
+
+  /**
+   * Records that the provider has generated output (`isServed`) or rejected the request. A
+   * rejection does not pin the session to the provider, because another one might accept the
+   * request, for example if this one lacks the model or a beta flag.
    */
   responded(isServed: boolean): void {
     const { health } = this.host.state;
     if (this.attempt) health.responded(this.attempt, isServed ? 'output' : 'rejection');
-    if (isServed) this.noteInSession(false);
-    else this.stopAvoiding();
+    if (isServed) this.affinity.prefer(this.request);
+    else this.affinity.stopAvoiding(this.request);
   }
 
   /**
-   * Call when the provider has refused the request on purpose. The session stays with this
+   * Records that the provider has refused the request on purpose. The session stays with this
    * provider, so that its next call does not continue the conversation at another one.
    */
   refused(): void {
     if (this.attempt) this.host.state.health.responded(this.attempt, 'rejection');
-    this.noteInSession(false);
+    this.affinity.prefer(this.request);
   }
 
-  /** Call when the provider has sent a whole response without an error. */
+  /** Records that the provider has sent a whole response without an error. */
   completed(): void {
     if (this.attempt) this.host.state.health.responded(this.attempt, 'completion');
   }
 
-  private stopAvoiding(): void {
-    const { sessionProviders } = this.host.state;
-    if (this.session === undefined || isAuxiliary(this.request.endpoint)) return;
-    const last = sessionProviders.get(this.session);
-    if (last?.hasFailed) sessionProviders.set(this.session, { ...last, atMs: -Infinity });
+  private recordFailure(failure: ProviderFailure, shows: Handling['shows']): void {
+    const { attempt, request } = this;
+    this.cause = failure.cause;
+    if (shows === 'working') this.responded(false);
+    if (shows === 'failing') {
+      if (attempt) this.host.state.health.failed(attempt, failure);
+      this.affinity.avoid(request);
+    }
+    this.canReplay ||= failure === THREAD_UNKNOWN;
+    if (failure === CONTEXT_UNKNOWN && request.reasoningMark !== undefined) {
+      this.unreadable ??= { model: request.model, mark: request.reasoningMark };
+    }
   }
 
-  private noteInSession(hasFailed: boolean): void {
-    const { state, clock } = this.host;
-    const { model, endpoint } = this.request;
-    if (this.session === undefined || isAuxiliary(endpoint)) return;
-    const provider = model.provider.name;
-    const last = state.sessionProviders.get(this.session);
-    // A concurrent call of the session may already have found a provider that works.
-    if (hasFailed && last?.hasFailed === false && last.provider !== provider) return;
-    state.sessionProviders.set(this.session, { provider, hasFailed, atMs: clock.monotonicMs() });
+  /** Returns the error to send in place of the call's last failure, if that would mislead. */
+  private replacementError(
+    failure: ProviderFailure,
+    kind: FailureKind,
+    canMove: boolean,
+    described: string,
+  ): Rejection | undefined {
+    // This error makes the client resend its thread, which another provider can then serve.
+    if (canMove && this.canReplay && (kind === 'providerFault' || this.hasFailed)) {
+      const message =
+        'The provider of this thread is failing: retry, or send the whole conversation.';
+      return new Rejection('thread_unavailable', message);
+    }
+    // The provider's own error would tell the client that its conversation is lost.
+    if (kind === 'foreignContext' && this.hasFailed) {
+      return new Rejection('provider_unreachable', 'The provider of this conversation is failing.');
+    }
+    // This provider's error would stop the client, although the earlier provider may recover.
+    const stopsClient =
+      failure.isLasting || (!this.host.retriesRateLimits && failure.cause === '429');
+    if (stopsClient && this.transientFailure !== undefined) {
+      const message = `The provider ${this.transientFailure}, and then ${described}.`;
+      return new Rejection('provider_unreachable', message);
+    }
+    return undefined;
   }
 
-  /** Repeats the call without unreadable reasoning, unless a healthy provider may still read it. */
-  private omitsReasoning(): boolean {
+  /**
+   * Begins another attempt at the provider that could not read the request's reasoning, now without
+   * that reasoning. Returns false if there is none, or a healthy provider may still read it.
+   */
+  private beginWithoutReasoning(): boolean {
     if (this.unreadable === undefined) return false;
     const { model, mark } = this.unreadable;
     const other = this.best();
-    if (other && this.pausedForMs(other) === 0 && other.provider.name !== this.avoided)
+    if (other && this.pausedForMs(other) === 0 && other.provider.name !== this.affinity.avoided)
       return false;
     this.unreadable = undefined;
     if (this.isKilled(model, this.request.providerTools)) return false;
@@ -215,7 +282,8 @@ export class Failover {
     return providerTargets(model, tools).some(({ kind, id }) => kills.find(kind, id));
   }
 
-  private next(): boolean {
+  /** Begins an attempt at the best untried provider. Returns false if none is left. */
+  private beginNext(): boolean {
     for (let model = this.best(); model !== undefined; model = this.best()) {
       this.hasTriedPaused ||= this.pausedForMs(model) > 0;
       try {
@@ -229,7 +297,10 @@ export class Failover {
     return false;
   }
 
-  /** A fallback's rejection must not end a call that a paused provider may still serve. */
+  /**
+   * Prepares the request for the best provider. A fallback that cannot take it is skipped, because
+   * that must not end a call that a paused provider may still serve.
+   */
   private prepareFirst(): ModelRequest {
     for (;;) {
       const model = this.best([]) ?? (this.untried[0] as Model);
@@ -242,7 +313,7 @@ export class Failover {
     }
   }
 
-  /** The provider lacks the request's history, or a price for something in it. */
+  /** Drops a provider that lacks the request's history, or a price for something in it. */
   private skip(model: Model, error: unknown): void {
     if (!(error instanceof Rejection)) throw error;
     this.canReplay ||= error.code === 'thread_not_found';
@@ -258,10 +329,10 @@ export class Failover {
 
   private pausedForMs(model: Model): number {
     const { state, caller } = this.host;
-    return state.health.pausedForMs(model, caller, model.provider.name === this.cachedAt);
+    return state.health.pausedForMs(model, caller, model.provider.name === this.affinity.cachedAt);
   }
 
-  /** Of the paused providers, a call tries only the one whose pause ends first. */
+  /** Returns the untried provider with the best rank, among those that the call may try. */
   private best(tools: Iterable<string> = this.request.providerTools): Model | undefined {
     let best: Model | undefined;
     let bestRank: number = Infinity;
@@ -269,8 +340,7 @@ export class Failover {
       if (this.isKilled(model, tools) || this.host.allows?.(model) === false) continue;
       const pausedMs = this.pausedForMs(model);
       if (pausedMs > 0 && this.hasTriedPaused) continue;
-      const { name } = model.provider;
-      const rank = pausedMs || (name === this.preferred ? -2 : name === this.avoided ? 0 : -1);
+      const rank = this.rankOf(model, pausedMs);
       if (rank < bestRank) {
         best = model;
         bestRank = rank;
@@ -278,9 +348,15 @@ export class Failover {
     }
     return best;
   }
+
+  private rankOf({ provider }: Model, pausedMs: number): number {
+    if (pausedMs > 0) return RANK.paused + pausedMs;
+    if (provider.name === this.preferred) return RANK.preferred;
+    return provider.name === this.affinity.avoided ? RANK.avoided : RANK.ordinary;
+  }
 }
 
-/** A kill of any of these stops this provider from serving the call. */
+/** Returns the targets whose kill stops this provider from serving the call. */
 export function providerTargets(
   { provider, providerModel }: Model,
   tools: Iterable<string> = [],
