@@ -1,4 +1,8 @@
-/** Recognizes price data that is older than the catalog it would replace. The data has no date. */
+/**
+ * Recognizes price data that is older than the catalog it would replace, such as from a stale
+ * mirror. The data has no date, so this looks for signs: the latest models are missing, a dated
+ * price is missing, or a price returns to the bundled one.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
 import { parseModelName } from '#policy/names/aliases.js';
@@ -22,7 +26,7 @@ export interface Replacement {
   readonly now: Date;
 }
 
-/** Each result completes the sentence "Implausible: …". */
+/** Returns the signs that the data is older. Each completes the sentence "Implausible: …". */
 export function signsOfAge(replacement: Replacement): string[] {
   const { data, before, changes } = replacement;
   const signs = [
@@ -32,7 +36,10 @@ export function signsOfAge(replacement: Replacement): string[] {
   return signs.map((sign) => `it seems older than the current catalog, because it ${sign}`);
 }
 
-/** The publisher may drop a retired model, but not one whose predecessors it still lists. */
+/**
+ * Returns a sign if the data lacks a model but lists its predecessor. The publisher may drop a
+ * retired model, but not one whose predecessors it still lists.
+ */
 export function lostSuccessors(
   { id, models }: CatalogData[number],
   before: Pick<PriceCatalog, 'models'>,
@@ -49,6 +56,7 @@ export function lostSuccessors(
   return lost.length === 0 ? [] : [`lacks the latest models of ${id} (${lost.join(', ')})`];
 }
 
+/** Returns a sign if the data lacks a model's latest dated price, or undoes the last update. */
 export function undoneChange(
   { provider, model }: Changed,
   replacement: Omit<Replacement, 'changes'>,
@@ -76,7 +84,7 @@ export function lostDatedPrice(
   return `lacks the price that ${provider}/${current.id} has had since ${since}`;
 }
 
-/** The day on which the model's present price began, or an empty string. */
+/** Returns the day on which the model's present price began, or an empty string. */
 function lastChangeOf({ prices }: ModelInfo, now: Date): string {
   const days = (Array.isArray(prices) ? prices : []).flatMap(({ constraint }) =>
     constraint && 'start_date' in constraint ? [String(constraint.start_date)] : [],

@@ -1,4 +1,7 @@
-/** Compares two catalogs by the prices that a gateway would charge. */
+/**
+ * Plans `halo prices update`: merges new price data into the current catalog, lists the changes to
+ * what a gateway would charge, and collects doubts, which are reasons why the data is implausible.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { signsOfAge } from './catalog-age.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
@@ -9,6 +12,7 @@ import { PriceCatalog } from './published-prices.js';
 
 /** Data may announce later prices, which are checked at this time. */
 const FAR_FUTURE = new Date('2100-01-01');
+/** Made-up names, which only an overly broad rule would match. */
 const NO_MODELS = ['no-such-model', 'claude-no-such-model', 'gpt-no-such-model'];
 
 export interface Comparison {
@@ -25,8 +29,8 @@ export interface CatalogUpdate extends Comparison {
 }
 
 /**
- * Resellers list free and short-lived models all the time. So that they cannot block an update, a
- * provider other than the main ones is skipped if its data is invalid or implausible.
+ * Plans the update. Resellers list free and short-lived models all the time, and must not block it.
+ * So a provider other than the main ones is skipped if its data is invalid or implausible.
  */
 export function planUpdate(
   saved: CatalogFile | undefined,
@@ -60,7 +64,7 @@ export function planUpdate(
   return { ...update, skipped };
 }
 
-/** `saved` is undefined for the bundled catalog. Throws if the library rejects the data. */
+/** Merges and compares. `saved` is undefined for the bundled catalog. Throws for invalid data. */
 function compareCatalogs(saved: CatalogFile | undefined, data: CatalogData, now: Date): Comparison {
   const { providers: current, predatesRelease = false } = saved ?? {};
   const before = new PriceCatalog(current);
@@ -113,7 +117,7 @@ function providerDoubts(
   return [...doubts, ...broadRules({ id, models }, before, after).map(({ doubt }) => doubt)];
 }
 
-/** The models whose rules would take other models' calls, or the fallback's. */
+/** Returns the models whose match rules would take other models' calls, or the fallback's. */
 export function broadRules(
   { id, models }: CatalogData[number],
   before: PriceCatalog,

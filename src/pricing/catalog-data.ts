@@ -20,21 +20,24 @@ export const PRICE_KEYS = {
 } as const;
 const USED_KEYS = Object.values(PRICE_KEYS).flatMap((group): string[] => Object.values(group));
 
-/** Several times as many as the largest provider has. */
+/** The most models of one provider: several times as many as the largest has. */
 const MODELS_MAX = 5_000;
-/** For the rules, dated prices, variants and price steps of one model. */
+/** The most rules, dated prices, variants or price steps of one model. */
 const LIST_MAX = 100;
 const RULE_DEPTH_MAX = 5;
 const TEXT = /^[ -~]{1,200}$/;
 const TEXT_RULES = ['equals', 'starts_with', 'ends_with', 'contains', 'regex'];
-/** Rules run on names that callers choose, so none may backtrack for long. */
+/** Detects a rule that could backtrack for long, because rules run on names that callers choose. */
 const SLOW_REGEX = /\)[*+{]|(?:[*+].*){3}/;
 
 export type CatalogData = readonly Pick<Provider, 'id' | 'models'>[];
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Throws an `Error` that names the cause. With `onInvalidModel`, such a model is left out. */
+/**
+ * Validates the data, and throws an `Error` that names the cause. With `onInvalidModel`, an invalid
+ * model is left out instead.
+ */
 export function parseCatalogData(
   value: unknown,
   providers = CATALOG_PROVIDERS,
@@ -59,7 +62,7 @@ export function parseCatalogData(
   });
 }
 
-/** Undefined for a model that is priced in another unit, such as minutes of audio. */
+/** Parses a model. Returns undefined if it is priced in another unit, such as minutes of audio. */
 function modelOf(model: Json, provider: string): ModelInfo | undefined {
   const { id, match, prices, context_window: window, price_variants: variants } = model;
   if (typeof id !== 'string' || !TEXT.test(id)) throw new Error(`a model of ${provider} has no ID`);
@@ -83,7 +86,7 @@ function hasOtherUnit(prices: unknown): boolean {
   return isRecord(prices) && !('input_mtok' in prices) && Object.values(prices).some(Boolean);
 }
 
-/** Other conditions, such as batch processing, never apply to a gateway's calls. */
+/** Keeps a service tier's prices. Other variants, such as for batches, never apply to a gateway. */
 function variantOf(variant: Json): NonNullable<ModelInfo['price_variants']> {
   const { when } = variant;
   const tier = isRecord(when) && Object.keys(when).length === 1 && when['service_tier'];
@@ -91,7 +94,7 @@ function variantOf(variant: Json): NonNullable<ModelInfo['price_variants']> {
   return [{ ...conditionalOf(variant), when: { service_tier: tier } }];
 }
 
-/** The library validates a constraint when it looks up a price. */
+/** Parses prices, and keeps their constraint, which the library validates when it looks one up. */
 function conditionalOf({ prices, constraint }: Json): { prices: ModelPrice } {
   if (!isRecord(prices)) throw new Error('its prices must be an object');
   const listed = USED_KEYS.filter((key) => prices[key] !== undefined && prices[key] !== null);

@@ -1,4 +1,8 @@
-/** The file in which `halo prices update` keeps a newer catalog, next to the price file. */
+/**
+ * Reads and writes `price-catalog.json`. The catalog is the published list of model prices. One
+ * version is bundled with Halos, and `halo prices update` installs a newer one in this file, next
+ * to the operator's price file.
+ */
 import { dirname, join } from 'node:path';
 import { hasCode, readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { dependencyVersion } from '#command-line/program/version.js';
@@ -9,21 +13,21 @@ import { type CatalogData, parseCatalogData } from './catalog-data.js';
 export const CATALOG_FILE = 'price-catalog.json';
 
 export const CATALOG_PACKAGE = '@pydantic/genai-prices';
-/** When that version was published, because its data has no date. */
+/** The bundled version of the package, and when it was published, because its data has no date. */
 export const BUNDLED_CATALOG = { version: '0.1.13', publishedAt: '2026-10-15T09:48:12Z' };
 const FORMAT = 1;
-/** The most that a gateway reads. */
+/** The largest catalog file that a gateway reads. */
 const CATALOG_BYTES_MAX = 1024 * 1024;
 
 export interface CatalogFile {
   readonly providers: CatalogData;
-  /** Halos has been upgraded since, so the bundled prices may be newer than these. */
+  /** Halos was upgraded after the file was written, so the bundled prices may be newer. */
   readonly predatesRelease: boolean;
   /** When an update last changed a price. */
   readonly updatedAtMs?: number | undefined;
 }
 
-/** `installed` is undefined for the bundled catalog. */
+/** Returns the date of the catalog. `installed` is undefined for the bundled one. */
 export function catalogDateMs(installed: CatalogFile | undefined): number {
   return installed?.updatedAtMs ?? Date.parse(BUNDLED_CATALOG.publishedAt);
 }
@@ -37,7 +41,7 @@ export function catalogText(providers: CatalogData, updatedAt: string): string {
   return `${JSON.stringify({ format: FORMAT, updatedAt, bundled, providers })}\n`;
 }
 
-/** Undefined if there is no such file. Throws an `Error` that names the file and the cause. */
+/** Reads the catalog, if there is one. Throws an `Error` that names the file and the cause. */
 export async function readCatalogFile(
   path: string,
   readFile = readText,

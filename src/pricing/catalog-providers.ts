@@ -1,8 +1,8 @@
 /** The providers of the bundled catalog, which its library lists only asynchronously. */
 
-/** An update must have these. */
+/** The providers that an update must have. */
 export const REQUIRED_PROVIDERS = ['anthropic', 'openai'];
-/** A flaw in their data rejects a whole update. */
+/** The providers in whose data a flaw rejects a whole update. */
 export const MAIN_PROVIDERS = [...REQUIRED_PROVIDERS, 'aws', 'google', 'azure'];
 export const OTHER_PROVIDERS = [
   'arcee',

@@ -1,4 +1,4 @@
-/** A gateway's price download. Its review takes about a second, so it runs on a worker thread. */
+/** The worker thread task of a gateway's price download, whose review takes about a second. */
 import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
 import { type ReviewBasis, type ReviewedPrices, reviewDownload } from './download-review.js';
 import { downloadPriceSource, parsePriceSource } from './price-source.js';

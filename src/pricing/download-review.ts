@@ -1,7 +1,10 @@
 /**
- * Chooses the prices that a gateway accepts from an unattended download. The size of a change is
- * measured from the installed catalog, never from an earlier download, so small changes cannot add
- * up. Pure.
+ * Chooses the prices that a gateway accepts from an unattended download. A doubtful model or
+ * provider is skipped, and keeps its previous prices: one whose price changes too much, loses a
+ * part, matches other models' names, or seems older than the current one.
+ *
+ * The size of a change is measured from the installed catalog, never from an earlier download, so
+ * small changes cannot add up. Pure.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
@@ -16,13 +19,16 @@ import { droppedPrices, type PriceChange, priceDoubts } from './price-doubts.js'
 import { sampleTimes } from './price-periods.js';
 import { PriceCatalog } from './published-prices.js';
 
-/** A model has cost a tenth of its predecessor. A change in units is a factor of a thousand. */
+/**
+ * How far a new model's price may be from its nearest relative's. A model has cost a tenth of its
+ * predecessor, while a change in units is a factor of a thousand.
+ */
 const FAMILY_FACTOR_MAX = 100;
 
 type Listing = CatalogData[number];
 
 export interface ReviewBasis {
-  /** Undefined for the bundled catalog. */
+  /** The installed catalog; undefined for the bundled one. */
   readonly installed: CatalogFile | undefined;
   /** What was last accepted. A skipped or missing model keeps these prices. */
   readonly previous: CatalogData;
@@ -46,7 +52,7 @@ export interface ReviewedPrices {
   readonly replaced?: readonly string[] | undefined;
 }
 
-/** Throws an `Error` if the data as a whole is unusable. */
+/** Returns the accepted prices. Throws an `Error` if the data as a whole is unusable. */
 export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPrices {
   const review = new Review(basis, source);
   const providers = CATALOG_PROVIDERS.map((id) => ({ id, models: review.modelsOf(id) }));
@@ -100,7 +106,9 @@ class Review {
     }
   }
 
-  /** A mirror that has stopped must not bring back old prices. */
+  /**
+   * Throws if the listing is older than the installed catalog, as from a mirror that has stopped.
+   */
   private requireCurrent(listing: Listing, invalidIds: ReadonlySet<unknown>): void {
     const { id, models } = listing;
     if (models.length === 0) {
@@ -113,7 +121,10 @@ class Review {
     if (sign !== undefined) throw new Error(`it is older than the installed catalog: it ${sign}`);
   }
 
-  /** The data has no date, but catalogs grow. A renamed model counts once on each side. */
+  /**
+   * Returns whether the listing adds at least as many models as it lacks. The data has no date, but
+   * catalogs grow. A renamed model counts once on each side.
+   */
   private seemsNewer({ id, models }: Listing): boolean {
     const known = new Set(this.before.ids(id));
     const listed = new Set(models.map((model) => model.id));
@@ -151,7 +162,7 @@ class Review {
     return [...changed.values(), ...kept];
   }
 
-  /** Includes announced prices and peak hours. */
+  /** Returns a model's price changes, including those of announced prices and peak hours. */
   private changesOf(provider: string, given: ModelInfo, after: PriceCatalog): PriceChange[] {
     const { id: model } = given;
     const known = this.before.all(provider).filter(({ id }) => id === model);
@@ -206,7 +217,9 @@ class Review {
     return before && droppedDoubts({ provider, model, before, after })[0];
   }
 
-  /** Repeats, because one broad rule can hide another. */
+  /**
+   * Skips changed models whose rules match other models. It repeats, as one rule can hide another.
+   */
   private removeBroadRules(listing: Listing, changed: Map<string, ModelInfo>): void {
     for (let size = Infinity; changed.size > 0 && changed.size < size; ) {
       size = changed.size;
@@ -218,7 +231,9 @@ class Review {
   }
 }
 
-/** Calls that need such a price would be undercharged, estimated or rejected. */
+/**
+ * Returns a doubt if prices are dropped, whose calls would be undercharged, estimated or rejected.
+ */
 function droppedDoubts(change: PriceChange): string[] {
   const dropped = droppedPrices(change);
   if (dropped.length === 0) return [];

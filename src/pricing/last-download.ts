@@ -1,4 +1,9 @@
-/** Keeps older data from replacing the prices of the last accepted download. Pure. */
+/**
+ * Compares a new price download with the last accepted one, for `download-review.ts`, so that a
+ * lagging mirror cannot bring back older prices. The data has no date. It counts as older if it
+ * lacks models that the last download added, or returns to an earlier price, unless it also has
+ * newer models. Pure.
+ */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
@@ -10,14 +15,14 @@ import { CATALOG_PROVIDERS } from './catalog-providers.js';
 import type { PriceEntry } from './price-file.js';
 import type { PriceCatalog } from './published-prices.js';
 
-/** Bounds the saved file, at about 20 KB. The oldest digests are dropped first. */
+/** The most digests of replaced prices, which take about 20 KB. The oldest are dropped first. */
 const REPLACED_MAX = 1_000;
 
 export class LastDownload {
   /** The new data's models that the installed catalog lacks, as `provider/model`. */
   readonly added: string[];
   private readonly addedBefore: ReadonlySet<string>;
-  /** The data has no date, but catalogs grow. Newer data may withdraw a model or a price. */
+  /** Whether the data has gained models, and so is newer, and may withdraw a model or a price. */
   private readonly hasNewerModels: boolean;
   private readonly catalog: PriceCatalog;
 
@@ -43,7 +48,7 @@ export class LastDownload {
     return this.accepted.find(({ id }) => id === provider)?.models ?? [];
   }
 
-  /** Undefined unless the last download had prices of its own for the model. */
+  /** Returns the model's prices in the last download, if that had prices of its own for it. */
   entryOf(provider: string, model: string): PriceEntry | undefined {
     const isAccepted = this.modelsOf(provider).some(({ id }) => id === model);
     return isAccepted ? this.catalog.listedEntry(provider, model, this.now) : undefined;
@@ -63,7 +68,7 @@ export class LastDownload {
     throw new Error(`it is older than the last download: it ${sign}`);
   }
 
-  /** Why `given`, whose present prices are `entry`, seems older than the model's last download. */
+  /** Returns why `given`, whose present prices are `entry`, seems older than the last download. */
   undoneChange(
     provider: string,
     given: ModelInfo,
@@ -82,7 +87,7 @@ export class LastDownload {
     return lostDatedPrice(provider, last, given, this.now);
   }
 
-  /** Digests of the downloaded prices that `next` or an earlier download has replaced. */
+  /** Returns digests of the downloaded prices that `next` or an earlier download has replaced. */
   replacedBy(next: CatalogData): string[] {
     const digestsOf = (data: CatalogData): string[] =>
       data.flatMap(({ id, models }) => models.map((model) => pricesDigest(id, model)));
@@ -96,7 +101,10 @@ export class LastDownload {
     return [...all].filter((digest) => !current.has(digest)).slice(-REPLACED_MAX);
   }
 
-  /** Old data can also list a model that is new here, because it has since been retired. */
+  /**
+   * Returns whether a model is the newest of its family. Old data can also list a model that is new
+   * here, because it has since been retired.
+   */
   private isLatest(name: string): boolean {
     const [provider = '', ...rest] = name.split('/');
     const model = rest.join('/');
@@ -114,7 +122,10 @@ function pricesDigest(provider: string, { id, prices }: ModelInfo): string {
   return hash('sha256', JSON.stringify([provider, id, prices]), 'base64url').slice(0, 16);
 }
 
-/** Includes invalid and doubtful entries, which would otherwise look new in every download. */
+/**
+ * Returns the models that the installed catalog lacks. It includes invalid and doubtful entries,
+ * which would otherwise look new in every download.
+ */
 function addedModels(installed: PriceCatalog, data: unknown): string[] {
   const names = CATALOG_PROVIDERS.flatMap((provider) => {
     const known = new Set(installed.ids(provider));

@@ -1,15 +1,20 @@
-/** Decides whether a change to one model's prices is plausible. */
+/**
+ * Decides whether a change to one model's prices is plausible, before a catalog update or a
+ * download is accepted. A doubt is a sentence that explains why it is not.
+ */
 import type { PriceEntry } from './price-file.js';
 
-/** Providers have cut prices to a fifth. A change in units is a factor of a thousand. */
+/**
+ * The largest plausible factor. Providers have cut prices to a fifth; a change in units is 1,000.
+ */
 const FACTOR_MAX = 10;
 
 export interface PriceChange {
   readonly provider: string;
   readonly model: string;
-  /** Absent for a new model. */
+  /** The current prices; absent for a new model. */
   readonly before?: PriceEntry | undefined;
-  /** Absent if the model has lost its price. */
+  /** The new prices; absent if the model has lost its price. */
   readonly after?: PriceEntry | undefined;
 }
 
@@ -29,7 +34,9 @@ export function priceDoubts(
   });
 }
 
-/** The optional parts of `before` that `after` lacks, such as `longContext` or `tiers.flex`. */
+/**
+ * Returns the optional parts of `before` that `after` lacks, such as `longContext` or `tiers.flex`.
+ */
 export function droppedPrices({ before, after }: Pick<PriceChange, 'before' | 'after'>): string[] {
   if (before === undefined || after === undefined) return [];
   const kept = optionalParts(after);
@@ -44,7 +51,7 @@ function optionalParts({ longContext, tiers = {}, tools = {} }: PriceEntry): str
   ];
 }
 
-/** Every price of an entry, by a path such as `tiers.flex.input`. */
+/** Returns every price of an entry, by a path such as `tiers.flex.input`. */
 export function pricesIn(entry: object, prefix = ''): Map<string, number> {
   return new Map(
     Object.entries(entry).flatMap(([key, value]): [string, number][] => {

@@ -1,6 +1,6 @@
 /**
- * The price file that `halo-gateway` and `halo-shadow` share. Token prices are in US dollars per
- * million.
+ * Reads the operator's price file, which `halo-gateway` and `halo-shadow` share. Its prices take
+ * precedence over the catalog's. Token prices are in US dollars per million.
  */
 
 import { define, type Infer, nullable, object, optional, record } from 'superstruct';
@@ -9,7 +9,7 @@ import { readText } from '#command-line/files/private-file.js';
 import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 
 export const DOLLARS_MAX = 1_000;
-/** No model is this cheap, so a smaller figure is a price per token or per thousand tokens. */
+/** The lowest price. No model is this cheap, so a smaller figure is per token or per thousand. */
 export const DOLLARS_MIN = 0.001;
 
 export function isPrice(one: unknown): one is number {
@@ -25,7 +25,7 @@ const dollarsPer = (unit: string) =>
   });
 const perMillion = dollarsPer('million tokens');
 
-/** Multiplies the prices of tokens. */
+/** The schema of a factor on the prices of tokens. */
 export const priceFactor = define<number>('a factor', (one) => {
   return (typeof one === 'number' && one >= 0.1 && one <= 10) || 'must be a factor such as 1.1';
 });
@@ -59,7 +59,7 @@ export interface Prices {
   readonly byModel: ReadonlyMap<string, PriceEntry>;
   /** Whether a gateway estimates the prices that it lacks. */
   readonly estimates: boolean;
-  /** For a gateway's models that the catalog should price but does not know. */
+  /** The price of a gateway's models that the catalog should price but does not know. */
   readonly fallback: PriceEntry | undefined;
 }
 
@@ -67,7 +67,7 @@ export async function readPriceFile(path: string): Promise<ReadonlyMap<string, P
   return (await readPrices(path)).byModel;
 }
 
-/** Throws an `Error` that names the file, line and cause. */
+/** Reads the file. Throws an `Error` that names the file, line and cause. */
 export async function readPrices(path: string, readFile = readText): Promise<Prices> {
   const read = await loadConfigFile(path, {
     parse: (yaml) => yaml.read(priceFile),

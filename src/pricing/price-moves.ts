@@ -7,7 +7,7 @@ const NAMED_KEYS = Object.values(PRICE_KEYS).flatMap((group): [string, string][]
   Object.entries(group),
 );
 
-/** Such as `input $5 -> $3, output from 2027-02-01 none -> $20`. */
+/** Describes the changes, such as `input $5 -> $3, output from 2027-02-01 none -> $20`. */
 export function movedPrices(installed: ModelInfo | undefined, downloaded: ModelInfo): string {
   const after = namedPrices(downloaded);
   if (installed === undefined) {
@@ -22,7 +22,9 @@ export function movedPrices(installed: ModelInfo | undefined, downloaded: ModelI
     .join(', ');
 }
 
-/** Every price that Halos uses, by a name such as `flex input above 200000 from 2027-02-01`. */
+/**
+ * Returns each price that Halos uses, by a name such as `flex input above 200000 from 2027-02-01`.
+ */
 function namedPrices({ prices, price_variants: variants = [] }: ModelInfo): Map<string, number> {
   const standard = Array.isArray(prices) ? prices : [{ prices, constraint: undefined }];
   const tiers = variants.filter(({ when }) => Object.keys(when).join() === 'service_tier');

@@ -1,4 +1,7 @@
-/** When the catalog's prices change: on a date, or every day at the edges of peak hours. */
+/**
+ * Finds the times at which the catalog's prices change: on a date, or every day at the edges of
+ * peak hours. A gateway rebuilds its model table then, and a download is reviewed for each period.
+ */
 import type { ModelInfo } from '@pydantic/genai-prices';
 import { isRecord } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -20,7 +23,7 @@ export function periodAround(models: readonly ModelInfo[], atMs: number): PriceP
   return { fromMs, untilMs };
 }
 
-/** A time in each distinct period from `nowMs` on. */
+/** Returns a time in each distinct price period from `nowMs` on. */
 export function sampleTimes(models: readonly ModelInfo[], nowMs: number): number[] {
   const constraints = models.flatMap(constraintsOf);
   const withChanges = (atMs: number): number[] => [
@@ -36,7 +39,10 @@ function constraintsOf({ prices, price_variants: variants = [] }: ModelInfo): un
   return conditional.filter(isRecord).map((one) => one['constraint']);
 }
 
-/** An invalid date or time gives NaN, which is neither before nor after any time. */
+/**
+ * Returns a constraint's date, or the edges of its hours around `atMs`. An invalid date or time
+ * gives NaN, which is neither before nor after any time.
+ */
 function changesNear(constraint: unknown, atMs: number): number[] {
   if (!isRecord(constraint)) return [];
   const { start_date: date, start_time: start, end_time: end } = constraint;

@@ -8,11 +8,11 @@ import { fromJson } from '#runtime/json.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 import { systemClock } from '#runtime/time/clock.js';
 
-/** The publisher's file has less than 1 MiB. */
+/** The largest download. The publisher's file has less than 1 MiB. */
 const MEBIBYTES_MAX = 16;
 const DOWNLOAD_MS = 30_000;
 
-/** Its errors omit the URL, whose query may have a token. */
+/** Downloads the data. Its errors omit the URL, whose query may have a token. */
 export async function downloadPriceSource(url: string, setupDir: string): Promise<string> {
   const { outbound, note } = await setupOutbound(setupDir, process.env);
   return download(url, outbound).catch((error: Error) => {

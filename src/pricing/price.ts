@@ -1,4 +1,9 @@
-/** A model's prices, and a call's actual and maximum cost in microusd. */
+/**
+ * Turns a model's price entry into costs: the actual cost of a call's usage, and the most that a
+ * request can cost. Prices can vary by service tier, input length and region, and provider-run
+ * tools add fees. Costs are in microusd, millionths of a US dollar, and rates are integers, so that
+ * sums are exact.
+ */
 
 import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
@@ -130,8 +135,8 @@ export class Price {
   }
 
   /**
-   * The cost, rounded up. A tier or region without a price is charged at the highest one listed.
-   * `priceOf` finds the price of another model that ran a step.
+   * Returns the cost, rounded up. A tier or region without a price is charged at the highest one
+   * listed. `priceOf` finds the price of another model that ran a step.
    */
   cost(usage: Usage, priceOf?: (model: string) => Price | undefined): number {
     let tokens = 0;
@@ -144,7 +149,7 @@ export class Price {
     return Math.ceil((tokens + this.toolFees(usage)) / MILLION);
   }
 
-  /** The part of `cost` that is for tools, rounded up. */
+  /** Returns the part of `cost` that is for tools, rounded up. */
   toolCost(usage: Usage): number {
     return Math.ceil(this.toolFees(usage) / MILLION);
   }
@@ -169,7 +174,9 @@ export class Price {
     return `${name}+${this.regions.has(region) ? region : 'other'}`;
   }
 
-  /** The most that the call's tokens can cost. Providers may fall back to the standard tier. */
+  /**
+   * Returns the most that the call's tokens can cost. Providers may fall back to the standard tier.
+   */
   maxCost(bounds: CallBounds): number {
     const { inputTokens: input, outputTokens, tier, region } = bounds;
     const applicable = [this.standard, ...this.tiersFor(tier)].flatMap((one) => [
@@ -183,7 +190,7 @@ export class Price {
     return Math.ceil(this.withSurcharge(Math.max(...costs), region) / MILLION);
   }
 
-  /** In millionths of a microusd. */
+  /** Returns the cost of the tokens, in millionths of a microusd. */
   private tokenCost(usage: Usage, tier: string | undefined, region: string | undefined): number {
     const input = inputTokens(usage);
     const costs = this.tiersFor(tier).map((one) => {
@@ -193,7 +200,7 @@ export class Price {
     return this.withSurcharge(Math.max(...costs), region);
   }
 
-  /** In millionths of a microusd. */
+  /** Returns the fees for tools, in millionths of a microusd. */
   private toolFees({ tools = {} }: Usage): number {
     let fees = 0;
     for (const [name, calls] of Object.entries(tools)) {

@@ -40,7 +40,10 @@ export class PriceCatalog {
   /** The catalog without its download, if it has one. */
   private installed: PriceCatalog | undefined;
 
-  /** Bundled models that the update lacks keep their prices. Without `atMs`, prices are current. */
+  /**
+   * Lays `update` over the bundled data, whose other models keep their prices. Without `atMs`,
+   * prices are current.
+   */
   constructor(
     private readonly update: CatalogData = [],
     private readonly atMs?: number,
@@ -51,7 +54,9 @@ export class PriceCatalog {
     }
   }
 
-  /** Known models take only their prices from the download, and keep their rules and order. */
+  /**
+   * Returns the catalog with a download. Known models take only its prices, not its rules or order.
+   */
   withDownload(download: CatalogData): PriceCatalog {
     const catalog = new PriceCatalog(this.update, this.atMs);
     catalog.installed = this;
@@ -62,12 +67,12 @@ export class PriceCatalog {
     return catalog;
   }
 
-  /** The installed catalog with the prices of that time. */
+  /** Returns the installed catalog with the prices of that time. */
   at(atMs: number): PriceCatalog {
     return new PriceCatalog(this.update, atMs);
   }
 
-  /** The time around `atMs` in which no price changes. */
+  /** Returns the time around `atMs` in which no price changes. */
   periodAround(atMs: number): PricePeriod {
     return periodAround(
       CATALOG_PROVIDERS.flatMap((provider) => this.all(provider)),
@@ -75,7 +80,7 @@ export class PriceCatalog {
     );
   }
 
-  /** The IDs of a provider's current models. */
+  /** Returns the IDs of a provider's current models. */
   models(provider: string): string[] {
     return this.all(provider).flatMap(({ id, deprecated }) => (deprecated ? [] : [id]));
   }
@@ -85,7 +90,7 @@ export class PriceCatalog {
     return this.all(provider).map(({ id }) => id);
   }
 
-  /** Undefined if the data has no token prices for it. */
+  /** Returns the price whose rule matches the name, or undefined if it has no token prices. */
   price(provider: string, model: string): PublishedPrice | undefined {
     const updated = this.updated.get(provider);
     const found = lookUp(model, {
@@ -100,29 +105,32 @@ export class PriceCatalog {
     return doubts.length === 0 ? found : known;
   }
 
-  /** The provider whose own API has this URL. */
+  /** Returns the provider whose own API has this URL. */
   providerAt(url: string): string | undefined {
     return findProvider({ providerApiUrl: url })?.id;
   }
 
-  /** The provider that a router's prefix stands for, such as `gemini` or `xai`. */
+  /** Returns the provider that a router's prefix stands for, such as `gemini` or `xai`. */
   providerNamed(name: string): string | undefined {
     return findProvider({ providerId: name })?.id;
   }
 
-  /** The provider that makes the models with such names. */
+  /** Returns the provider that makes the models with such names. */
   makerOf(model: string): string | undefined {
     return findProvider({ modelId: model })?.id;
   }
 
-  /** The price of the first of these pairs of provider and model that has one. */
+  /** Returns the price of the first of these pairs of provider and model that has one. */
   firstPrice(
     names: readonly (readonly [provider: string, model: string])[],
   ): PublishedPrice | undefined {
     return names.map((pair) => this.price(...pair)).find(Boolean);
   }
 
-  /** The prices listed under one of `ids`, whichever names its rule matches. */
+  /**
+   * Returns the prices listed under an ID, whichever names its rule matches. To that end, the
+   * lookup replaces the rule with one that matches a fixed name.
+   */
   listedEntry(provider: string, id: string, timestamp: Date): PriceEntry | undefined {
     const listed = this.all(provider).filter((model) => model.id === id);
     const models = listed.map((model) => ({ ...model, match: { equals: 'it' } }));
@@ -136,8 +144,8 @@ export class PriceCatalog {
 }
 
 /**
- * The first matching rule wins. The models that only one side has come first, because the other
- * side may have a broader rule from before they existed.
+ * Merges an update into the bundled models. The first matching rule wins, so the models that only
+ * one side has come first: the other side may have a broader rule from before they existed.
  */
 function merge(bundled: readonly ModelInfo[], update: readonly ModelInfo[]): ModelInfo[] {
   const bundledIds = new Set(bundled.map(({ id }) => id));

@@ -1,10 +1,14 @@
-/** Which attempts of an Anthropic call were declined, and which of those it does not bill. */
+/**
+ * Decides which declined attempts of an Anthropic call are free, for `UsageReader`. A model can
+ * decline a request, and hand it over to a fallback model. Whether Anthropic bills an attempt that
+ * produced no output depends on the refusal's category.
+ */
 import { isSameModel } from '#policy/names/aliases.js';
 
-/** `null` is a refusal without a named category. */
+/** The categories that are not billed. `null` is a refusal without a named category. */
 const FREE: readonly unknown[] = [null, 'cyber', 'cryptanalysis', 'general_harms'];
 const BILLED: readonly unknown[] = ['bio', 'frontier_llm', 'reasoning_extraction'];
-/** More than the three fallbacks that a request can name. */
+/** The most handovers kept, which is more than the three fallbacks that a request can name. */
 const HANDOVERS_MAX = 8;
 
 interface Turn {
@@ -17,7 +21,7 @@ interface Turn {
 export class Refusals {
   /** The category of each model that declined, and then handed over to a fallback. */
   private readonly handovers: { readonly model: string; readonly category: unknown }[] = [];
-  /** Defined if the last attempt declined too. */
+  /** The refusal of the last attempt, if that declined too. */
   private last: { readonly category: unknown } | undefined;
 
   get isEmpty(): boolean {

@@ -13,10 +13,10 @@ export interface Usage {
   /** Input tokens that were neither read from nor written to the provider's cache. */
   readonly input: number;
   readonly cacheRead: number;
-  /** Written with the default lifetime. */
+  /** Input tokens that were written to the cache with the default lifetime. */
   readonly cacheWrite: number;
   readonly cacheWrite1h: number;
-  /** Includes reasoning tokens. */
+  /** Output tokens, including reasoning. */
   readonly output: number;
   /** The service tier that the provider reported. */
   readonly tier?: string;
@@ -37,7 +37,7 @@ export interface Usage {
 }
 
 export interface UsageStep extends Usage {
-  /** Absent for the requested model. */
+  /** The model that ran the step; absent for the requested model. */
   readonly model?: string;
   /** A refusal that the provider does not bill. Its tokens still count toward rate limits. */
   readonly isUnbilled?: true;
@@ -82,9 +82,11 @@ export class UsageReader {
   private cacheWrite = 0;
   private cacheWrite5m = 0;
   private cacheWrite1h = 0;
-  /** Anthropic's top-level counts are the sum of these iterations, or of a fallback's. */
+  /**
+   * The iterations that are turns. Anthropic's top-level counts sum these, or only a fallback's.
+   */
   private turns: readonly UsageStep[] = [];
-  /** Its other iterations, such as compaction and advice, are billed in addition. */
+  /** Anthropic's other iterations, such as compaction and advice, which are billed in addition. */
   private extraSteps: readonly UsageStep[] = [];
   private readonly refusals = new Refusals();
   private fallbackModel: string | undefined;
@@ -121,7 +123,7 @@ export class UsageReader {
     );
   }
 
-  /** OpenAI's input count includes cached tokens. */
+  /** Splits OpenAI's input count, which includes cached tokens. */
   private openAiCounts(): Usage {
     const all = this.input ?? 0;
     const cacheRead = Math.min(this.cacheRead, all);
@@ -137,7 +139,10 @@ export class UsageReader {
     };
   }
 
-  /** Only the first event breaks cache writes down, so the total can outgrow its breakdown. */
+  /**
+   * Returns Anthropic's counts, by step if there were several. Only the first event breaks cache
+   * writes down by lifetime, so their total can outgrow that breakdown.
+   */
   private anthropicCounts(): Usage {
     const own = {
       input: this.input ?? 0,
@@ -176,7 +181,7 @@ export class UsageReader {
     this.isFinal = this.usage !== undefined && (this.hasFinished || !('delta' in choice));
   }
 
-  /** One output item can stand for several billed searches, or for none. */
+  /** Reads OpenAI's `tool_usage`, since one output item can stand for several searches, or none. */
   private takeToolUsage({ web_search: search, image_gen: images }: Json): void {
     const searches = count(asObject(search)['num_requests']);
     if (searches !== undefined) {
@@ -246,7 +251,7 @@ export class UsageReader {
     if (!isStart && output !== undefined) this.isFinal = this.usage !== undefined;
   }
 
-  /** Returns whether the event ends the response with a refusal. */
+  /** Notes refusals and handovers. Returns whether the event ends the response with a refusal. */
   private takeRefusals(event: Json): boolean {
     for (const block of [...asArray(event['content']), event['content_block']]) {
       const { type, from, to, trigger } = asObject(block);
