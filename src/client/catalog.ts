@@ -1,9 +1,13 @@
-/** Catalog constants shared by gateways and servers. */
+/**
+ * Constants of the catalog, in which each gateway publishes its models and MCP servers to Halos.
+ */
 
-/** Such as `-20250929`, `@20250929`, `-2024-08-06` and `-0613`. */
+/**
+ * A model name's date or `-latest`, such as `-20250929`, `@20250929`, `-2024-08-06` and `-0613`.
+ */
 export const ALIAS_SUFFIX = /(?:[-@]20\d{6}|-20\d\d-\d\d-\d\d|-(?:0[1-9]|1[0-2])[0-3]\d|-latest)$/;
 
-/** The reason for killing one of these is not about the caller, so it is always shown. */
+/** The kinds of kill target that are not callers. The reason for such a kill is always shown. */
 export const RESOURCE_KINDS: ReadonlySet<string> = new Set([
   'model',
   'provider',

@@ -1,10 +1,14 @@
-/** The list of rejected features, which gateways and servers bound in the same way. */
+/**
+ * The list of what callers recently asked for and a gateway rejected: provider-run tools, service
+ * tiers, models, fields and routes. It shows an administrator what the configuration lacks.
+ * Gateways and servers bound the list in the same way.
+ */
 import { DAY_MS } from '../runtime/time/units.js';
 import { STATUS_LIMITS } from './catalog.js';
 
 export const FEATURE_KINDS = ['tool', 'tier', 'model', 'field'] as const;
 export const REJECTIONS_KEPT_MS = 7 * DAY_MS;
-/** So that one caller cannot push the others off the list. */
+/** The most entries of one caller, so that it cannot push the others off the list. */
 const PER_CALLER_MAX = 10;
 
 export interface RejectedFeature {
@@ -16,8 +20,8 @@ export interface RejectedFeature {
 }
 
 /**
- * Release 1.5 rejects a report with another kind, and shares the stored list. So a missing route is
- * reported and stored as a field whose name is its path.
+ * Represents a missing route as a field whose name is its path. Release 1.5 rejects a report with
+ * another kind, and shares the stored list.
  */
 export function rejectedRoute(path: string): Pick<RejectedFeature, 'kind' | 'name' | 'model'> {
   return { kind: 'field', name: path, model: '(none)' };
@@ -27,7 +31,7 @@ export function isRoute({ kind, name }: RejectedFeature): boolean {
   return kind === 'field' && name.startsWith('/');
 }
 
-/** Newest first, with one entry for each feature, model and caller. */
+/** Returns the entries to keep, newest first, with one for each feature, model and caller. */
 export function recentRejections(
   all: readonly RejectedFeature[],
   nowMs: number,

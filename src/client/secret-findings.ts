@@ -1,4 +1,9 @@
-/** Per user. It fits a large `.env` file, but an agent that prints a vault cannot fill the log. */
+/** What gateways and servers share about findings, which report a secret in a model call. */
+
+/**
+ * The most open findings per user. It fits a large `.env` file, but an agent that prints a vault
+ * cannot fill the log.
+ */
 export const OPEN_FINDINGS_MAX = 100;
 /** Begins the ID of a finding, and of its notice. */
 export const FINDING_PREFIX = 'sec_';
@@ -17,11 +22,11 @@ export interface FindingReport {
   readonly provider: string;
   /** The secret's SHA-256, in hex. It must not be stored or logged. */
   readonly digest: string;
-  /** The gateway replaced it, so the provider did not receive it. */
+  /** The gateway replaced the secret, so the provider did not receive it. */
   readonly hidden?: boolean | undefined;
 }
 
-/** All providers that have received a finding's secret. */
+/** Lists all providers that have received a finding's secret. */
 export function providersText(finding: {
   readonly provider: string;
   readonly otherProviders?: readonly string[] | undefined;

@@ -1,4 +1,12 @@
-/** Admits a call with one request: credential, kills, posture, decision and budgets. */
+/**
+ * The SDK's client for admissions. An admission is the one request with which a gateway asks
+ * whether a call may proceed. The server checks the credential, kills and posture, has the policy
+ * decide, and holds the cost on the caller's budgets.
+ *
+ * The client retries across servers under one ID, omits fields that an older server rejects, and
+ * releases a hold that may have been created without a response. It extends `BudgetClient`, which
+ * settles the holds.
+ */
 
 import { systemRandom } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
@@ -15,7 +23,10 @@ import { planHold } from './hold-plan.js';
 
 /** An admission's time for each server. Allows for one that is briefly overloaded. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
-/** One URL often leads to several replicas, and twice that time covers a server's deadline. */
+/**
+ * The fewest servers that the deadline allows for. One URL often leads to several replicas, and
+ * twice `ATTEMPT_TIMEOUT_MS` covers a server's deadline.
+ */
 const SERVERS_MIN = 2;
 /**
  * Attempts in addition to one per server, which may have closed an idle connection or just
@@ -23,8 +34,9 @@ const SERVERS_MIN = 2;
  */
 const EXTRA_ATTEMPTS = 2;
 /**
- * The same if a replica reports an outage. A balancer that picks one of two replicas at random then
- * misses the healthy one in only one of 4,096 admissions. The budget pays for these.
+ * The extra attempts if a replica reports an outage, for which `AttemptBudget` pays. A balancer
+ * that picks one of two replicas at random then misses the healthy one in only one of 4,096
+ * admissions.
  */
 const BALANCED_EXTRA_ATTEMPTS = 11;
 /** The request fields that servers reject: up to release 1.4, up to 1.2, and in 1.0. */
@@ -38,13 +50,14 @@ const NEWER_FIELDS_PAUSE_MS = 60_000;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
 /** The `Retry-After` of an overloaded server. */
 const OVERLOAD_PAUSE_MS = 1_000;
-/** The threads of a server adopt a new `budgets.yaml` a moment apart. */
+/** The pause before starting over. A server's threads adopt a new `budgets.yaml` a moment apart. */
 const CHANGED_BUDGETS_PAUSE_MS = 250;
 
 export interface Admissions extends Budgets {
   /**
-   * Never rejects. Pass the credential's `last` result, so that the client can release a hold that
-   * a server may have created without responding. Otherwise such a hold stays charged.
+   * Requests an admission, and never rejects. Pass the credential's `last` result, so that the
+   * client can release a hold that a server may have created without responding. Otherwise such a
+   * hold stays charged.
    */
   admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission>;
   /**
@@ -60,7 +73,7 @@ export interface Admissions extends Budgets {
   readonly callCounts: CallCounts;
 }
 
-/** Like `openBudgets`, whose methods settle the holds of admissions. */
+/** Creates an admissions client. It has the methods of `openBudgets`, which settle its holds. */
 export function openAdmissions(options: BudgetsOptions): Admissions {
   return new AdmissionClient(options, systemClock, systemRandom);
 }
@@ -68,7 +81,7 @@ export function openAdmissions(options: BudgetsOptions): Admissions {
 export class AdmissionClient extends BudgetClient implements Admissions {
   private readonly requests = new AdmissionRequests(this.calls, this.clock);
   private omitted: readonly string[] = [];
-  /** Monotonic. */
+  /** Until when requests leave out the `omitted` fields, on the monotonic clock. */
   private omitsNewerUntilMs = -Infinity;
 
   admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission> {
@@ -106,6 +119,10 @@ export class AdmissionClient extends BudgetClient implements Admissions {
     return this.requestAdmission(request, last);
   }
 
+  /**
+   * Requests one admission. If a budget denies it while settlements for that budget are still
+   * buffered, it delivers them and tries again.
+   */
   private async requestAdmission(
     request: AdmissionRequest,
     last: Pick<Identified, 'budgets'> | undefined,
@@ -141,7 +158,10 @@ export class AdmissionClient extends BudgetClient implements Admissions {
     return { ...second, isInDoubt: first.isInDoubt || second.isInDoubt };
   }
 
-  /** Retries are safe: a repeated ID creates no second hold and redeems nothing twice. */
+  /**
+   * Tries the servers until one decides. A repeated ID creates no second hold and redeems nothing
+   * twice.
+   */
   private async attempts(text: string): Promise<Attempt> {
     const { clock } = this;
     const { addresses, transport, budget } = this.calls;
@@ -167,7 +187,10 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   }
 }
 
-/** Undefined if there is no such attempt. Quick retries would only add to an overload. */
+/**
+ * Returns the pause before an extra attempt, or undefined to stop. An overloaded server gets one
+ * slow retry, because quick ones would only add to its load.
+ */
 function pauseBeforeExtra(extra: number, failure: Attempt): number | undefined {
   if (failure.isOverloaded) return extra === 1 ? OVERLOAD_PAUSE_MS : undefined;
   if (extra <= EXTRA_ATTEMPTS) return backoffMs(extra, BACKOFF);
@@ -184,7 +207,7 @@ function suggestsChangedBudgets(result: Admission): boolean {
   return result.budgets?.some(({ listed }) => !listed) ?? false;
 }
 
-/** The fields to omit for the server that returned this result. */
+/** Returns the fields to omit for the server that returned this result. */
 function fieldsToOmit({ unknownFields = [] }: Attempt): readonly string[] {
   const isNewer = (name: string) => NEWER_FIELDS.some((fields) => fields.includes(name));
   const rejected = unknownFields.filter(isNewer);

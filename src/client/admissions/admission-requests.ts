@@ -1,4 +1,8 @@
-/** Sends the admissions of one event-loop iteration in one request. */
+/**
+ * Batches the admissions of one event-loop iteration into one HTTP request, for `AdmissionClient`.
+ * Each admission gets its own result. If the server rejects a batch as invalid, its admissions are
+ * sent singly, so that a bad one cannot fail the others.
+ */
 import type { Clock } from '../../runtime/time/clock.js';
 import { unknownFieldsOf } from '../api/unknown-fields.js';
 import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
@@ -13,7 +17,7 @@ const DEADLINES_APART_MAX_MS = 250;
 /** One invalid admission can fail its whole batch with these statuses. */
 const BATCH_ERRORS = new Set([400, 413, 422]);
 
-/** `isInDoubt`: the server may have created the hold although the result does not say so. */
+/** The result of one attempt. With `isInDoubt`, the server may have created the hold regardless. */
 export interface Attempt {
   readonly result: Admission;
   readonly isInDoubt: boolean;
@@ -25,7 +29,7 @@ export interface Attempt {
 }
 
 interface Waiting {
-  /** JSON. */
+  /** The admission request, as JSON. */
   readonly text: string;
   readonly withinMs: number;
   readonly resolve: (attempt: Attempt) => void;

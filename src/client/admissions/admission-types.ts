@@ -40,7 +40,7 @@ export interface BudgetRule {
 /** A budget that can apply to a caller. */
 export interface CallerBudget extends Omit<BudgetRule, 'per'> {
   readonly per: (typeof BUDGET_SCOPES)[number];
-  /** Absent if the caller has none, as a workload has no user. */
+  /** Whom the budget is charged to. Absent if the caller has none, as a workload has no user. */
   readonly subject?: string;
   /** Patterns of the models that it covers. Absent: all. */
   readonly models?: readonly string[];
@@ -71,7 +71,10 @@ export interface LikelyCost {
 export const LIKELY_CALLS_MAX = 10_000;
 
 export interface WantedHold extends CallCost {
-  /** Only with `metered`. A server of release 1.2 or older holds `amounts` instead. */
+  /**
+   * The cost to hold instead of `amounts`, only with `metered`. A server of release 1.2 or older
+   * holds `amounts` regardless.
+   */
   readonly likely?: LikelyCost | undefined;
   readonly ttlSeconds?: number;
   /** The call is admitted while usage is below each limit. */
@@ -88,7 +91,7 @@ export interface BudgetUse {
   readonly period: string;
   readonly limit: number;
   readonly settled: number;
-  /** In RFC 3339 format. */
+  /** When the usage resets, in RFC 3339 format. */
   readonly resetAt?: string;
 }
 
@@ -156,14 +159,17 @@ export interface ModelList {
 /** The identity and budgets of a caller with a valid credential. */
 export interface Identified {
   readonly caller: Caller;
-  /** Equal for a renewed or narrowed token, but not for another replica of the same workload. */
+  /**
+   * Identifies the caller. It is equal for a renewed or narrowed token, but not for another replica
+   * of the same workload.
+   */
   readonly identity: string;
-  /** Of an agent token or an API key, in RFC 3339 format. */
+  /** When the agent token or API key expires, in RFC 3339 format. */
   readonly expiresAt?: string;
-  /** A kill of any of these must end the call. */
+  /** The caller's kill targets. A kill of any of them must end the call. */
   readonly watch: readonly KillTarget[];
   readonly budgets: readonly CallerBudget[];
-  /** Each of these must allow a model. */
+  /** The lists that limit the caller's models. Each of them must allow a model. */
   readonly modelLists?: readonly ModelList[] | undefined;
   /** The name and owner of the API key, for messages. */
   readonly keyLabel?: string | undefined;
@@ -179,11 +185,11 @@ export type ClientVersions = readonly {
 export interface Admitted extends Identified {
   readonly admitted: true;
   readonly decision?: Decision;
-  /** Absent if no budget applies. Settle or release it exactly once. */
+  /** The call's hold, if a budget applies. Settle or release it exactly once. */
   readonly hold?: { readonly id: string; readonly items: readonly HoldItem[] };
   /** With `hold.withUsage`: the held budgets, except caps per prompt. */
   readonly usage?: readonly BudgetUse[];
-  /** Indexes into `list.resources`. */
+  /** The resources that the policy always denies, as indexes into `list.resources`. */
   readonly denied?: readonly number[];
   /** A short-lived JWT that names the caller to an upstream server. */
   readonly callerToken?: string;
@@ -192,8 +198,8 @@ export interface Admitted extends Identified {
 }
 
 /**
- * Unless `retryable`, nothing stays held. No approval or mandate is used either, unless the
- * credential was revoked during the admission.
+ * A call that was not admitted. Unless `retryable`, nothing stays held. No approval or mandate is
+ * used either, unless the credential was revoked during the admission.
  */
 export interface NotAdmitted extends Partial<Identified> {
   readonly admitted: false;

@@ -1,4 +1,7 @@
-/** The request and the result of `POST /api/v1/admissions/connection`. */
+/**
+ * The request and the result of `POST /api/v1/admissions/connection`. With it, a gateway admits a
+ * call to an MCP server with `auth: user`, and obtains the user's access token for that server.
+ */
 import type { AdmissionRequest } from './admission-types.js';
 
 export const CONNECTION_PATH = '/api/v1/admissions/connection';
@@ -34,7 +37,7 @@ export interface UserToken {
   /** The only URL that the token may be sent to. */
   readonly url: string;
   readonly proxy?: string | undefined;
-  /** A secret. */
+  /** The user's OAuth access token, which is secret. */
   readonly accessToken: string;
   readonly revision: string;
 }
@@ -49,6 +52,6 @@ export interface ConnectionAccess {
 }
 
 export interface CallerConnection extends ConnectionAccess {
-  /** Where the user connects. */
+  /** The URL of the page at which the user connects. */
   readonly page: string;
 }

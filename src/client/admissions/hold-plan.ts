@@ -1,4 +1,7 @@
-/** Which budgets a model call is charged to. The server and, in an outage, gateways apply this. */
+/**
+ * Selects the budgets that a model call is charged to, by their units and model patterns, and the
+ * amount to hold on each. The server uses this for each admission, and gateways during an outage.
+ */
 
 import { isSameModel, mostSpecific, parseModelName } from '../../policy/names/aliases.js';
 import type { FullBudget, HoldItem } from '../budgets/hold-types.js';
@@ -32,6 +35,10 @@ export function planHold(budgets: readonly CallerBudget[], cost: CallCost): Hold
   return { items, lacking: `The budget ${name} is charged per ${per}, and this caller has none.` };
 }
 
+/**
+ * Returns a budget that requires a subject which the caller lacks: one that the gateway lists, or a
+ * personal money budget if the caller has a subject in none of those.
+ */
 function lackingSubject(budgets: readonly CallerBudget[]): CallerBudget | undefined {
   const money = budgets.filter(({ unit, per }) => unit === 'microusd' && PERSONAL.has(per));
   return (
@@ -65,7 +72,7 @@ export function isBlockedByHolds(
   return unit !== 'requests' && used - held + (isMetered ? 1 : amount) <= limit;
 }
 
-/** `*` stands for any text. */
+/** Returns whether the name matches a pattern in which `*` stands for any text. */
 export function matches(pattern: string, name: string): boolean {
   const [first = '', ...parts] = pattern.split('*');
   const last = parts.pop();

@@ -1,11 +1,15 @@
-/** Applies the lists of models of a caller's teams and API key. */
+/**
+ * Applies model lists, which limit a team or an API key to certain models. A model must be on every
+ * list of its caller. Lists are compared with a model's real name, not with a gateway's own name
+ * for it.
+ */
 import type { ModelList } from './admission-types.js';
 import { coversModel, matches } from './hold-plan.js';
 
 const HOW_TO_SWITCH = 'Request one of them instead; in a coding agent, select it with /model.';
 
 export interface ServedModel {
-  /** If it ends in `*`, it stands for further models. */
+  /** The name that clients request. If it ends in `*`, it stands for further models. */
   readonly name: string;
   /** The model that it runs, if `name` is the gateway's own. */
   readonly realName?: string | undefined;
@@ -20,17 +24,17 @@ export function allowsModel(lists: readonly Patterns[], model: string): boolean 
   return lists.every(({ models }) => models.some((one) => coversModel(one, model)));
 }
 
-/** The name that a gateway compares with lists, so that renaming a model does not allow it. */
+/** Returns the name that lists are compared with, so that renaming a model does not allow it. */
 export function listedName({ name, realName = name }: ServedModel): string {
   return realName;
 }
 
-/** Without duplicates. */
+/** Returns the `listedName` of every model that a gateway serves, without duplicates. */
 export function listedNames(gateways: ServedModels): string[] {
   return [...new Set(gateways.flatMap(({ models }) => models.map(listedName)))];
 }
 
-/** A warning for each entry of a list that covers only a gateway's own name for a model. */
+/** Returns a warning for each entry of a list that covers only a gateway's own name for a model. */
 export function ownNameWarnings(list: readonly string[], gateways: ServedModels): string[] {
   const denied = gateways
     .flatMap(({ models }) => models)
@@ -64,7 +68,7 @@ export function allowsNoServedModel(lists: readonly Patterns[], gateways: Served
   );
 }
 
-/** Why the caller may not use the model. Undefined if every list allows it. */
+/** Returns why the caller may not use the model, or undefined if every list allows it. */
 export function modelDenial(
   lists: readonly ModelList[] | undefined,
   model: string,

@@ -34,7 +34,7 @@ type ParametersOf<Name> = Name extends `${string}{${infer First}}${infer Rest}`
 
 type FieldsOf<Value> = Value extends object ? keyof Value : never;
 
-/** The compiler finds an unknown field only in a literal. This finds one in any value. */
+/** Forbids fields that `Known` lacks, in any value. The compiler itself checks only literals. */
 type WithoutOthers<Given, Known> = Known & {
   readonly [Field in Exclude<FieldsOf<Given>, FieldsOf<Known>>]?: UnknownField;
 };

@@ -1,6 +1,9 @@
 /**
- * Budget client for gateways: holds a call's maximum cost, then reports its actual cost. See
- * examples/gateway.ts for a complete gateway.
+ * The SDK's budget client. A gateway holds a call's maximum cost before forwarding it, and settles
+ * the hold with the actual cost afterward. See examples/gateway.ts for a complete gateway.
+ *
+ * Only a hold waits for the server. Settlements go into a queue (`UsageQueue`), which is saved in a
+ * spool directory if one is given, so that they survive an outage or a crash.
  */
 import { resolve } from 'node:path';
 import { NumberedIds } from '../../runtime/numbered-id.js';
@@ -21,13 +24,13 @@ import type { FullBudget, HoldItem, HoldRequest, Metering } from './hold-types.j
 
 /** A hold takes milliseconds; this bounds how long the gateway's own caller waits. */
 const HOLD_TIMEOUT_MS = 2_000;
-/** About 400,000 records with typical names. */
+/** The default limit of buffered usage: about 400,000 records with typical names. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Allows one timed-out request and a retry, within a container's termination grace period. */
 const FLUSH_TIMEOUT_MS = 20_000;
 /** Abandoned hold IDs to keep: ten seconds' worth at 1,000 holds per second. */
 const ABANDONED_IDS_MAX = 10_000;
-/** About 24 days. A timer with a longer delay fires immediately. */
+/** The longest timeout, about 24 days. A timer with a longer delay fires immediately. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 /** How often to look for spool files left by dead processes. */
 const TAKE_OVER_PERIOD_MS = 60_000;
@@ -174,7 +177,7 @@ export class BudgetClient implements Budgets {
     return this.closing !== undefined;
   }
 
-  /** `close` waits for the request, which may have to release a hold. */
+  /** Makes `close` wait for the request, which may have to release a hold. */
   protected tracked<Result>(request: Promise<Result>): Promise<Result> {
     this.pendingHolds.add(request);
     return request.finally(() => this.pendingHolds.delete(request));
@@ -223,12 +226,14 @@ export class BudgetClient implements Budgets {
     return hold;
   }
 
-  /** The server does not know yet about settlements that are still buffered. */
+  /** Returns whether this client has ended the hold, which the server may not know yet. */
   private hasEnded(id: string): boolean {
     return this.abandonedIds.has(id) || this.queue.waiting.some((batch) => endsHold(batch, id));
   }
 
-  /** A denial may be due to settlements that are still buffered, so this sends them and retries. */
+  /**
+   * Requests a hold. If buffered settlements may have caused a denial, it sends them and retries.
+   */
   private async request(hold: HoldRequest): Promise<HoldOutcome> {
     const { clock, holds, queue } = this;
     const timeoutMs = resolveTimeoutMs(this.options.holdTimeoutMs, HOLD_TIMEOUT_MS);
@@ -249,7 +254,7 @@ export class BudgetClient implements Budgets {
     for (const use of usage) this.add(use, id);
   }
 
-  /** Sent as a zero settlement, so it is batched with other usage and counted once. */
+  /** Releases a hold with a zero settlement, which is batched with other usage and counted once. */
   release({ id, items, problem, refusedBy }: Pick<Hold, 'id' | 'items'> & Partial<Hold>): void {
     // Nothing was charged. Any hold with this ID, now or later, is a different one.
     if (problem === 'hold_mismatch' || refusedBy !== undefined) return;
@@ -296,7 +301,8 @@ export class BudgetClient implements Budgets {
   }
 
   /**
-   * A hold that times out is released through the queue, so the queue must stay open until then.
+   * Waits for hold requests. One that times out is released through the queue, which must stay
+   * open.
    */
   private awaitPendingHolds(withinMs: number): Promise<void> {
     return new Promise((done) => {

@@ -8,7 +8,9 @@ import type { HoldRequests } from './hold-requests.js';
 import type { HoldRequest } from './hold-types.js';
 
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: Number.POSITIVE_INFINITY };
-/** As many attempts as the backoff fits into the default timeout. */
+/**
+ * The attempts before `Retry-After` applies: as many as the backoff fits into the default timeout.
+ */
 const BALANCED_ATTEMPTS = 6;
 
 /** `isInDoubt`: an attempt got no response, so it may have created the hold or may still do so. */
@@ -17,7 +19,9 @@ export interface HoldOutcome {
   readonly isInDoubt: boolean;
 }
 
-/** Returns within about `withinMs`. Rejects only if the hold cannot be serialized as JSON. */
+/**
+ * Requests the hold, and returns within about `withinMs`. Rejects only if it cannot be serialized.
+ */
 export async function requestHold(
   requests: HoldRequests,
   clock: Clock,

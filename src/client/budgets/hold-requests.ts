@@ -20,7 +20,9 @@ const UNBATCHED_MS = 60_000;
 type PostOptions = CallOptions & { readonly body: string };
 
 interface Waiting {
-  /** Already serialized, so that an unserializable hold cannot fail the batch. */
+  /**
+   * The hold as JSON. It is serialized early, so that an unserializable hold cannot fail the batch.
+   */
   readonly hold: string;
   readonly withinMs: number;
   readonly answered: (outcome: ServerResult | Unavailable) => void;
@@ -47,7 +49,9 @@ export class HoldRequests {
     return this.post('/api/v1/holds', { body: hold, withinMs, isValidBody: isHoldResult });
   }
 
-  /** An older replica rejects `unit` or `metered`, so it gets the request again without them. */
+  /**
+   * Posts holds. An older replica rejects `unit` or `metered`, so it gets them again without those.
+   */
   private async post(path: string, options: PostOptions): Promise<ServerResult | Unavailable> {
     const endMs = this.clock.monotonicMs() + options.withinMs;
     const outcome = await this.calls.attempt('POST', path, options);
@@ -95,7 +99,7 @@ export class HoldRequests {
   }
 }
 
-/** False if one hold may have failed the whole batch. The holds are then retried individually. */
+/** Returns false if one hold may have failed the whole batch. The holds are then retried singly. */
 function appliesToEveryHold(outcome: ServerResult | Unavailable): boolean {
   return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
 }

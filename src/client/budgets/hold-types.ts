@@ -1,3 +1,4 @@
+/** The types of a hold, an amount that is reserved on budgets until actual usage settles it. */
 import type { BudgetAmount } from '../usage/usage-batch.js';
 
 /** An amount to hold. */

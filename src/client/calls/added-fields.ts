@@ -1,6 +1,9 @@
 /**
- * The fields that later releases added to call records. An earlier server skips a record that has
- * them, so they are removed for such a server, and spooled on lines that its gateways ignore.
+ * Keeps call records compatible with earlier releases, which lack some of their fields.
+ *
+ * An earlier server skips a record with a field that it does not know, so `CallQueue` removes the
+ * newer fields for such a server. An earlier gateway can adopt this one's spool files, so there the
+ * newer fields are written on lines of their own, which that gateway ignores.
  */
 import { parseObject } from '../../runtime/json.js';
 
@@ -8,9 +11,12 @@ export interface AddedFields {
   /** The field of a batch that makes an earlier server reject it, instead of skipping records. */
   readonly flag: string;
   readonly names: readonly string[];
-  /** Inside a JSON string the quotes are escaped, so only the fields themselves match. */
+  /**
+   * Finds the fields in a serialized record. Inside a JSON string the quotes are escaped, so only
+   * the fields themselves match.
+   */
   readonly pattern: RegExp;
-  /** Makes a spooled line invalid JSON. */
+  /** The first character of the fields' spooled line, which makes the line invalid JSON. */
   readonly lineStart: string;
 }
 
@@ -34,7 +40,7 @@ export const BILLING_FIELDS = added('hasBilling', '*', [
 const RULE_FIELDS = added('hasRules', '&', ['rules']);
 /** Unknown to release 1.0. */
 export const ORIGIN_FIELDS = added('hasOrigins', '+', ['repository', 'client', 'promptId']);
-/** Newest first. */
+/** All groups of added fields, newest first. */
 export const ADDED_FIELDS = [
   RUN_FIELDS,
   TOOL_ERROR_FIELDS,
@@ -43,7 +49,7 @@ export const ADDED_FIELDS = [
   ORIGIN_FIELDS,
 ];
 
-/** The record without these fields, and the fields that it had. Both are only for serializing. */
+/** Splits a record into the rest and these fields. Both parts are only for serializing. */
 export function splitRecord(record: object, { names }: AddedFields): [rest: object, added: object] {
   const rest: Record<string, unknown> = { ...record };
   const fields: Record<string, unknown> = {};
@@ -56,13 +62,13 @@ export function splitRecord(record: object, { names }: AddedFields): [rest: obje
   return [rest, fields];
 }
 
-/** Records are serialized as JSON, here and below. */
+/** Removes the fields from a record. Here and below, records are serialized as JSON. */
 export function withoutFields(record: string, fields: AddedFields): string {
   if (!fields.pattern.test(record)) return record;
   return JSON.stringify(splitRecord(parseObject(record) ?? {}, fields)[0]);
 }
 
-/** The records as release 1.0 knows them, and lines with their other fields. */
+/** Splits records into their form in release 1.0, and lines with their other fields. */
 export function splitForSpool(records: readonly string[]): { plain: string[]; added: string[] } {
   const added: string[] = [];
   const plain = records.map((record) => {

@@ -1,6 +1,8 @@
 /**
- * Outgoing call records. They have their own queue, route and capacity, so that they never delay or
- * displace a settlement. Batches are sent in order, each with the same ID until a server responds.
+ * Delivers call records, the entries of the activity log, to the server. They have their own queue,
+ * route and capacity, so that they never delay or displace a settlement. Batches are sent in order,
+ * each with the same ID until a server responds. A full queue condenses its older records into
+ * totals, and drops batches only if that is not enough.
  */
 
 import { fromJson, isRecord } from '../../runtime/json.js';
@@ -15,16 +17,16 @@ import { ADDED_FIELDS, type AddedFields, withoutFields } from './added-fields.js
 import { CALL_RECORDS_MAX, type CallCounts, type CallRecord } from './call-record.js';
 import { totalsOf } from './call-totals.js';
 
-/** About 150,000 records. */
+/** The queue's capacity: about 150,000 records. */
 const BYTES_MAX = 64 * 1024 * 1024;
-/** Longer than the server's own storage timeout. */
+/** The timeout of a request, which is longer than the server's own storage timeout. */
 const RESPONSE_TIMEOUT_MS = 8_000;
 
 type Loss = Omit<Extract<UsageEvent, { type: 'unrecorded' }>, 'type'>;
 
 export interface CallBatch {
   readonly id: string;
-  /** Serialized as JSON. */
+  /** The records, serialized as JSON. */
   readonly records: readonly string[];
   /** A server may have counted it, or another copy may exist, so it must not be merged. */
   isInDoubt: boolean;
@@ -88,7 +90,7 @@ export class CallQueue {
     for (const id of this.batches.keys()) this.drop(id, 'closed');
   }
 
-  /** The event is deferred, so that a listener never sees a half-applied change. */
+  /** Counts lost records. The event is deferred, so that no listener sees a half-applied change. */
   reportLoss(loss: Loss): void {
     if (loss.count === 0) return;
     this.count.lost += loss.count;
@@ -112,7 +114,7 @@ export class CallQueue {
     this.sending = undefined;
   }
 
-  /** Returns false if the batch must be sent again. */
+  /** Sends one batch. Returns false if it must be sent again. */
   private async send(batch: CallBatch): Promise<boolean> {
     const { clock } = this.options;
     if (clock.wallMs() - beganAtMs(batch) >= AGE_MAX_MS) return this.drop(batch.id, 'too old');
@@ -129,7 +131,10 @@ export class CallQueue {
     return false;
   }
 
-  /** An earlier release rejects a batch with newer fields, and has then counted nothing of it. */
+  /**
+   * Posts a batch, and removes newer fields, newest first, for as long as the server rejects it. An
+   * earlier release has then counted nothing of the batch.
+   */
   private async postKnownFields({ id, records }: CallBatch): ReturnType<ServerCalls['post']> {
     const added = ADDED_FIELDS.filter(({ pattern }) => records.some((one) => pattern.test(one)));
     for (let sent = records; ; ) {
@@ -189,7 +194,8 @@ export class CallQueue {
   }
 
   /**
-   * The totals reuse the batches' IDs. A crash midway can lose totals, but never counts one twice.
+   * Replaces batches with their totals, which reuse the batches' IDs. A crash midway can lose
+   * totals, but never counts one twice.
    */
   private condense(batches: readonly CallBatch[]): void {
     const records = batches.flatMap(({ id }) => this.remove(id));

@@ -65,13 +65,13 @@ export interface CallDetails {
   /** Includes the tokens that were read from the provider's cache, or written to it. */
   inputTokens: number;
   cachedTokens: number;
-  /** Written with the default lifetime. */
+  /** The tokens that were written to the cache with the default lifetime. */
   cacheWriteTokens: number;
   cacheWrite1hTokens: number;
   outputTokens: number;
   /** Which of the model's prices applied, such as `standard` or `fast+long-context`. */
   tier: string;
-  /** Includes `toolMicrousd`. */
+  /** The call's cost, including `toolMicrousd`. */
   microusd: number;
   /** The fees for tools that the provider ran, such as web search. */
   toolMicrousd: number;
@@ -99,7 +99,9 @@ export function recordText(
   return short.replace(UNPRINTABLE, '\ufffd');
 }
 
-/** Only these calls count in spend reports, so denied calls cannot add rows to them. */
+/**
+ * Returns whether the call counts in spend reports. Denied calls do not, and so cannot add rows.
+ */
 export function isBilled(call: Optional<CallDetails>): boolean {
   const { microusd = 0, inputTokens = 0, outputTokens = 0 } = call;
   return microusd + inputTokens + outputTokens > 0;
@@ -109,8 +111,8 @@ export function isBilled(call: Optional<CallDetails>): boolean {
 export interface CallCounts {
   readonly waiting: number;
   readonly stored: number;
-  /** Replaced by their totals. */
+  /** Records that were replaced by their totals. */
   readonly condensed: number;
-  /** Rejected, too old, or without capacity even for their totals. */
+  /** Records that were rejected, too old, or without capacity even for their totals. */
   readonly lost: number;
 }

@@ -1,17 +1,18 @@
-/** The policy rules that a call record names. */
+/** Extracts the policy rules from a decision's reasons, for the `rules` of a call record. */
 
 /** A rule's `@id`, or a built-in reason such as `no_policy_permits`. */
 export const RULE_ID = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
-/** Far more rules than match one call. */
+/** The most rules in a record, which is far more than match one call. */
 export const CALL_RULES_MAX = 16;
 
-/** These reasons qualify the rules that come with them, and a kill is not the policy's doing. */
+/** Reasons that are not rules. They qualify the rules that come with them, or report a kill. */
 const NO_RULE = /^(?:confirmation_required$|halod_outdated$|mandate_|exception:|killed:)/;
 const FAILED_RULE = /^evaluation_failed:(?=\S)/;
 
 /**
- * The rules among the reasons of a decision that did not simply allow the call. A reason with
- * details, such as `request_invalid: …`, counts under its code. Undefined if there are none.
+ * Returns the rules among the reasons of a decision that did not simply allow the call, or
+ * undefined if there are none. A reason with details, such as `request_invalid: …`, counts under
+ * its code.
  */
 export function rulesOf(reasons: readonly string[]): string[] | undefined {
   const codes = reasons
@@ -21,7 +22,7 @@ export function rulesOf(reasons: readonly string[]): string[] | undefined {
   return rules.size === 0 ? undefined : [...rules].slice(0, CALL_RULES_MAX);
 }
 
-/** The exceptions among a decision's reasons. No rule's ID contains a colon. */
+/** Returns the exceptions among a decision's reasons. No rule's ID contains a colon. */
 export function exceptionsIn(reasons: readonly string[]): { rule: string; request: string }[] {
   return reasons.flatMap((reason) => {
     const [, rule, request] = /^exception:([^:]+):(.+)$/.exec(reason) ?? [];

@@ -3,7 +3,9 @@
 import { fromJson } from '../../runtime/json.js';
 import { type CallRecord, isBilled } from './call-record.js';
 
-/** Midnight in every time zone is a multiple of this, so a total never spans two days. */
+/**
+ * The time that one total covers. Every time zone's midnight is a multiple, so none spans two days.
+ */
 const SLOT_MS = 15 * 60_000;
 const SUMMED = ['inputTokens', 'cachedTokens', 'outputTokens', 'microusd'] as const;
 /** Absent from a total if they are 0, as they are from a record. */
@@ -11,7 +13,7 @@ const OPTIONAL = ['cacheWriteTokens', 'cacheWrite1hTokens', 'toolMicrousd'] as c
 
 type Amount = (typeof SUMMED | typeof OPTIONAL)[number];
 
-/** The totals produce the same reports as the records, but count no prompts. Both are JSON. */
+/** Sums records, as JSON, into totals that produce the same spend reports but count no prompts. */
 export function totalsOf(records: Iterable<string>): string[] {
   const totals = new Map<string, CallRecord>();
   for (const text of records) {

@@ -1,9 +1,12 @@
+/** A kill can cover more than its own target: a domain's hosts, or an MCP server's tools. */
 import { toolSplits } from '../../policy/names/aliases.js';
 import { canonicalHostPattern, hostGroups } from '../../policy/request/resource-groups.js';
 import { canonicalUser } from '../../policy/request/user-name.js';
 import type { KillTarget } from './frames.js';
 
-/** The targets whose kill stops this one, as the server spells them. Its own comes first. */
+/**
+ * Returns the targets whose kill stops this one, as the server spells them. Its own comes first.
+ */
 export function coveringTargets(kind: string, id: string): KillTarget[] {
   switch (kind) {
     case 'user':

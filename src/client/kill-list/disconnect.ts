@@ -1,4 +1,4 @@
-/** Why a connection ended, which decides how soon the next one is tried. */
+/** Classifies why a kill list connection ended, which decides how soon `Follower` reconnects. */
 
 import { fromJson } from '../../runtime/json.js';
 
@@ -13,7 +13,7 @@ export interface Disconnect {
   readonly serverDelayMs?: number;
 }
 
-/** For a failed upgrade: a rejected token or a transient error. */
+/** Classifies a failed WebSocket upgrade, as a rejected token or a transient error. */
 export function disconnectFromStatus(
   status: number,
   serverDelayMs: number | undefined,
@@ -28,7 +28,7 @@ export function disconnectFromStatus(
   };
 }
 
-/** For a close by the server. With 1012 and 1013, the reason may specify a retry delay. */
+/** Classifies a close by the server. With 1012 and 1013, the reason may specify a retry delay. */
 export function disconnectFromClose(code: number, reason: string): Disconnect {
   const disconnect = {
     code,

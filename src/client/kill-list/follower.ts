@@ -30,7 +30,9 @@ export const SILENT_MAX_MS = 15_000;
 const HANDSHAKE_MAX_MS = 10_000;
 /** Limits how long an unfinished close handshake can delay process exit. */
 const CLOSE_MAX_MS = 2_000;
-/** Exceeds a delta that replaces a maximum-size list with full-length reasons. */
+/**
+ * The largest frame. It exceeds a delta that replaces a maximum-size list with full-length reasons.
+ */
 const FRAME_BYTES_MAX = 32 * 1024 * 1024;
 /** How often a ping confirms that everything the server has sent has arrived. */
 const PING_PERIOD_MS = 5_000;
@@ -239,8 +241,8 @@ export class Follower {
   }
 
   /**
-   * Returns false if the listener throws. Its exception is rethrown later, so that it cannot
-   * stop the reconnect timer or the WebSocket's frame parser.
+   * Passes an event to the listener, and returns false if that throws. The exception is rethrown
+   * later, so that it cannot stop the reconnect timer or the WebSocket's frame parser.
    */
   private emit(event: KillListEvent): boolean {
     try {
@@ -289,9 +291,7 @@ export class Follower {
     else if (current?.tcpSocket !== undefined) this.checkLiveness(current, current.tcpSocket, now);
   }
 
-  /**
-   * After a sleep the connection is probably dead and any backoff is obsolete, so reconnect now.
-   */
+  /** Reconnects after a sleep, when the connection is probably dead and any backoff is obsolete. */
   private wake(): void {
     const { current } = this;
     const wasConnected = this.isConnected;

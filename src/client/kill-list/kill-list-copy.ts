@@ -20,7 +20,7 @@ export type Outcome = 'changed' | 'current' | 'part' | 'known' | 'gap';
 /** Every `nowMs` parameter is on the monotonic clock. */
 export class KillListCopy {
   private held = new Map<string, KillEntry>();
-  /** Built on first use after each change. */
+  /** The kills by their targets' other names. It is built on first use after each change. */
   private aliases: AliasIndex<KillEntry> | undefined;
   private partial:
     | { readonly of: SnapshotFrame; readonly entries: Map<string, KillEntry> }
@@ -35,7 +35,7 @@ export class KillListCopy {
   private asOfMs = 0;
   private serverAheadMs: number | undefined;
   epoch = '';
-  /** -1 before the first list. */
+  /** The list's version; -1 before the first list. */
   version = -1;
 
   /** `<epoch>.<version>`; undefined while there is no list. */
@@ -54,7 +54,9 @@ export class KillListCopy {
     }
   }
 
-  /** Call this once the probe's response, and every frame before it, has been processed. */
+  /**
+   * Records a probe's round trip, once its response and every earlier frame have been processed.
+   */
   answered(probeSentAt: Moment): void {
     this.probeSentAt = probeSentAt;
   }
@@ -65,8 +67,8 @@ export class KillListCopy {
   }
 
   /**
-   * Also finds a kill of another name of the target, or of its domain or MCP server. Evaluates
-   * expiry locally, so a kill expires without a frame from the server.
+   * Returns the active kill of a target, of another name for it, or of its domain or MCP server.
+   * Expiry is evaluated locally, so a kill expires without a frame from the server.
    */
   find(kind: string, id: string, nowMs: number, wallMs: number): KillEntry | undefined {
     if (this.held.size === 0) return undefined;
@@ -145,7 +147,8 @@ export class KillListCopy {
   }
 
   /**
-   * Uses the server's clock as estimated from heartbeats, or the local wall clock before the first.
+   * Returns whether a kill has not expired, by the server's clock as estimated from heartbeats.
+   * Before the first heartbeat, it uses the local wall clock.
    */
   private isActive({ expiresAt }: KillEntry, nowMs: number, wallMs: number): boolean {
     if (expiresAt === undefined) return true;
@@ -154,7 +157,7 @@ export class KillListCopy {
   }
 }
 
-/** Unambiguous, because a kind cannot contain a slash. */
+/** Returns a target's map key, which is unambiguous because a kind cannot contain a slash. */
 function targetKey({ kind, id }: { readonly kind: string; readonly id: string }): string {
   return `${kind}/${id}`;
 }

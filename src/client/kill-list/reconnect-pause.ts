@@ -1,11 +1,13 @@
-/** Reconnect delay: capped exponential backoff with jitter. */
+/** The pause before the SDK reconnects or resends: capped exponential backoff with jitter. */
 
 import type { Random } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 
-/** Too short for an operator to notice, long enough not to overload a server. */
+/**
+ * The shortest backoff: too short for an operator to notice, but enough not to overload a server.
+ */
 export const PAUSE_MIN_MS = 250;
-/** Short, so that gateways soon find a recovered server. */
+/** The longest backoff. It is short, so that gateways soon find a recovered server. */
 export const PAUSE_MAX_MS = 15_000;
 /** A rejected token is retried rarely enough not to count as a brute-force attempt. */
 export const REJECTED_PAUSE_MS = 60_000;
@@ -23,7 +25,10 @@ export class ReconnectPause {
     this.failures = connectedMs >= STABLE_MS ? 0 : this.failures + 1;
   }
 
-  /** 60-90 s after a rejection, else the server's delay plus jitter, else 50-100% of backoff. */
+  /**
+   * Returns 60-90 s after a rejection, else the server's delay plus jitter, else 50-100% of
+   * backoff.
+   */
   nextMs(failure: { readonly isRejected?: boolean; readonly serverDelayMs?: number } = {}): number {
     const jitter = 0.5 + this.random.fraction() / 2;
     if (failure.isRejected === true) return REJECTED_PAUSE_MS * (0.5 + jitter);

@@ -1,4 +1,11 @@
-/** The identity of one start of a gateway, so that kills await each process that shares a token. */
+/**
+ * Registers one running gateway process with the server. A kill counts as confirmed only when every
+ * process has acknowledged it, and several processes can share one gateway token, so each gets its
+ * own ID.
+ *
+ * A process reports itself periodically, and leaves at shutdown. It also reports the processes in
+ * its folder that have crashed, so that kills stop waiting for them.
+ */
 import { hostname } from 'node:os';
 import { type Random, systemRandom, uuidV7 } from '../../runtime/random.js';
 import { type Clock, repeat, systemClock, type Timer } from '../../runtime/time/clock.js';
@@ -11,13 +18,15 @@ import { PROCESS_HEADER, type ProcessLimits, processHeader } from './process-hea
 const PATH = '/api/v1/process-reports';
 /** How soon a neighbor's exit or a change of the limits is reported, and a failure retried. */
 const CHECK_MS = 5_000;
-/** Keeps a process known that reaches a server, but cannot follow the kill list. */
+/** How often the report is repeated, to keep a process known that cannot follow the kill list. */
 const REFRESH_MS = 5 * 60_000;
-/** More frequent requests with a rejected token would count as a brute-force attempt. */
+/** The pause after a rejection. Quicker retries with a bad token would count as brute force. */
 const REJECTED_PAUSE_MS = 60_000;
 const CALL_MS = 5_000;
 const LEAVE_MS = 2_000;
-/** In addition to one per URL, which can lead to replicas that are unready or lack the route. */
+/**
+ * Attempts to leave in addition to one per URL, whose replicas may be unready or lack the route.
+ */
 const LEAVE_EXTRA_ATTEMPTS = 3;
 
 export interface ProcessOptions extends ServerAccess {
@@ -29,14 +38,14 @@ export interface ProcessOptions extends ServerAccess {
   readonly host?: string;
 }
 
-/** Pass it to `followKillList` as `process`. */
+/** One registered process. Pass it to `followKillList` as `process`. */
 export interface GatewayProcess {
   readonly id: string;
   /** The request headers that identify this process. */
   headers(): Readonly<Record<string, string>>;
   /**
-   * Call it after the last call has ended, so that later kills do not await this process. Resolves
-   * with whether a server has stored that, within 2 s by default. Never rejects.
+   * Deregisters the process, so that later kills do not await it. Call it after the last call has
+   * ended. Resolves with whether a server has stored that, within 2 s by default. Never rejects.
    */
   leave(timeoutMs?: number): Promise<boolean>;
 }

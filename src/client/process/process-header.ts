@@ -4,18 +4,24 @@ export const PROCESS_HEADER = 'halo-process';
 export const PROCESS_ID = /^[\w-]{8,64}$/;
 /** Servers ignore the rest of a longer value. It fits the longest host name in any script. */
 export const PROCESS_HEADER_LENGTH_MAX = 1_024;
-/** Per gateway: more than the connections that two HTTP threads accept for one token. */
+/**
+ * The most processes per gateway, which is more than the connections that two HTTP threads accept
+ * for one token.
+ */
 export const PROCESSES_MAX = 256;
 /** Linux's limit for a host name. */
 const HOST_LENGTH_MAX = 64;
-/** A week. `halo-gateway` allows an outage of at most a day. */
+/**
+ * The longest limit that a process can declare: a week. `halo-gateway` allows an outage of at most
+ * a day.
+ */
 const DECLARED_SECONDS_MAX = 7 * 86_400;
 
 /** How long a process can keep serving a caller after its last contact with a server. */
 export interface ProcessLimits {
-  /** How long it admits new calls. 0 if it fails closed. */
+  /** How long the process admits new calls during an outage; 0 if it fails closed. */
   readonly outageMs: number;
-  /** Its longest call. */
+  /** The duration of its longest call. */
   readonly callMs: number;
 }
 
@@ -34,7 +40,10 @@ export function processHeader({ id, host, outageMs, callMs }: ProcessIdentity): 
   }).toString();
 }
 
-/** Undefined without a valid ID. Other fields are cut to their limits, and unknown ones ignored. */
+/**
+ * Parses the header; undefined without a valid ID. Other fields are cut to their limits, and
+ * unknown ones are ignored.
+ */
 export function parseProcessHeader(value: string | undefined): ProcessIdentity | undefined {
   const fields = new URLSearchParams(value?.slice(0, PROCESS_HEADER_LENGTH_MAX));
   const id = fields.get('id') ?? '';

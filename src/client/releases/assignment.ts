@@ -1,6 +1,7 @@
 /**
- * Assigns a unit to a value of a release. Pure, and shared by the client library and the server's
- * OpenFeature endpoint, so that both always agree.
+ * Assigns a unit, such as a session, to a value of a release, such as a model. While an experiment
+ * or rollout runs, a salted hash of the unit selects the current or the candidate value. Pure, and
+ * shared by the client library and the server's OpenFeature endpoint, so that both always agree.
  */
 import { hash } from 'node:crypto';
 
@@ -15,7 +16,7 @@ export interface ReleaseConfig {
   readonly salt: string;
   readonly force: readonly { readonly value: string; readonly units: readonly string[] }[];
   readonly run?: string;
-  /** Also the kind under which the run is killed. */
+  /** The kind of run, which is also the kind under which it is killed. */
   readonly kind?: 'experiment' | 'rollout';
   readonly candidate?: string;
   readonly share?: number;
@@ -34,7 +35,7 @@ export interface Variant {
   readonly reporter?: number;
 }
 
-/** `isKilled`: the release's run is on the caller's kill list. */
+/** Returns the unit's variant. `isKilled`: the release's run is on the caller's kill list. */
 export function assign(config: ReleaseConfig, unit: string, isKilled = false): Variant {
   const { id: release, current, run, candidate = current, share = 0 } = config;
   if (isKilled || config.killed) return { release, value: current, reason: 'killed' };

@@ -1,13 +1,15 @@
 /**
- * Reports outcomes and observations. Outcome reports are cumulative, so the next replaces a lost
- * one, and memory stays at 64 rows per run however long a server is unreachable.
+ * Sums the outcomes of a release's runs (experiments and rollouts), and sends them to the server
+ * with the observations of `RunObserver`. Each run has one row of sums per reporter, a hash bucket
+ * of units. Outcome reports are cumulative, so the next replaces a lost one, and memory stays at 64
+ * rows per run however long a server is unreachable.
  */
 
 import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
 import { RunObserver } from './run-observations.js';
 
 const CALL_TIMEOUT_MS = 5_000;
-/** Lets the server commit several reports together, without a burst of connections. */
+/** Reports in flight. The server can commit several together, without a burst of connections. */
 const CONCURRENCY = 8;
 
 interface Arm {

@@ -40,8 +40,8 @@ export class RunObserver {
   constructor(private readonly run: string) {}
 
   /**
-   * A candidate failure counts only while the current value works, so a provider outage is not
-   * blamed on the candidate.
+   * Counts one call. A candidate failure counts only while the current value works, so a provider
+   * outage is not blamed on the candidate.
    */
   add(arm: 'current' | 'candidate', user: string, hasFailed: boolean): void {
     if (arm === 'current') {

@@ -21,7 +21,7 @@ export class AttemptBudget {
     private readonly debt: Debt = { value: 0 },
   ) {}
 
-  /** Called once for each request. */
+  /** Pays off one request's share of the debt. Call it once for each request. */
   earn(): void {
     this.payOff(1);
   }

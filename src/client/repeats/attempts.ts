@@ -10,9 +10,12 @@
  */
 import type { AttemptBudget } from './attempt-budget.js';
 
-/** Nearly every response of a healthy replica arrives long before this. */
+/** How long the first attempt runs alone. A healthy replica nearly always responds long before. */
 export const FIRST_TURN_MS = 2_000;
-/** A balancer that checks no health sends every other attempt to the same hung replica. */
+/**
+ * How long a later attempt runs alone. A balancer that checks no health sends every other attempt
+ * to the same hung replica.
+ */
 const LATER_TURN_MS = 1_000;
 /** How soon the budget is checked again for an attempt that it has held back. */
 const BUDGET_POLL_MS = 250;
@@ -33,11 +36,14 @@ export interface AttemptPlan<Result> {
   readonly withinMs: number;
   /** Pays for the attempts after the first. Without one, they are all free. */
   readonly budget?: AttemptBudget | undefined;
-  /** Must end by the request's deadline, and never reject. */
+  /** Sends one attempt. It must end by the request's deadline, and never reject. */
   send(count: number): Promise<Result>;
   /** Whether the result ends the request, instead of reporting that Halos is unavailable. */
   isFinal(result: Result, count: number): boolean;
-  /** How long the attempt runs alone; undefined to wait for its end. It can grow meanwhile. */
+  /**
+   * Returns how long the attempt runs alone, or undefined to wait for its end. The time can grow
+   * meanwhile.
+   */
   turnMs(count: number): number | undefined;
   /** The pause after its failure, or undefined to start no more attempts. */
   pauseMs(failure: Result, count: number): number | undefined;
@@ -55,7 +61,7 @@ export interface Attempted<Result> {
   readonly isRunning: boolean;
 }
 
-/** The turn of an attempt, unless a short deadline calls for less. */
+/** Returns how long an attempt usually runs alone. A short deadline may call for less. */
 export function usualTurnMs(count: number): number {
   return count === 1 ? FIRST_TURN_MS : LATER_TURN_MS;
 }

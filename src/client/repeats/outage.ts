@@ -19,7 +19,7 @@ const UNSENT_REASONS =
 const BROKEN_REASONS =
   /\b(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_SOCKET|UND_ERR_RES_CONTENT_LENGTH_MISMATCH)\b|^timed out/;
 
-/** `problem` is the response's body. Only Halos' own has the field `retryable`. */
+/** Classifies an error response. Only a `problem` body from Halos has the field `retryable`. */
 export function outageOfResponse(
   status: number,
   problem: Readonly<Record<string, unknown>>,
@@ -30,7 +30,10 @@ export function outageOfResponse(
   return retryable === true && status === 503 ? 'not applied' : undefined;
 }
 
-/** Other reasons, such as an untrusted certificate or an unknown host, are lasting. */
+/**
+ * Classifies a connection error. An untrusted certificate, an unknown host and the like are
+ * lasting.
+ */
 export function outageOfConnection(reason: string): Outage | undefined {
   if (UNSENT_REASONS.test(reason)) return 'refused';
   return BROKEN_REASONS.test(reason) ? 'in doubt' : undefined;

@@ -1,4 +1,9 @@
-/** How `halo`, `halod` and the console repeat a request, as far as its route allows. */
+/**
+ * Sends one API request for `halo`, `halod` or the console, and repeats it while Halos is
+ * unavailable, because another attempt may reach a healthy replica. The route's `Repeat` class
+ * (`route-repeats.ts`) decides whether attempts may overlap or follow one that is in doubt, and
+ * `attempts.ts` schedules them.
+ */
 import { AttemptBudget } from './attempt-budget.js';
 import { FIRST_TURN_MS, runAttempts, type Timers, usualTurnMs } from './attempts.js';
 import type { Outage } from './outage.js';
@@ -9,11 +14,11 @@ import { ATTEMPT_PARAMETER, type Repeat, repeatOf } from './route-repeats.js';
  * ready one in only one of 4,096 requests.
  */
 const ATTEMPTS_MAX = 12;
-/** A refused connection usually means that no server runs there, so it is reported quickly. */
+/** The attempts after a refused connection, which usually means that no server runs there. */
 const REFUSED_ATTEMPTS_MAX = 3;
 /** The pauses after the first failures. The last one applies from then on: 2 s in all. */
 const PAUSES_MS = [0, 50, 100, 200];
-/** An attempt with less time than this would only leave its outcome in doubt. */
+/** The least time for an attempt. One with less would only leave its outcome in doubt. */
 const ATTEMPT_MS_MIN = 400;
 /** With `mustTryAgain`, the second attempt starts this long before the deadline at the latest. */
 const LAST_CHANCE_MS = 1_000;
@@ -21,7 +26,9 @@ const LAST_CHANCE_MS = 1_000;
 /** Lets one request use all its attempts. The first attempt and the first retry are free. */
 export const ATTEMPTS_BURST = ATTEMPTS_MAX - 2;
 
-/** What the attempts of a write share. A caller that repeats it by itself passes the same again. */
+/**
+ * What the attempts of a write share. A caller that repeats the write itself passes the same again.
+ */
 export interface WriteIdentity {
   /** The `Idempotency-Key`. */
   readonly key: string;
@@ -54,7 +61,7 @@ export interface RepeatedRequest<Value> {
   /** A silent first attempt gets a second one, even if the budget is used up. */
   readonly mustTryAgain?: boolean | undefined;
   send(attempt: Attempt): Promise<Value>;
-  /** Undefined for an error that another attempt would get too. */
+  /** Classifies an error; undefined for one that another attempt would get too. */
   outageOf(error: unknown): Outage | undefined;
 }
 

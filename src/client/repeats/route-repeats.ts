@@ -21,12 +21,12 @@ const ROUTES = Object.entries(ROUTE_TABLE).flatMap(([repeat, routes]) =>
   routes.map((route) => ({ segments: route.split('/'), repeat: repeat as Repeat })),
 );
 
-/** What holds for a route that declares nothing, and for a request that matches no route. */
+/** Returns the class of a route that declares none, and of a request that matches no route. */
 export function defaultRepeat(method: string): Repeat {
   return method === 'GET' ? 'safe' : 'never';
 }
 
-/** `url` is a path from the server's root, with or without a query. */
+/** Returns a request's class. `url` is a path from the server's root, with or without a query. */
 export function repeatOf(method: string, url: string): Repeat {
   const sent = `${method} ${url.split('?', 1)[0]}`.split('/');
   const route = ROUTES.find(

@@ -1,4 +1,7 @@
-/** The attempts of one call of the SDK, each of which goes to the next server or connection. */
+/**
+ * Runs the attempts of one SDK call (`repeats/attempts.ts`) over a `ServerTransport`. An attempt
+ * that overlaps a silent one goes to the next server, or over a new connection.
+ */
 import type { Clock } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { type Attempted, type AttemptPlan, runAttempts } from '../repeats/attempts.js';

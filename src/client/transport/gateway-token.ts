@@ -1,7 +1,7 @@
 /** Reads and caches the gateway token. The function that supplies it may throw, hang or be slow. */
 import type { Clock } from '../../runtime/time/clock.js';
 
-/** After this, a read fails and its caller can try again. */
+/** The time limit of a read, after which its caller can try again. */
 const READ_MAX_MS = 10_000;
 /** A read that is younger than this is shared instead of starting another. */
 const SHARED_MS = 1_000;
@@ -17,7 +17,7 @@ export class GatewayToken {
   ) {}
 
   /**
-   * The first call of the source to finish resolves all readers, so even a very slow source works.
+   * Reads the token. The first source call to finish resolves all readers, so a slow source works.
    */
   read(): Promise<string> {
     const { clock, waiting } = this;
@@ -41,7 +41,7 @@ export class GatewayToken {
     });
   }
 
-  /** Reads the token again. False if that fails. */
+  /** Reads the token again, and returns whether it has changed; false if the read fails. */
   async differsFrom(rejected: string | undefined): Promise<boolean> {
     return (await this.read().catch(() => rejected)) !== rejected;
   }

@@ -9,7 +9,7 @@ const IDLE_MAX_MS = 4_000;
 
 const defaults: { plain?: Agent; tls?: Agent } = {};
 
-/** The given agent, or else a shared keep-alive agent for the URL's scheme. */
+/** Returns the given agent, or else a shared keep-alive agent for the URL's scheme. */
 export function agentFor(url: string, given: HttpAgent | undefined): Agent {
   if (given !== undefined) return given as Agent;
   if (url.startsWith('https:')) {

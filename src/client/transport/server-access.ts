@@ -28,7 +28,7 @@ export interface ServerAccess {
   readonly agent?: HttpAgent;
 }
 
-/** Accepts undefined, which JavaScript callers pass for an unset variable, and throws for it. */
+/** Validates the URLs, or throws. JavaScript callers pass undefined for an unset variable. */
 export function parseServerUrls(url: string | readonly string[] | undefined): readonly string[] {
   const urls = typeof url === 'string' ? [url] : (url ?? []);
   const isAddress = (text: unknown): boolean =>
@@ -37,7 +37,9 @@ export function parseServerUrls(url: string | readonly string[] | undefined): re
   throw new TypeError('url must be a URL such as https://halos.example');
 }
 
-/** Each call reads the current token, and rejects with `TextError` if its text is malformed. */
+/**
+ * Returns a function that reads the current token, and rejects with `TextError` if it is malformed.
+ */
 export function tokenReader({ token }: ServerAccess): () => Promise<string> {
   return async () => {
     const text = await (typeof token === 'function' ? token() : token);

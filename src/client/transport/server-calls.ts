@@ -1,4 +1,8 @@
-/** JSON API calls with the gateway token, and what is known about a call after it failed. */
+/**
+ * Makes the SDK's JSON API calls with the gateway token. A call never rejects. It resolves with a
+ * `ServerResult` if a server accepted or rejected it, and otherwise with `Unavailable` (`isAway`),
+ * which tells whether it may have taken effect anyway.
+ */
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { parseObject } from '../../runtime/json.js';
@@ -27,7 +31,7 @@ export interface CallOptions {
   /** JSON text. */
   readonly body?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Includes reading the token. */
+  /** The time limit of the call, including reading the token. */
   readonly withinMs: number;
   /** Validates the body of a 2xx response, because a proxy may return 200 for anything. */
   readonly isValidBody: (body: ServerResult['body']) => boolean;
@@ -55,14 +59,13 @@ const ATTEMPTS_BURST = 200;
 /** An attempt with less time than this is unlikely to succeed. */
 export const ATTEMPT_MS_MIN = 400;
 
-/** 429 is included because repeated attempts with an invalid token are rate limited. */
+/** Returns whether the token may be at fault. Attempts with an invalid one are limited with 429. */
 export function mayBlameToken(status: number): boolean {
   return status === 401 || status === 403 || status === 429;
 }
 
-/** Calls never reject. */
 export class ServerCalls {
-  /** For requests that carry another credential, such as forward authentication. */
+  /** Public for requests that carry another credential, such as forward authentication. */
   readonly transport: ServerTransport;
   readonly token: GatewayToken;
   readonly budget = new AttemptBudget(ATTEMPTS_BURST);
@@ -84,8 +87,8 @@ export class ServerCalls {
   }
 
   /**
-   * If the route allows it, further attempts overlap a silent one. Any failure ends the call,
-   * because each caller has its own pace of retries.
+   * Makes one call. If the route allows it, further attempts overlap a silent one. Any failure ends
+   * the call, because each caller has its own pace of retries.
    */
   async call(
     method: string,
@@ -113,7 +116,7 @@ export class ServerCalls {
   }
 
   /**
-   * One attempt, for a caller that schedules its own. A rejected token is read again, and the
+   * Makes one attempt, for a caller that schedules its own. A rejected token is read again, and the
    * request is repeated once if it has changed.
    */
   async attempt(

@@ -11,7 +11,7 @@ import type { Clock } from '../../runtime/time/clock.js';
 import { agentFor, closeIdle, withProxyHint } from './http-agent.js';
 import { parseServerUrls, type ServerAccess } from './server-access.js';
 
-/** Far above any response of the API; another program at that URL cannot exhaust memory. */
+/** The largest response: far above any of the API, so another program cannot exhaust memory. */
 const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
 /** Idle connections are replaced at most this often, so that a slow server gets few handshakes. */
 const RENEWAL_PAUSE_MS = 3_000;
@@ -26,7 +26,7 @@ const NOT_CONNECTED = new Set([
 
 export interface ServerRequest {
   readonly method: string;
-  /** Includes the query. */
+  /** The path and the query. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
@@ -90,7 +90,7 @@ export class ServerTransport {
     return this.at;
   }
 
-  /** Moves on from that URL, unless that has happened: a late failure must not lead back. */
+  /** Moves to the URL after `at`, unless that has happened: a late failure must not lead back. */
   leave(at: number): void {
     if (this.at === at) this.at = (at + 1) % this.urls.length;
   }
@@ -149,6 +149,7 @@ export class ServerTransport {
     });
   }
 
+  /** After a failure, closes the connections that may lead to the same bad replica. */
   private leaveConnection(at: number, used: ClientRequest, outcome: Outcome): void {
     const { isAway, reportsOutage, isOverloaded, isStoreFull, status } = outcome;
     if (!(isAway || reportsOutage) || isOverloaded || isStoreFull || status === 429) return;

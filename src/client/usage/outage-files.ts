@@ -1,6 +1,7 @@
 /**
- * Keeps a gateway's reports of outages on disk until the server has recorded them. They have a
- * spool directory of their own, which exists only after the first outage.
+ * Keeps a gateway's outage reports, which count the calls that it allowed without a server, on disk
+ * until the server has recorded them. They have a spool directory of their own, which exists only
+ * after the first outage.
  */
 
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -12,7 +13,10 @@ import type { Random } from '../../runtime/random.js';
 import { SpoolFolder } from './spool-folder.js';
 
 const SUFFIX = '.json';
-/** Keeps an event within its size limit, with the longest names. */
+/**
+ * The most callers in one report. It keeps the audit event within its limit, with the longest
+ * names.
+ */
 export const OUTAGE_CALLERS_MAX = 100;
 
 export interface OutageCaller {
@@ -45,7 +49,7 @@ export class OutageFiles {
     this.path = join(usageDir, 'outages');
   }
 
-  /** Returns whether the report is on disk. */
+  /** Writes the report, and returns whether it is on disk. */
   save(report: OutageReport): boolean {
     try {
       const path = join(this.open().own, report.id + SUFFIX);

@@ -1,6 +1,8 @@
 /**
- * Each process leaves an empty file with its ID in the spool directory. The process that adopts the
- * file has the kernel's proof that its owner has exited.
+ * Detects gateway processes that have exited, so that `ProcessClient` can tell the server to stop
+ * waiting for their acknowledgment of kills. Each process leaves an empty file with its ID in the
+ * spool directory. The process that adopts the file has the kernel's proof that its owner has
+ * exited (`spool-folder.ts`).
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +10,9 @@ import type { Random } from '../../runtime/random.js';
 import { PROCESS_ID, PROCESSES_MAX } from '../process/process-header.js';
 import { SpoolFolder } from './spool-folder.js';
 
-/** The newest IDs are reported again and again, because a restored backup still lists them. */
+/**
+ * How many reported IDs are kept and reported again, because a restored backup still lists them.
+ */
 const REPORTED_KEPT_MAX = 8;
 
 /** No method throws: without its file, a process that crashes is only awaited for longer. */
@@ -23,7 +27,7 @@ export class ProcessFiles {
     private readonly random: Random,
   ) {}
 
-  /** Also writes this process's own file, if it is missing. */
+  /** Adopts the files of dead processes, and writes this process's own file if it is missing. */
   async takeOver(): Promise<void> {
     try {
       if (this.folder?.isIntact === false) this.close();
@@ -40,7 +44,9 @@ export class ProcessFiles {
     }
   }
 
-  /** Call when a server has stored these IDs, which sort by their creation time. */
+  /**
+   * Forgets IDs that a server has stored, except for the newest. IDs sort by their creation time.
+   */
   prune(reported: readonly string[]): void {
     for (const id of reported.toSorted().slice(0, -REPORTED_KEPT_MAX)) {
       this.ended.delete(id);

@@ -24,12 +24,12 @@ export const UNFINISHED_RUNNING_SUFFIX = '.running-new';
 const FIRST_WRITE_MS = 25;
 /** The journal is rewritten without its outdated lines when it has doubled, plus this much. */
 const SLACK_BYTES = 1024 * 1024;
-/** After a failed write, such as on a full disk. */
+/** The pause after a failed write, such as on a full disk. */
 const RETRY_MS = 1_000;
 
 export interface RunningCall {
   readonly call: CallRecord;
-  /** Settles all of the call's holds. */
+  /** The usage records that settle all of the call's holds. */
   readonly usage: readonly UsageRecord[];
 }
 
@@ -53,14 +53,14 @@ interface JournalLine extends RunningCall {
 interface JournalFile {
   readonly path: string;
   readonly descriptor: number;
-  /** What can be appended before it is rewritten. */
+  /** The bytes that can be appended before the file is rewritten. */
   roomBytes: number;
 }
 
 /** No method throws. */
 export class RunningCalls {
   private readonly unsaved = new Set<RunningSource>();
-  /** With the number that identifies each call in the file. */
+  /** The calls that are in the file, with the number that identifies each there. */
   private readonly saved = new Map<RunningSource, number>();
   private readonly name: string;
   private count = 0;
@@ -86,7 +86,7 @@ export class RunningCalls {
     if (this.saved.has(source)) this.append(() => this.lineOf(source));
   }
 
-  /** Call this just before settling the call. Idempotent. */
+  /** Writes that the call has ended. Call it just before settling the call. Idempotent. */
   end(source: RunningSource): void {
     this.unsaved.delete(source);
     const id = this.saved.get(source);
@@ -114,7 +114,10 @@ export class RunningCalls {
     }, delayMs);
   }
 
-  /** A gateway of release 1.1 ignores `billing`, and so sends a record that its server accepts. */
+  /**
+   * Serializes a call. The newer `billing` fields are separate, so that a gateway of release 1.1
+   * ignores them, and sends a record that its server accepts.
+   */
   private lineOf(source: RunningSource): string {
     const { call: whole, usage } = source.snapshot();
     const [call, billing] = splitRecord(whole, BILLING_FIELDS);

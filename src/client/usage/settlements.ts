@@ -1,4 +1,8 @@
-/** Finds settlements in buffered batches. Indexes are built lazily, because few holds need them. */
+/**
+ * Finds settlements in usage batches that are still buffered, which the server does not know yet.
+ * `BudgetClient` sends those first if a budget denies a hold, and does not reuse a hold that they
+ * end. Indexes are built lazily, because few holds need them.
+ */
 
 import { fromJson } from '../../runtime/json.js';
 import type { BudgetAmount, UsageBatch, UsageRecord } from './usage-batch.js';
@@ -36,7 +40,9 @@ function indexOf(batch: UsageBatch): Index {
   return index;
 }
 
-/** The server may normalize subjects as user names. Matching too many only costs a request. */
+/**
+ * Returns a subject's key, normalized as a user name might be. A false match only costs a request.
+ */
 function keyOf({ budget, subject }: Subject): string {
   return `${budget}\n${String(subject).trim().normalize('NFC').toLowerCase().normalize('NFC')}`;
 }

@@ -88,7 +88,9 @@ export class SpoolFolder {
     if (this.descriptor !== undefined) closeSync(this.descriptor);
   }
 
-  /** With `exclusive`, even a cluster worker binds the socket itself, and does so synchronously. */
+  /**
+   * Listens on the socket. With `exclusive`, even a cluster worker binds it itself, synchronously.
+   */
   private listen(part: string): void {
     // The error event is asynchronous, so the failure is detected through `listening` instead.
     this.server.on('error', () => undefined);
@@ -102,7 +104,10 @@ export class SpoolFolder {
     throw new Error(`The folder ${this.folder} ${reason}.`);
   }
 
-  /** False only if the kernel reports that there is no listener. */
+  /**
+   * Resolves with whether a subdirectory's owner lives: false only if the kernel reports no
+   * listener.
+   */
   private isAlive(part: string): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = this.withAddress(part, (path) => connect({ path }));
@@ -134,7 +139,7 @@ export function isLinked(descriptor: number): boolean {
   }
 }
 
-/** Empty if another process has already adopted the files and removed the directory. */
+/** Lists a subdirectory's files; none if another process has adopted them and removed it. */
 function filesIn(part: string): string[] {
   try {
     return readdirSync(part).filter((name) => name !== SOCKET);
@@ -143,7 +148,7 @@ function filesIn(part: string): string[] {
   }
 }
 
-/** False if another process adopted the file first. */
+/** Adopts a file. Returns false if another process did so first. */
 function tryRename(from: string, to: string): boolean {
   try {
     renameSync(from, to);

@@ -1,6 +1,7 @@
 /**
- * Reports which batches will never be sent again, so that the server can store them as one bit
- * each. This is best effort: an unacknowledged batch only takes more storage.
+ * Tells the server which usage batches will never be sent again. The server stores each batch's ID
+ * to count it only once, and can then reduce that to one bit. This is best effort: an
+ * unacknowledged batch only takes more storage.
  */
 import type { ServerCalls } from '../transport/server-calls.js';
 
@@ -16,7 +17,7 @@ export class UsageAcknowledgments {
 
   constructor(private readonly calls: ServerCalls) {}
 
-  /** Call this only after the batch has left the spool. */
+  /** Queues an acknowledgment. Call it only after the batch has left the spool. */
   add(batchId: string): void {
     if (this.waiting.length < WAITING_MAX) this.waiting.push(batchId);
     if (this.waiting.length >= PER_REQUEST && !this.isSending) void this.send();

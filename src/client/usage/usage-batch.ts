@@ -25,7 +25,7 @@ export interface UsageRecord extends BudgetAmount {
 /** Records are added only until it is first sent. */
 export interface UsageBatch {
   readonly id: string;
-  /** Serialized as JSON. */
+  /** The records, serialized as JSON. */
   readonly records: string[];
   /** Total size of the records. */
   bytes: number;
@@ -39,9 +39,9 @@ export interface UsageBatch {
 
 /** The server's limit per batch. */
 export const BATCH_RECORDS_MAX = 1_000;
-/** Half the server's limit, and below the default body limit of proxies. */
+/** The largest batch: half the server's limit, and below the default body limit of proxies. */
 export const BATCH_BYTES_MAX = 512 * 1024;
-/** Exceeds three full-length names at four bytes per character. */
+/** The largest record, which exceeds three full-length names at four bytes per character. */
 export const RECORD_BYTES_MAX = 8 * 1024;
 
 /** The server rejects older usage, and drops its record of counted batch IDs a day later. */
@@ -80,12 +80,12 @@ export function bytesOf(records: readonly string[]): number {
   return records.reduce((sum, record) => sum + Buffer.byteLength(record), 0);
 }
 
-/** Spool files are named after batch IDs. */
+/** Returns whether the text is a batch ID, after which spool files are named. */
 export function isBatchId(text: string): boolean {
   return BATCH_ID.test(text);
 }
 
-/** When its first record was reported, or up to ten minutes earlier, in ms since the Unix epoch. */
+/** Returns the time in a batch's ID: that of its first record, or up to ten minutes earlier. */
 export function beganAtMs({ id }: Pick<UsageBatch, 'id'>): number {
   const [, high = '', low = ''] = BATCH_ID.exec(id) ?? [];
   return Number.parseInt(high + low, 16);

@@ -1,8 +1,9 @@
+/** Serializes usage records for `POST /api/v1/usage`, and reads the server's response. */
 import { fromJson } from '../../runtime/json.js';
 import type { ServerResult } from '../transport/server-calls.js';
 import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
 
-/** Undefined for a record that would make the server reject its whole batch. */
+/** Returns the record as JSON, or undefined if it would make the server reject its whole batch. */
 export function serializeRecord(record: UsageRecord): string | undefined {
   try {
     const text = JSON.stringify(record);
@@ -29,7 +30,7 @@ export function isReceipt(body: ServerResult['body']): boolean {
   return typeof body['applied'] === 'boolean' && recordErrorsIn(body).every(isRecordError);
 }
 
-/** The records that the server did not count. */
+/** Returns the records that the server did not count. */
 export function recordErrorsIn({ refused }: ServerResult['body']): readonly RecordError[] {
   return Array.isArray(refused) ? (refused as RecordError[]) : [];
 }

@@ -37,7 +37,7 @@ import { isReceipt, recordErrorsIn, rejectAllRecords, serializeRecord } from './
 
 /** How long a batch stays open for more records. */
 const BATCH_AGE_MS = 1_000;
-/** Longer than the server's own storage timeout. */
+/** The timeout of a request, which is longer than the server's own storage timeout. */
 const RESPONSE_TIMEOUT_MS = 8_000;
 /**
  * How long to retry after `budget_unknown`. A new policy reaches every replica within this time.
@@ -95,7 +95,7 @@ export class UsageQueue {
     return [...this.batches];
   }
 
-  /** Never throws, even for an invalid record. */
+  /** Queues a record. It never throws, even for an invalid one. */
   add(record: UsageRecord): void {
     const text = serializeRecord(record);
     if (text === undefined) {
@@ -176,7 +176,7 @@ export class UsageQueue {
     return flushed;
   }
 
-  /** Buffered records are lost unless they are on disk. Idempotent. */
+  /** Closes the queue. Buffered records are lost unless they are on disk. Idempotent. */
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -220,6 +220,7 @@ export class UsageQueue {
     return batch;
   }
 
+  /** Closes a batch to further records, and hands over its call records. */
   private seal(batch: UsageBatch, isAdopted = false): void {
     if (batch === this.open) this.open = undefined;
     if (batch.calls?.length) this.options.onCalls?.(batch, isAdopted);
@@ -354,7 +355,10 @@ export class UsageQueue {
     for (const hold of body['late']) this.emit({ type: 'late', hold: String(hold) });
   }
 
-  /** Records of unknown budgets get at most half the capacity, leaving the rest for other usage. */
+  /**
+   * Returns whether rejected records may be requeued. Those of unknown budgets get at most half the
+   * capacity, leaving the rest for other usage.
+   */
   private mayRetry(batch: UsageBatch, rejected: readonly { readonly index: number }[]): boolean {
     if (rejected.length === 0 || batch.refusedSinceMs !== undefined) return true;
     let bytes = bytesOf(rejected.map(({ index }) => batch.records[index] ?? ''));
@@ -376,7 +380,9 @@ export class UsageQueue {
     }
   }
 
-  /** Deferred, so that a listener that throws or calls back never sees a half-applied change. */
+  /**
+   * Emits an event later, so that a listener that throws or calls back sees no half-applied change.
+   */
   private emit(event: UsageEvent): void {
     this.options.clock.afterTurn(() => this.options.onEvent(event));
   }

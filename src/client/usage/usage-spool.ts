@@ -1,6 +1,7 @@
 /**
- * Stores batches on disk, one file each. Once written, a record survives a process crash and,
- * except for the last moments, a machine crash. Torn lines are skipped when a file is read.
+ * The spool: stores usage batches on disk, one file each, until the server has counted them. Once
+ * written, a record survives a process crash and, except for the last moments, a machine crash.
+ * Torn lines are skipped when a file is read.
  *
  * Call records are first written into the file of their settlements, as lines that earlier releases
  * skip. When that batch is closed they move to a file of their own, and a last line says so.
@@ -86,7 +87,9 @@ export class DiskSpool implements UsageSpool, CallSpool {
     this.savePending();
   }
 
-  /** A temp file cleaner or a deployment may delete files: marks their batches as unsaved. */
+  /**
+   * Marks batches as unsaved whose files are gone, as after a temp file cleaner or a deployment.
+   */
   private findDeleted(): void {
     const { folder } = this;
     if (folder === undefined) return;
@@ -197,7 +200,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     this.folder?.close();
   }
 
-  /** Returns whether the whole batch is on disk. Preserves order and writes no record twice. */
+  /** Writes what is unsaved of a batch, in order and only once. Returns whether all is on disk. */
   private save(batch: UsageBatch): boolean {
     const { records } = batch;
     let saved = this.savedCounts.get(batch) ?? records.length;
@@ -290,8 +293,9 @@ export class DiskSpool implements UsageSpool, CallSpool {
 }
 
 /**
- * A nearly full disk may accept only part of a write. Each line starts with a newline, which
- * terminates any torn line before it. `onWritten` gets the number of complete lines, even on error.
+ * Appends lines. A nearly full disk may accept only part of a write, so each line starts with a
+ * newline, which terminates any torn line before it. `onWritten` gets the number of complete lines,
+ * even on error.
  */
 function write(
   descriptor: number,
