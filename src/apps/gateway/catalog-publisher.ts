@@ -1,4 +1,8 @@
-/** Publishes the gateway's URL, models and MCP servers, for `halod setup` and the console. */
+/**
+ * Publishes the gateway's catalog to the server, for `halod setup` and the console: its URL,
+ * models, prices, MCP servers and failing providers. The catalog is sent whenever it changes, and
+ * again before the server would drop it.
+ */
 
 import { hash } from 'node:crypto';
 import { CATALOG_LIMITS } from '#client/catalog.js';
@@ -15,7 +19,7 @@ import type { ModelTable } from './config/model-table.js';
 import type { FailingProvider } from './models/providers/provider-health.js';
 
 const CHECK_MS = 1_000;
-/** The server keeps a catalog for 20 minutes. */
+/** How often an unchanged catalog is sent. The server keeps a catalog for 20 minutes. */
 const REFRESH_MS = 5 * 60_000;
 /** Retry delay after a failure. An older server lacks the route until it is upgraded. */
 const RETRY_MS = 10_000;
@@ -23,12 +27,13 @@ const RETRY_MS = 10_000;
 const HEALTH_MS = 5_000;
 const CALL_MS = 5_000;
 
+/** The state of the gateway from which its catalog is built. */
 export interface Published {
   readonly config: GatewayConfig;
   readonly process?: GatewayProcess;
   readonly problem: string | undefined;
   readonly rejectedKeys?: readonly string[];
-  /** The names of the models that patterns have served. It only grows. */
+  /** The names of the models that patterns have served. The set only grows. */
   readonly served: ReadonlySet<string>;
   readonly failing: readonly FailingProvider[];
 }
@@ -50,7 +55,7 @@ export class CatalogPublisher {
     this.calls = new ServerCalls(access, clock);
   }
 
-  /** Resolves after the first attempt. */
+  /** Publishes the catalog now, and then whenever it is due. Resolves after the first attempt. */
   async start(listenUrl: string): Promise<void> {
     await this.publishIfDue(listenUrl);
     if (this.stopping.signal.aborted) return;
@@ -76,7 +81,8 @@ export class CatalogPublisher {
     this.last = now;
     const publication = publicationOf(source, models, listenUrl);
     let result = await this.publish(publication);
-    // Release 1.6 rejects `realName`.
+    // An older server rejects newer fields with 422, so retry without them. Release 1.6 rejects
+    // `realName`.
     const unnamed = publication.models.map((model) => ({ ...model, realName: undefined }));
     const hasRealNames = publication.models.some(({ realName }) => realName !== undefined);
     if (!result.isAway && result.status === 422 && hasRealNames) {
@@ -108,7 +114,7 @@ export class CatalogPublisher {
   }
 }
 
-/** Release 1.0.0 rejects `estimatedFrom`, and flags only fallback prices. */
+/** Marks an estimated price as a fallback price, because release 1.0.0 rejects `estimatedFrom`. */
 function forOlderServer(model: ReturnType<typeof described>): ReturnType<typeof described> {
   if (model.price?.estimatedFrom === undefined) return model;
   return { ...model, price: { ...model.price, source: 'fallback', estimatedFrom: undefined } };

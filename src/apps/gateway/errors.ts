@@ -50,13 +50,13 @@ export const ERROR_STATUS = {
   call_timeout: 504,
 } as const;
 
-/** Stable, and safe as a metric label. */
+/** The code of an error, which is stable, and safe as a metric label. */
 export type ErrorCode = keyof typeof ERROR_STATUS;
 
 /** Part of a budget's message. A coding agent's user gets a link instead. */
 export const SEE_MY_ACCESS = ' See My access in the Halos console.';
 
-/** A retry may succeed, so the client's own retry policy applies. */
+/** The errors after which a retry may succeed, so that the client's own retry policy applies. */
 const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'rate_limit_exceeded',
   'provider_unreachable',
@@ -104,7 +104,7 @@ export class Rejection extends Error {
     return this;
   }
 
-  /** A copy, because one rejection can end many calls. */
+  /** Returns a copy with another message, because one rejection can end many calls. */
   withMessage(message: string): Rejection {
     const copy = new Rejection(this.code, message, this.headers);
     copy.isRenewable = this.isRenewable;
@@ -122,19 +122,21 @@ export class Rejection extends Error {
 
 export const FOREIGN_KEY = 'The API key is not a Halos API key, device credential or agent token.';
 
-/** No Halos server responded to a check, such as `authentication`. */
+/** Returns the rejection for a check, such as `authentication`, that no server responded to. */
 export function unavailable(check: string): Rejection {
   return new Rejection('control_plane_unavailable', `Halos is unavailable for ${check}.`, {
     'retry-after': '1',
   });
 }
 
-/** `keyLabel` is that of the caller's API key, if it has one. */
+/** Names a budget's subject in a message. `keyLabel` is that of the caller's API key, if any. */
 export function subjectText(subject: string, keyLabel: string | undefined): string {
   return keyLabel !== undefined && subject.startsWith('key_') ? `the API key ${keyLabel}` : subject;
 }
 
-/** During an outage, the call does not fit what the gateway last knew to be left of a budget. */
+/**
+ * Returns the rejection for a call that, during an outage, exceeds a budget's last known balance.
+ */
 export function allowanceUsed(
   { budget, subject }: { budget: string; subject: string },
   keyLabel?: string,

@@ -1,4 +1,7 @@
-/** `halo-gateway serve` as a process: its files, listeners and ready file. */
+/**
+ * Runs a `Gateway` as the service of `halo-gateway serve`: reads the configuration and the token,
+ * opens the listeners, watches the files for changes, and writes the ready file.
+ */
 
 import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { MetricsListener } from '#http/metrics/exposition.js';
@@ -22,11 +25,13 @@ import { LIMITS } from './limits.js';
 import type { GatewayOptions } from './options.js';
 import { reportStatus } from './status-report.js';
 
-/** One thread. It starts without a server, and is ready once a server can admit its calls. */
+/**
+ * The service has one thread. It starts without a server, and is ready once one can admit calls.
+ */
 export class GatewayService implements Service {
   readonly hasLiveHttpThread = false;
   readonly fatal: Promise<string>;
-  /** Empty until `start` resolves. */
+  /** The listener's URL; empty until `start` resolves. */
   url = '';
   /** Resolves when the gateway is ready, or has stopped. */
   ready: Promise<void> = Promise.resolve();
@@ -47,7 +52,7 @@ export class GatewayService implements Service {
     });
   }
 
-  /** If `servesMetrics` is false, the caller serves `metricFamilies`. */
+  /** Starts the gateway. If `servesMetrics` is false, the caller serves `metricFamilies`. */
   async start({ servesMetrics = true } = {}): Promise<void> {
     const { options, log, clock } = this;
     const config = await readGatewayConfig(options.configFile);

@@ -1,4 +1,11 @@
-/** Assembles a gateway from its configuration: admission, budgets, routes and the listener. */
+/**
+ * Assembles the gateway, the proxy that applies kills, budgets and policies to model calls, MCP
+ * tools and egress.
+ *
+ * Admission, the usage queue, metrics and the listeners last as long as the process. The model and
+ * MCP routes depend on the configuration, so each reload builds a new generation of them, and
+ * closes the old one when its last call has ended.
+ */
 
 import { AdmissionClient } from '#client/admissions/admission-client.js';
 import {
@@ -80,7 +87,7 @@ export class Gateway {
   readonly admission: Admission;
   readonly budgets: AdmissionClient;
   readonly process: GatewayProcess;
-  /** Downloads nothing until its own `start`. */
+  /** The daily price downloads, which begin only with `prices.start`. */
   readonly prices: PriceUpdates;
   releases: Releases | undefined;
   config: GatewayConfig;
@@ -88,7 +95,7 @@ export class Gateway {
   problem: string | undefined;
   /** Why each unusable key file is ignored. */
   rejectedKeys: readonly string[] = [];
-  /** Accepts nothing until its own `listen`. */
+  /** The CONNECT proxy, which accepts nothing until `egress.listen`. */
   readonly egress: EgressProxy;
   private readonly recorder: CallRecorder;
   private readonly buffers: Buffers;
@@ -158,7 +165,9 @@ export class Gateway {
     return this.metrics.served;
   }
 
-  /** New calls use this configuration. Running ones keep their provider, price and connection. */
+  /**
+   * Applies a configuration to new calls. Running ones keep their provider, price and connection.
+   */
   reload(config: GatewayConfig): void {
     this.prices.follow(config);
     const previous = this.current;
@@ -227,7 +236,7 @@ export class Gateway {
     if (this.generations.delete(generation)) void closeGeneration(generation);
   }
 
-  /** Resolves with the URL. */
+  /** Starts listening for model and MCP calls, and resolves with the URL. */
   async listen(address: ListenAddress): Promise<string> {
     this.url = await this.listener.listen(address);
     return this.url;
@@ -289,7 +298,7 @@ export class Gateway {
   }
 }
 
-/** How long after its last contact with a server the gateway can still admit a call. */
+/** Returns how long after its last contact with a server the gateway can still admit a call. */
 function outageWindowMs({ onOutage }: GatewayConfig): number {
   return Math.max(onOutage.credentialsMs, onOutage.isAuto ? REPEATABLE_MS : 0);
 }
@@ -298,7 +307,7 @@ function closeGeneration({ models, mcp, shadow }: Generation): Promise<unknown> 
   return Promise.all([models.close(), mcp.close(), shadow?.close()]);
 }
 
-/** An object whose getters always return the current settings, so that it follows reloads. */
+/** Returns an object whose getters read the current settings, so that it follows reloads. */
 function following<Settings extends object>(current: () => Settings): Settings {
   const fields = Object.keys(current()) as (keyof Settings)[];
   const getters = fields.map((field) => [field, { enumerable: true, get: () => current()[field] }]);

@@ -6,16 +6,16 @@ const MIB = 1024 * 1024;
 export const LIMITS = {
   /** The largest request that providers accept. */
   bodyBytes: 32 * MIB,
-  /** Bodies in memory. A model's response that does not fit is passed on as it arrives. */
+  /** All bodies in memory. A model's response that does not fit is passed on as it arrives. */
   bufferedBytes: 512 * MIB,
-  /** So is a larger one than this, which is more than the text of the longest completion. */
+  /** The largest model response that is buffered: more than the text of the longest completion. */
   wholeResponseBytes: MIB,
-  /** An event can carry a generated image, or repeat a whole response. */
+  /** One streamed event, which can carry a generated image, or repeat a whole response. */
   eventBytes: 32 * MIB,
   /** An unstreamed response: the largest batch of embeddings, written as decimal numbers. */
   responseBytes: 192 * MIB,
   callMs: 60 * 60_000,
-  /** Reasoning models can be silent for longer than the SDKs' ten-minute timeout. */
+  /** The longest silence. Reasoning models can be silent beyond the SDKs' ten-minute timeout. */
   silenceMs: 15 * 60_000,
   /** How often a running call's credential is authenticated again. */
   recheckMs: 30_000,
@@ -24,7 +24,7 @@ export const LIMITS = {
   /** How long a call waits while other calls' holds fill a budget, and how many calls can. */
   waitMs: 30_000,
   waitingCalls: 1_024,
-  /** For resolving a tunnel's host and connecting to it. */
+  /** The time for resolving a tunnel's host and connecting to it. */
   connectMs: 30_000,
 };
 

@@ -1,4 +1,7 @@
-/** The gateway's metrics. Callers choose no label values, except for `served` models. */
+/**
+ * The gateway's Prometheus metrics. To keep the number of series bounded, callers choose no label
+ * values, except for the limited set of `served` models.
+ */
 import { SAFETY_STOP } from '#client/calls/call-record.js';
 import type { CallCounts, UsageCounts } from '#client/gateway.js';
 import type { Labels, MetricFamily } from '#http/metrics/families.js';
@@ -7,9 +10,10 @@ import type { Model } from './config/config.js';
 import { ERROR_STATUS, type ErrorCode } from './errors.js';
 import type { Charge } from './models/cost/charge.js';
 
-/** Covers everything from a local model to one that reasons for minutes. */
+/** The histogram's buckets, from a local model to one that reasons for minutes. */
 const FIRST_BYTE_BOUNDS_MS = [50, 100, 250, 500, 1e3, 2.5e3, 5e3, 10e3, 30e3, 60e3, 180e3, 600e3];
 
+/** The current values that other parts of the gateway keep, which are read for each scrape. */
 export interface Readings {
   readonly running: number;
   readonly failing: readonly { readonly provider: string }[];
@@ -40,7 +44,10 @@ class ModelCounts {
 
 /** Counters start at zero, so that an alert sees their first increase. */
 export class GatewayMetrics {
-  /** Callers choose the names that a pattern matches, so a label needs a successful call first. */
+  /**
+   * The models that matched a pattern and have a label. Callers choose such names, so a model needs
+   * a successful call first.
+   */
   readonly served = new Set<string>();
   private readonly errors = new Map(Object.keys(ERROR_STATUS).map((code) => [code, 0]));
   private readonly models = new Map<string, ModelCounts>();

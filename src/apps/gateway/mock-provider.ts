@@ -9,7 +9,7 @@ const SENTENCE = 'This reply comes from a mock provider and costs no real money.
 const BYTES_PER_TOKEN = 4;
 
 export interface MockProvider {
-  /** Includes `/v1`. */
+  /** The base URL, including `/v1`. */
   readonly url: string;
   close(): void;
 }

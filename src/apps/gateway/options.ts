@@ -1,3 +1,4 @@
+/** The command-line options of `halo-gateway serve`, and their defaults. */
 import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import {
   type ListenAddress,
@@ -27,7 +28,7 @@ export interface GatewayOptions {
 const CONFIG_FILE_DEFAULT = 'gateway.yaml';
 const LISTEN_DEFAULT = '127.0.0.1:8100';
 const METRICS_LISTEN_DEFAULT = '127.0.0.1:9466';
-/** A response with long thinking takes minutes. */
+/** The default time that calls get at shutdown. A response with long thinking takes minutes. */
 const GRACE_DEFAULT = '5m';
 const GRACE_BOUNDS = { minMs: 0, maxMs: HOUR_MS };
 const GATEWAY = 'Gateway:';

@@ -1,14 +1,17 @@
-/** Reports the state of the gateway's prices, and the features that it rejected. */
+/**
+ * Reports to the server how current the gateway's prices are, and which features it has rejected.
+ * The report is sent when it changes, and again before the server would drop it.
+ */
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { Gateway } from './gateway.js';
 
-/** Callers can cause at most one write in this time. */
+/** How often the report is checked for changes, so callers cause at most one write in this time. */
 const CHECK_MS = 4_000;
-/** The server shows a process's prices for 20 minutes. */
+/** How often an unchanged report is sent. The server shows a process's prices for 20 minutes. */
 const REFRESH_MS = 5 * 60_000;
-/** An older server lacks the route until it is upgraded. */
+/** The pause after a failure. An older server lacks the route until it is upgraded. */
 const RETRY_MS = 30_000;
 const CALL_MS = 5_000;
 

@@ -1,7 +1,13 @@
 /**
- * Admission, independent of any route. `open` checks a caller before its body is read, and `admit`
- * has Halos decide on the call. An admitted call ends on a kill, a revocation, a timeout or
- * shutdown.
+ * Decides whether a model call, MCP message or tunnel may proceed, by asking a Halos server, and
+ * ends running calls that no longer may. Every route uses it in three steps:
+ * 1. `open` authenticates the caller before the body is read, and returns a `Pass`, which tracks
+ *    the running call.
+ * 2. `admit` has the server decide on the call and hold its cost on the caller's budgets. While no
+ *    server responds, the `onOutage` settings decide instead.
+ * 3. `release` stops tracking the call.
+ *
+ * Until then, a kill, a revocation, a timeout or shutdown ends the pass, and with it the call.
  */
 
 import type { Admissions } from '#client/admissions/admission-client.js';
@@ -72,13 +78,13 @@ export type Needs = Pick<
   'decision' | 'hold' | 'list' | 'callerTokenFor' | 'appliesModelLists'
 >;
 
-/** `unheld`: the items to charge without a hold, for a call that was allowed during an outage. */
+/** An admission. After an outage decision, `unheld` has the items to charge without a hold. */
 export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
 
 /** Sends an admission request to a route of its own. Never rejects. */
 type Send = (request: AdmissionRequest) => Promise<Admitted | NotAdmitted>;
 
-/** A pass, or a caller that has none yet. */
+/** The caller that an admission request is for: a `Pass`, or a caller that has none yet. */
 interface Asker extends Pick<Pass, 'presented' | 'key'>, Partial<Pick<Pass, 'claims'>> {
   readonly identified: Identified | undefined;
 }
@@ -126,7 +132,9 @@ export class Admission {
     this.ready.catch(() => undefined);
   }
 
-  /** Empty once the gateway has been ready: during a later outage, `onOutage` decides each call. */
+  /**
+   * Why the gateway is not ready yet. It stays ready in a later outage, where `onOutage` applies.
+   */
   get reasonsNotReady(): string[] {
     if (this.isReady) return [];
     return [this.hasKillList ? SERVER_AWAITED : KILL_LIST_AWAITED];
@@ -140,7 +148,10 @@ export class Admission {
     return this.calls.passes.size;
   }
 
-  /** Nothing may be forwarded before `admit`. `release` the pass later. Throws `Rejection`. */
+  /**
+   * Authenticates the caller, and returns a pass, which must be released later. Nothing may be
+   * forwarded before `admit`. Throws `Rejection`.
+   */
   async open(presented: Presented): Promise<Pass> {
     if (!this.hasKillList) {
       const message = `The gateway is not ready: ${KILL_LIST_AWAITED}.`;
@@ -166,7 +177,7 @@ export class Admission {
     return pass;
   }
 
-  /** The caller must settle the grant's hold exactly once. Throws `Rejection`. */
+  /** Has the server check `needs`. Settle the grant's hold exactly once. Throws `Rejection`. */
   async admit(pass: Pass, needs: Needs, send?: Send): Promise<Grant> {
     pass.throwIfEnded();
     const grant = await this.request(pass, needs, send);
@@ -223,7 +234,7 @@ export class Admission {
     return found;
   }
 
-  /** Idempotent. */
+  /** Stops tracking the pass, and ends its claims on balances. Idempotent. */
   release(pass: Pass): void {
     pass.onEnd = undefined;
     pass.onSweep = undefined;
@@ -244,14 +255,20 @@ export class Admission {
     this.observeMode.close();
   }
 
-  /** A server sends its kill list before it is ready, such as while it has no valid policy. */
+  /**
+   * Waits for the kill list, and then for a ready server. A server sends its kill list before it is
+   * ready, such as while it has no valid policy.
+   */
   private async becomeReady(): Promise<void> {
     await this.kills.ready();
     await this.outage.firstServer();
     this.isReady = true;
   }
 
-  /** The SDK acknowledges a version after this returns, so killed passes have ended by then. */
+  /**
+   * Ends the passes that a new kill covers. The SDK acknowledges a version of the list after this
+   * returns, so those passes have ended by then.
+   */
   private onKillList(event: KillListEvent): void {
     const { log } = this.options;
     if (event.type === 'list' || (event.type === 'change' && event.set.length > 0)) {
@@ -270,6 +287,10 @@ export class Admission {
     }
   }
 
+  /**
+   * Sends one admission request, and caches what it reveals for use during an outage. Falls back to
+   * `duringOutage` if no server can decide. Throws `Rejection`.
+   */
   private async request(
     asker: Asker,
     needs: Needs,
@@ -310,7 +331,10 @@ export class Admission {
     throw (kill === undefined ? rejection : rejection.withMessage(kill)).because(result);
   }
 
-  /** The gateway itself applies `requireAgent` to every credential but an API key. */
+  /**
+   * Returns the credential part of an admission request. It has `requireAgent` only for an API key,
+   * because the gateway itself applies that setting to other credentials.
+   */
   private credentialChecks(presented: Presented): AdmissionRequest {
     const { requireAgent, requirePosture } = this.options.config;
     const isKey = presented.credential.startsWith('halo_key_');
@@ -347,7 +371,10 @@ export class Admission {
     return { admitted: true, caller, identity, watch, budgets, modelLists, keyLabel, unheld };
   }
 
-  /** Returns false if no server responded. Neither an outage nor token expiry ends the passes. */
+  /**
+   * Authenticates the credential of running calls again, and ends them if it is rejected. Neither
+   * an outage nor token expiry ends them. Returns false if no server responded.
+   */
   private async recheck(passes: PassGroup): Promise<boolean> {
     const { client, clock } = this.options;
     const [{ presented, key }] = passes;

@@ -1,6 +1,9 @@
 /**
- * What this process last knew to be left of each budget, which is its allowance during an outage.
- * The server's figure lacks the charges that are still on their way to it, so those are added.
+ * Tracks what is left of each budget, so that the gateway can still limit spend during an outage.
+ *
+ * A balance starts from the usage that the server reports with an admission or a denial. That
+ * figure lacks the charges that are still in this process's usage queue, so those are added. A
+ * running call counts against the balance through a `Claim`.
  */
 import type { BudgetUse } from '#client/admissions/admission-types.js';
 import type { FullBudget, HoldItem } from '#client/budgets/hold-types.js';
@@ -8,9 +11,15 @@ import type { UsageCounts } from '#client/usage/usage-events.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { periodMinutes } from '../http/budget-headers.js';
 
-/** A few budgets for each of several thousand users. Those confirmed longest ago are dropped. */
+/**
+ * The most balances kept: a few for each of several thousand users. Those confirmed longest ago are
+ * dropped.
+ */
 const BALANCES_MAX = 50_000;
-/** Further charges join the last entry, which can only understate what is left. */
+/**
+ * The most entries in `unsent`. Further charges join the last, which can only understate what is
+ * left.
+ */
 const UNSENT_MAX = 1_000;
 const CALENDAR_PERIODS = new Set(['day', 'week', 'month']);
 
@@ -26,13 +35,13 @@ interface Balance {
   running: number;
   /** All that this process has charged. */
   charged: number;
-  /** Recent charges: their place in the usage queue, and `charged` before each. */
+  /** Recent charges: the position of each in the usage queue, and `charged` before it. */
   readonly unsent: { readonly place: number; readonly before: number }[];
 }
 
-/** One call's part in the balances. */
+/** One running call's share of the balances, or of an outage report. */
 export interface Claim {
-  /** Call it after the usage is queued. Without amounts, it only releases what the call held. */
+  /** Releases what the call held, and charges any `amounts`. Call it after the usage is queued. */
   end(amounts?: Amounts): void;
 }
 
@@ -62,8 +71,8 @@ export class Balances {
   }
 
   /**
-   * A denial tells of budgets that other callers share too. The caller's API key may have run out
-   * before this process started, so its balance is added if it is unknown.
+   * Adopts the usage in a denial, which also covers budgets that other callers share. The caller's
+   * API key may have run out before this process started, so its balance is added if it is unknown.
    */
   learnDenial(refusedBy: readonly FullBudget[], sentBefore: number, apiKey?: string): void {
     for (const full of refusedBy) {
@@ -74,7 +83,7 @@ export class Balances {
     }
   }
 
-  /** The first item that exceeds what is left. An unknown balance limits nothing. */
+  /** Returns the first item that exceeds what is left. An unknown balance limits nothing. */
   exceeded(items: readonly HoldItem[]): HoldItem | undefined {
     return items.find((item) => {
       const balance = this.balances.get(keyOf(item));
@@ -115,8 +124,9 @@ export class Balances {
   }
 
   /**
-   * The server may or may not have counted the charges that were sent during the request. This
-   * process's own count decides, within those two bounds.
+   * Updates a balance from the server's figures. The server may or may not have counted the charges
+   * that were sent during the request, which gives a lower and an upper bound. Within those, this
+   * process's own count decides.
    */
   private adopt(
     balance: Balance,
@@ -148,6 +158,7 @@ export class Balances {
     return this.clock.wallMs() + (periodMinutes(period) ?? Infinity) * 60_000;
   }
 
+  /** Returns the balance, creating it if needed, and makes it the last to be evicted. */
   private touch(key: string): Balance {
     const { balances } = this;
     const balance = balances.get(key) ?? newBalance();

@@ -5,7 +5,10 @@ import { exclusionOf, installCommand } from '#coding-agents/profiles/client-vers
 import { originOf } from '../calls/call-origin.js';
 import { Rejection } from '../errors.js';
 
-/** A user agent without a version passes: the bounds prevent accidents, and anyone can forge it. */
+/**
+ * Returns a rejection if the coding agent's version is out of bounds. A user agent without a
+ * version passes: the bounds only prevent accidents, because anyone can forge the header.
+ */
 export function versionRejection(
   request: IncomingMessage,
   { clientVersions }: Admitted,

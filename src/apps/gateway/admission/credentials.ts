@@ -1,4 +1,7 @@
-/** Cached authentication: credentials that Halos has accepted, with their latest caller details. */
+/**
+ * A caller's credential at the gateway: the check of its form, and the cache of credentials that
+ * Halos has accepted. `Admission` uses the cache to skip a request, and during an outage.
+ */
 import { hash } from 'node:crypto';
 import type { Identified } from '#client/admissions/admission-types.js';
 import { decodeNotice } from '#coding-agents/codex/token-notice.js';
@@ -7,15 +10,19 @@ import { FOREIGN_KEY, Rejection } from '../errors.js';
 
 /** Agent tokens for models must be issued for this audience. */
 export const GATEWAY_AUDIENCE = 'halo:gateway';
-/** About 100 MB. The credentials that were accepted longest ago are dropped first. */
+/** The most cached credentials: about 100 MB. Those accepted longest ago are dropped first. */
 const ACCEPTED_MAX = 100_000;
 /** Visible ASCII, up to the size of the longest agent token. */
 const WELL_FORMED = /^[!-~]{1,6144}$/;
-/** A client that has kept a notice for longer must run its helper again. */
+/**
+ * A credential helper that fails can return a notice, an encoded message, in place of a token. A
+ * client that has kept a notice for longer than this must run its helper again.
+ */
 const NOTICE_MS_MAX = 2_000;
 
+/** What a caller presents to authenticate. */
 export interface Presented {
-  /** A secret. Empty if there is none. */
+  /** The API key, device credential or agent token, which is secret. Empty if there is none. */
   readonly credential: string;
   /** The audience that an agent token must have. */
   readonly audience: string;
@@ -23,7 +30,10 @@ export interface Presented {
   readonly clientAddress: string;
 }
 
-/** Rejects locally, so that a provider key that was sent by mistake never reaches Halos. */
+/**
+ * Throws `Rejection` unless the credential has the form of a Halos credential. The check is local,
+ * so that a provider key that was sent by mistake never reaches Halos.
+ */
 export function requireWellFormed(
   { credential }: Presented,
   requireAgent: boolean,
@@ -46,6 +56,7 @@ export function requireWellFormed(
   }
 }
 
+/** Returns the digest under which a credential is cached. */
 export function keyOf({ audience, credential }: Presented): string {
   return hash('sha256', `${audience} ${credential}`, 'base64');
 }
@@ -55,7 +66,7 @@ export class AcceptedCredentials {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Undefined unless the credential was accepted within `withinMs` and has not expired. */
+  /** Returns the caller, if the credential was accepted within `withinMs` and has not expired. */
   find(key: string, withinMs: number): Identified | undefined {
     const { identified, atMs = -Infinity } = this.entries.get(key) ?? {};
     if (this.clock.monotonicMs() - atMs >= withinMs) return undefined;

@@ -1,4 +1,7 @@
-/** The rejection of a killed call, and whether it discloses the kill's reason. */
+/**
+ * Builds the error that a killed call receives. The reason for killing a resource, such as a model,
+ * is always shown. For a killed caller, `showKillReasons` decides.
+ */
 import type { Identified, NotAdmitted } from '#client/admissions/admission-types.js';
 import { RESOURCE_KINDS } from '#client/catalog.js';
 import type { KillList, KillTarget } from '#client/gateway.js';
@@ -14,7 +17,7 @@ export class KillRejections {
     private readonly config: Pick<GatewayConfig, 'showKillReasons'>,
   ) {}
 
-  /** Undefined unless the target is killed. For a caller that the server has identified. */
+  /** Returns the rejection if the target is killed. Use it only for an identified caller. */
   of(target: KillTarget): Rejection | undefined {
     const kill = this.kills.find(target.kind, target.id);
     if (kill === undefined) return undefined;
@@ -25,8 +28,8 @@ export class KillRejections {
   }
 
   /**
-   * The message for a kill that the server reported, if this gateway knows the kill. `last` is the
-   * caller's previous identification, because the server does not name a killed device.
+   * Returns the message for a kill that the server reported, if this gateway knows the kill. `last`
+   * is the caller's previous identification, because the server does not name a killed device.
    */
   messageOf({ code, detail, decision }: NotAdmitted, last?: Identified): string | undefined {
     if (this.config.showKillReasons === undefined) return undefined;

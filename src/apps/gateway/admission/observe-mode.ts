@@ -1,6 +1,9 @@
 /**
- * `onOutage.codingAgents: auto`. While the policy is in observe mode and lets tools run during an
- * outage, the model calls of those coding agents must continue too.
+ * Implements `onOutage.codingAgents: auto`. While the policy only observes coding agents and lets
+ * their tools run during an outage, their model calls must continue too.
+ *
+ * The gateway polls the server for the mode, and caches which caller was allowed which model.
+ * During an outage in observe mode, a coding agent may repeat such a call.
  */
 import type { AdmissionRequest, Identified, Intent } from '#client/admissions/admission-types.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
@@ -9,12 +12,17 @@ import { isCodingAgent } from '#coding-agents/names.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 
-/** How soon after a switch to enforce mode an outage fails closed. */
+/**
+ * How often the mode is read, and so how soon after a switch to enforce mode an outage fails
+ * closed.
+ */
 const POLL_MS = 2_000;
 const CALL_MS_MAX = 3_000;
-/** The lifetime of the starter setup's agent tokens. */
+/** How long an allowed call may be repeated: the lifetime of the starter setup's agent tokens. */
 export const REPEATABLE_MS = HOUR_MS;
-/** A few models for each of several thousand users. The oldest decisions are dropped first. */
+/**
+ * The most cached decisions: a few models for each of several thousand users. The oldest go first.
+ */
 const DECISIONS_MAX = 20_000;
 
 type Needs = Pick<AdmissionRequest, 'decision' | 'list'>;
@@ -38,12 +46,14 @@ export class ObserveMode {
     void this.poll();
   }
 
-  /** As of the server's last response. */
+  /** Whether coding agents may continue during an outage, as of the server's last response. */
   get allowsOutage(): boolean {
     return this.isObserving && this.isEnabled();
   }
 
-  /** Call this with each response of the server for an identified caller. */
+  /**
+   * Caches or evicts the decision of a model call. Call it with each response for a known caller.
+   */
   note(identified: Identified, { decision }: Needs, isRepeatable: boolean): void {
     if (decision?.action !== 'model:call' || !this.isEnabled()) return;
     const { allowed } = this;

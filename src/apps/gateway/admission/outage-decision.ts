@@ -27,7 +27,7 @@ export interface OutageGrant {
   readonly unheld: readonly HoldItem[];
 }
 
-/** Whether an outage would limit this caller to its last known balances. */
+/** Returns whether an outage would limit this caller to its last known balances. */
 export function needsBalances(
   { isAuto, allowsUnbudgeted }: { readonly isAuto: boolean; readonly allowsUnbudgeted: boolean },
   { budgets }: Pick<Identified, 'budgets'>,
@@ -50,7 +50,7 @@ export function decideDuringOutage(
   if (lacking !== undefined) return new Rejection('budget_subject_missing', lacking);
   if (unheld.length === 0) return { identified, unheld };
   if (!observed && !allowsUnbudgeted) return unavailable('budgets');
-  // Nobody watches an application, so its key's own limit holds even if other budgets fail open.
+  // An application runs unattended, so its key's own limit holds even if other budgets fail open.
   const isOfKey = ({ budget }: HoldItem): boolean =>
     identified.budgets.some(({ name, per }) => name === budget && per === 'key');
   const exceeded = findExceeded(allowsUnbudgeted ? unheld.filter(isOfKey) : unheld);

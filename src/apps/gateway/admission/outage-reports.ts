@@ -1,6 +1,8 @@
 /**
- * Counts the model calls that were admitted without a server, and has the server record them in the
- * audit log afterward. A report covers one outage, or `OUTAGE_CALLERS_MAX` callers of it.
+ * Counts the model calls that were admitted during an outage, and has the server record them in the
+ * audit log afterward. A report sums calls and cost by caller, for one outage or
+ * `OUTAGE_CALLERS_MAX` of its callers. It is saved to disk with each change, so that another
+ * process can send it after a crash.
  */
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
@@ -20,10 +22,11 @@ const TICK_MS = 500;
 /** An outage has ended when a server is ready, and no call has passed without one for this long. */
 const QUIET_MS = 1_000;
 const CALL_MS = 5_000;
-/** An older server lacks the route until it is upgraded. */
+/** The pause after a failed report. An older server lacks the route until it is upgraded. */
 const RETRY_MS = 5_000;
+/** How often the reports that dead processes left on disk are adopted. */
 const TAKE_OVER_PERIOD_MS = 60_000;
-/** About 100 MB at most. Beyond it, the oldest report is logged and dropped. */
+/** The most unsent reports: about 100 MB. Beyond it, the oldest report is logged and dropped. */
 const REPORTS_MAX = 5_000;
 const NOT_RECORDED = 'The calls of an outage were not recorded in the audit log.';
 
@@ -38,7 +41,7 @@ export interface OutageReportsOptions {
 
 interface Pending {
   readonly report: OutageReport;
-  /** Its calls that have not ended. */
+  /** The number of the report's calls that have not ended. It is sent only when none is left. */
   running: number;
   isSaved: boolean;
 }
@@ -63,7 +66,7 @@ export class OutageReports {
     this.ticking = repeat(clock, TICK_MS, () => this.tick());
   }
 
-  /** The call counts with its estimated cost until it ends, in case the process dies. */
+  /** Counts a call. Its estimated cost applies until its claim ends, in case the process dies. */
   add(caller: Caller, estimateMicrousd: number): Claim {
     const [pending, entry] = this.entryOf(caller);
     this.lastCallMs = this.options.clock.monotonicMs();
@@ -85,7 +88,10 @@ export class OutageReports {
     };
   }
 
-  /** Also tries a server that is not ready: on a full disk, reports may be only in memory. */
+  /**
+   * Sends the remaining reports, and saves those that fail. It also tries a server that is not
+   * ready, because on a full disk the reports may be only in memory.
+   */
   async close(withinMs: number): Promise<void> {
     const { clock, log } = this.options;
     this.isClosed = true;
@@ -132,6 +138,9 @@ export class OutageReports {
     pending.isSaved = this.files.save(pending.report);
   }
 
+  /**
+   * Adopts the reports of dead processes and, once the outage has ended, sends the finished ones.
+   */
   private async tick(): Promise<void> {
     const { clock, outage } = this.options;
     if (clock.monotonicMs() >= this.takeOverAtMs) {
@@ -153,7 +162,7 @@ export class OutageReports {
     }
   }
 
-  /** Returns false if it must be sent again. */
+  /** Sends one report. Returns false if it must be sent again. */
   private async send(pending: Pending, withinMs: number): Promise<boolean> {
     const result = await this.calls.post('/api/v1/outage-reports', {
       body: JSON.stringify(pending.report),

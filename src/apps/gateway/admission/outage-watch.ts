@@ -1,6 +1,8 @@
 /**
- * Probes the servers when the gateway starts, and after a failed request. While the probes after a
- * failed request fail too, calls skip the server.
+ * Tracks whether any Halos server is available, so that calls need not wait for a timeout during an
+ * outage. After a failed request (`suspect`), it probes `/readyz`. If those probes fail too, `isUp`
+ * is false and calls skip the server, until a later probe succeeds. At startup, `firstServer`
+ * probes until a server is ready.
  */
 import { attemptServers } from '#client/transport/attempts.js';
 import { ServerTransport } from '#client/transport/server-transport.js';
@@ -11,11 +13,12 @@ import type { Clock, Timer } from '#runtime/time/clock.js';
 
 const PROBE = { method: 'GET', path: '/readyz', headers: {}, withinMs: 3_000 };
 const PROBE_PERIOD_MS = 1_000;
-/** Shorter than during an outage, because a server often starts together with its gateway. */
+/** The pause between probes at startup. It is short: a server often starts with its gateway. */
 const STARTING_PERIOD_MS = 250;
 /**
- * One URL can lead to several replicas, so a probe that is rejected or lost does not yet prove an
- * outage. A balancer that picks one of two at random misses the ready one in one of 1,024 rounds.
+ * Further probes before an outage is declared. One URL can lead to several replicas, so one failed
+ * probe proves nothing. A balancer that picks one of two at random misses the ready one in one of
+ * 1,024 rounds.
  */
 const EXTRA_PROBES = 9;
 /** The probes of one round start within this time, so that the last still has a second to end. */
@@ -62,7 +65,7 @@ export class OutageWatch {
     this.endPause?.();
   }
 
-  /** Ends early at `close`, because its timer does not keep a stopping process alive. */
+  /** Waits between startup probes. `close` ends the wait, as its timer keeps no process alive. */
   private pause(): Promise<void> {
     return new Promise((resolve) => {
       this.endPause = resolve;
@@ -91,7 +94,7 @@ export class OutageWatch {
     if (!isUp) this.timer = this.clock.schedule(() => void this.probe(), PROBE_PERIOD_MS);
   }
 
-  /** One round of probes. They overlap, and share the deadline of the first. */
+  /** Runs one round of probes. They overlap, and share the deadline of the first. */
   private async isAnyReady(): Promise<boolean> {
     const { transport, clock } = this;
     const { signal } = this.closing;
@@ -116,7 +119,7 @@ export class OutageWatch {
   }
 }
 
-/** Takes the body of a response from `/readyz`. */
+/** Returns whether the body of a response from `/readyz` reports a full disk. */
 export function reportsFullDisk(text: string): boolean {
   const condition = parseObject(text)?.['condition'];
   if (condition === undefined) return DISK_FULL_REASONS.some((reason) => text.includes(reason));

@@ -1,5 +1,7 @@
 /**
- * A pass tracks one admitted call or tunnel for kills and timeouts, until its owner releases it.
+ * A pass represents one running call or tunnel, from `Admission.open` until `release`. It knows the
+ * caller and the targets whose kill stops the call. When a kill, a revocation or a timeout ends the
+ * pass, `onEnd` makes its owner stop forwarding.
  */
 
 import type { Identified } from '#client/admissions/admission-types.js';
@@ -9,9 +11,8 @@ import type { Claim } from './balances.js';
 import type { Presented } from './credentials.js';
 import type { KillRejections } from './kills.js';
 
-/** Created by `Admission.open`. */
 export class Pass {
-  /** Called synchronously, at most once. Nothing may be forwarded after it returns. */
+  /** Called synchronously when the pass ends, at most once. Nothing may be forwarded afterward. */
   onEnd: ((reason: Rejection) => void) | undefined;
   /** Called about once a second. */
   onSweep: (() => void) | undefined;
@@ -19,7 +20,7 @@ export class Pass {
   hasMoved = false;
   /** Overrides the default idle timeout. */
   silenceMs: number | undefined;
-  /** Monotonic times, which `Admission` maintains. */
+  /** When data last moved, and when the credential was last checked, on the monotonic clock. */
   movedAtMs: number;
   checkedAtMs: number;
   /** The kill targets being called, such as a model. The caller's own are in `identified`. */
@@ -37,7 +38,7 @@ export class Pass {
   constructor(
     public identified: Identified,
     readonly presented: Presented,
-    /** Identifies the credential. */
+    /** The digest of the credential. */
     readonly key: string,
     readonly admittedAtMs: number,
     private readonly kills: KillRejections,
@@ -61,14 +62,14 @@ export class Pass {
     return this.endedBy !== undefined;
   }
 
-  /** From now on, a kill of these targets ends the pass too. Throws if one is killed already. */
+  /** Makes a kill of these targets end the pass too. Throws if one is killed already. */
   watch(targets: readonly KillTarget[]): void {
     this.targets.push(...targets);
     this.endIfKilled(targets);
     this.throwIfEnded();
   }
 
-  /** Call this after every `await`, before anything is forwarded. */
+  /** Throws why the pass has ended, if it has. Call it after every `await`, before forwarding. */
   throwIfEnded(): void {
     if (this.endedBy !== undefined) throw this.endedBy;
   }
@@ -88,7 +89,7 @@ export class Pass {
     }
   }
 
-  /** Idempotent. */
+  /** Ends the pass, and calls `onEnd`. Only the first reason counts. */
   end(reason: Rejection): void {
     if (this.endedBy !== undefined) return;
     this.endedBy = reason;

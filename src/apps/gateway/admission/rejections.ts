@@ -14,10 +14,10 @@ const POSTURE_REASONS_MAX = 5;
 const HEADER_LENGTH_MAX = 1_000;
 /** The longest `Retry-After` that provider SDKs honor. */
 const RETRY_WITHIN_MS = 60_000;
-/** Short, because a retry waits in the gateway again. */
+/** The `Retry-After` of `BudgetBusy`. It is short, because a retry waits in the gateway again. */
 const BUSY_RETRY_SECONDS = 2;
 
-/** For arguments and headers that are too large, malformed or ambiguous. */
+/** The gateway's codes for arguments and headers that are too large, malformed or ambiguous. */
 const REQUEST_ERRORS: Readonly<Record<string, ErrorCode>> = {
   evidence_too_large: 'body_too_large',
   body_too_large: 'body_too_large',
@@ -26,11 +26,12 @@ const REQUEST_ERRORS: Readonly<Record<string, ErrorCode>> = {
   validation_failed: 'request_invalid',
 };
 /**
- * Includes `too_many_failures`: it implies an invalid credential, and clients would retry a 429.
+ * The server's codes for a rejected credential. They include `too_many_failures`, which implies an
+ * invalid credential: as a 429, clients would retry it.
  */
 const CREDENTIAL_ERRORS = /^(device_|agent_token_|api_key_|audience_mismatch$|too_many_failures$)/;
 
-/** The client's credential helper may already have a replacement. */
+/** The codes after which the client's credential helper may already have a replacement. */
 const RENEWABLE_ERRORS = new Set([
   'agent_token_expired',
   'agent_token_invalid',
@@ -107,7 +108,10 @@ function noncompliant(code: ErrorCode, { detail, reasons = [] }: NotAdmitted): R
   return new Rejection(code, message, { [POSTURE_HEADER]: ascii.slice(0, HEADER_LENGTH_MAX) });
 }
 
-/** Undefined if another budget is full too, because the next message would then fail as well. */
+/**
+ * Returns the rejection for a reached cap per prompt, which advises sending a new message. Returns
+ * undefined if another budget is full too, because that message would then fail as well.
+ */
 function promptCapReached({ refusedBy = [], budgets = [] }: NotAdmitted): Rejection | undefined {
   const caps = budgets.filter(({ per }) => per === 'prompt');
   const capOf = (name: string) => caps.find((cap) => cap.name === name);
@@ -125,7 +129,7 @@ function promptCapReached({ refusedBy = [], budgets = [] }: NotAdmitted): Reject
   );
 }
 
-/** The call may fit once running calls have been settled. */
+/** A budget is full only because of running calls' holds, so the call may fit once they settle. */
 export class BudgetBusy extends Rejection {
   constructor(
     message: string,
@@ -136,7 +140,11 @@ export class BudgetBusy extends Rejection {
   }
 }
 
-/** `hold` is the kind that was denied; `cut` is a further hold of a running streamed response. */
+/**
+ * Returns the rejection for full budgets: `BudgetBusy` if only holds are in the way, a rate limit
+ * if the call fits within a minute, and otherwise `insufficient_quota`. `hold` is the kind that was
+ * denied; `cut` is a further hold of a running streamed response.
+ */
 export function budgetExhausted(
   { refusedBy = [], items = [], keyLabel }: Pick<NotAdmitted, 'refusedBy' | 'items' | 'keyLabel'>,
   hold: 'maximum' | 'metered' | 'cut',
@@ -172,17 +180,20 @@ export function budgetExhausted(
   return new Rejection('rate_limit_exceeded', message, { 'retry-after': `${seconds}` });
 }
 
-/** Such as `2027-01-15 00:00 UTC, in 5 hours`. */
+/** Formats a time as `2027-01-15 00:00 UTC, in 5 hours`. */
 function timeText(time: string, nowMs: number): string {
   return `${time.slice(0, 16).replace('T', ' ')} UTC, in ${durationText(Date.parse(time) - nowMs)}`;
 }
 
-/** Such as `$50.00` or, below a dollar, `$0.012345`. */
+/** Formats an amount as `$50.00` or, below a dollar, `$0.012345`. */
 function dollars(microusd: number): string {
   return microusd >= MICROUSD_PER_DOLLAR ? fixedDollars(microusd, 2) : roundedDollars(microusd, 6);
 }
 
-/** If its device, session or user has ended, no new token can be issued either. */
+/**
+ * Returns whether only the token is revoked, so that a new one can be issued. That is not so if its
+ * device, session or user has ended.
+ */
 function isOnlyTokenRevoked({ code, condition, detail }: NotAdmitted): boolean {
   if (condition !== undefined) return condition === 'token_revoked';
   // Releases up to 1.6 tell the two apart only in words.

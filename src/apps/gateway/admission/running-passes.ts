@@ -1,4 +1,7 @@
-/** The passes of running calls. It ends those that time out, and has the others checked again. */
+/**
+ * The passes of all running calls. A periodic sweep ends the calls that have run or been silent for
+ * too long, and has the server authenticate the others again, with one request per credential.
+ */
 import { type Clock, delay, repeat, type Timer } from '#runtime/time/clock.js';
 import { Rejection } from '../errors.js';
 import type { Limits } from '../limits.js';

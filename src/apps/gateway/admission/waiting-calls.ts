@@ -1,6 +1,7 @@
 /**
- * Calls that wait because other calls' holds fill a budget. Only the first call of each queue
- * polls, so the load on the server does not grow with the number of calls.
+ * Queues the calls that a budget rejects only because other calls' holds fill it. Holds usually
+ * settle for less, so such a call waits instead of failing. Each budget and subject has one queue,
+ * and only its first call polls, so the load on the server does not grow with the number of calls.
  */
 import type { BudgetAmount } from '#client/gateway.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -13,7 +14,7 @@ const POLL_MS = 500;
 type Subject = Pick<BudgetAmount, 'budget' | 'subject'>;
 
 interface Waiter {
-  /** Set during a pause; ends it early. */
+  /** Ends the waiter's pause early. It is set only during a pause. */
   wake?: (() => void) | undefined;
   /** Set by `wake`, so that a wake-up during an attempt skips the next pause. */
   isDue: boolean;
@@ -69,7 +70,10 @@ export class WaitingCalls {
     }
   }
 
-  /** Lets a waiting call try before the client whose call has ended can send its next one. */
+  /**
+   * Wakes the first call that waits for each settled item, so that it tries before the client whose
+   * call has ended can send its next one.
+   */
   onSettled(items: readonly Subject[]): void {
     if (this.count === 0) return;
     for (const item of items) wake(this.queues.get(keyOf(item))?.[0]);

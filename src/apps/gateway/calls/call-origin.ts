@@ -6,7 +6,10 @@ import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { codingAgentOf } from '../http/coding-agents.js';
 import { promptIdOf } from '../http/prompt-id.js';
 
-/** In `claude-cli/2.1.358`, `Codex Desktop/0.177.3` or `opencode/latest/2.2.5/cli`. */
+/**
+ * Captures the version in a user agent, such as `claude-cli/2.1.358`, `Codex Desktop/0.177.3` or
+ * `opencode/latest/2.2.5/cli`.
+ */
 const VERSION =
   /^[^/]{1,64}\/(?:[a-z]{1,16}\/)?(\d{1,4}\.\d{1,4}\.\d{1,6}(?:-[a-z]{1,8}[.\d]{0,8})?)(?:[\s/]|$)/;
 
@@ -20,7 +23,7 @@ export function originOf(request: IncomingMessage): CallOrigin {
   };
 }
 
-/** The coding agent with its version, such as `codex/0.177.3`. */
+/** Returns the coding agent with its version, such as `codex/0.177.3`. */
 export function clientOf(request: IncomingMessage): string | undefined {
   const agent = codingAgentOf(request);
   const version = agent && VERSION.exec(request.headers['user-agent'] ?? '')?.[1];

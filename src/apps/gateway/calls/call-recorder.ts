@@ -1,4 +1,7 @@
-/** Turns each call of a known caller into a record for Halos and, if configured, a span. */
+/**
+ * Records each finished model call, tool call or tunnel of a known caller for the activity log: who
+ * called what, the outcome, and the cause of a rejection. If configured, it exports a span too.
+ */
 
 import type { IncomingMessage } from 'node:http';
 import type { Identified } from '#client/admissions/admission-types.js';
@@ -12,7 +15,7 @@ import type { Pass } from '../admission/pass.js';
 import type { ErrorCode, Rejection } from '../errors.js';
 import { clientSession } from '../http/client-session.js';
 
-/** About 10 MB. */
+/** The most cached identities: about 10 MB. */
 const CALLERS_MAX = 10_000;
 /** Errors whose messages can quote the request body, so the record omits their reason. */
 const QUOTING: ReadonlySet<ErrorCode> = new Set(['request_invalid', 'header_mismatch']);
@@ -52,7 +55,10 @@ export class CallRecorder {
 
   constructor(private readonly options: RecorderOptions) {}
 
-  /** Call once per call. `settle` runs exactly once; its usage is written with the record. */
+  /**
+   * Queues the call's record; call it once. `settle` runs exactly once, and its usage is written
+   * with the record.
+   */
   record(context: CallContext, facts: CallFacts, settle?: () => void): void {
     const record = this.draft(context, facts);
     if (record === undefined) {
@@ -63,7 +69,7 @@ export class CallRecorder {
     this.options.spans?.add(record, context);
   }
 
-  /** The record, without sending it. Undefined if the call gets none. */
+  /** Returns the record without sending it, or undefined if the call gets none. */
   draft(context: CallContext, facts: CallFacts): CallRecord | undefined {
     const { clock } = this.options;
     const { rejection } = context;

@@ -1,4 +1,4 @@
-/** The record of a model call. */
+/** Builds a model call's record for the activity log, with its model, provider, tokens and cost. */
 import { type CallRecord, recordText } from '#client/calls/call-record.js';
 import type { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
@@ -15,7 +15,7 @@ export interface ModelCallEnd extends Partial<RelayResult> {
   readonly audience: string;
 }
 
-/** Call once per call. The usage that `settle` reports is saved with the record. */
+/** Records the call, once. The usage that `settle` reports is saved with the record. */
 export function recordModelCall(
   recorder: CallRecorder,
   call: ModelCall,
@@ -26,7 +26,7 @@ export function recordModelCall(
   recorder.record(context, facts, settle);
 }
 
-/** The record that an admitted call would have if it ended now. */
+/** Returns the record that an admitted call would have if it ended now. */
 export function draftModelCall(
   recorder: CallRecorder,
   call: ModelCall,

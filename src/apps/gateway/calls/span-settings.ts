@@ -1,11 +1,16 @@
-/** Reads the standard OpenTelemetry variables. The packages load only if spans are enabled. */
+/**
+ * Decides from the standard OpenTelemetry variables whether the gateway exports spans. The
+ * OpenTelemetry packages are loaded only if it does.
+ */
 import { UsageError } from '#command-line/program/exit-codes.js';
 import type { Log } from '#runtime/log/log.js';
 import type { SpanExport, SpanProtocol } from './spans.js';
 
 const PROTOCOLS = ['http/protobuf', 'http/json'] as const;
 
-/** Undefined without an endpoint. Throws `UsageError` for a setting that cannot work. */
+/**
+ * Returns the OTLP protocol, or undefined if spans are off. Throws `UsageError` for a bad setting.
+ */
 export function spanProtocol(environment: NodeJS.ProcessEnv): SpanProtocol | undefined {
   const read = (name: string): string | undefined => environment[name]?.trim() || undefined;
   const setting = (name: string): [variable: string, value: string | undefined] => {
@@ -27,8 +32,8 @@ export function spanProtocol(environment: NodeJS.ProcessEnv): SpanProtocol | und
 }
 
 /**
- * An operator may set these variables for every program of a cluster, so an unusable value turns
- * spans off instead of stopping the gateway.
+ * Starts the span export, if it is enabled. An operator may set the variables for every program of
+ * a cluster, so an unusable value turns spans off instead of stopping the gateway.
  */
 export async function openSpans(log: Log): Promise<SpanExport | undefined> {
   try {

@@ -1,4 +1,7 @@
-/** One OpenTelemetry span per call, in the GenAI semantic conventions. It never holds content. */
+/**
+ * Exports one OpenTelemetry span for each call, in the GenAI semantic conventions. A span is built
+ * from the call's record, and never holds a prompt or a response.
+ */
 import {
   type Attributes,
   defaultTextMapGetter,
@@ -83,7 +86,7 @@ function operationOf({ kind }: CallRecord, route: string | undefined): string | 
   return route === 'embeddings' || route === 'count_tokens' ? route : 'chat';
 }
 
-/** The reason of a denial is left out, because it is free text. */
+/** Maps a record to span attributes. The reason of a denial is free text, so it is left out. */
 function attributesOf(record: CallRecord): Attributes {
   const { outcome, host, microusd } = record;
   const cacheWrites = (record.cacheWriteTokens ?? 0) + (record.cacheWrite1hTokens ?? 0);
@@ -113,7 +116,7 @@ function attributesOf(record: CallRecord): Attributes {
   };
 }
 
-/** Logs when exports begin to fail and when they recover. */
+/** Wraps an exporter, to log when exports begin to fail and when they recover. */
 function logging(inner: SpanExporter, log: Log): SpanExporter {
   let isFailing = false;
   return {

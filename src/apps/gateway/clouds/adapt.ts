@@ -1,24 +1,28 @@
-/** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
+/**
+ * Rewrites a request's path, headers and body into the form that one provider accepts, just before
+ * `Upstream` sends it. It applies the rules of `rewrites.ts` and a cloud's model IDs and paths. It
+ * never translates between Anthropic's and OpenAI's APIs.
+ */
 import { fromJson, isRecord } from '#runtime/json.js';
 import { JsonObject, objectOf } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 import { type Adaptation, type AllRewrites, isListed, rewritesFor } from './rewrites.js';
 
-/** Dropped for clouds: they select guardrails, tiers or the billed project, or are signed. */
+/** Client headers that no cloud gets: they select guardrails, tiers or billing, or are signed. */
 const CLOUD_HEADER = /^x-(amz|goog-|vertex-|ms-)/;
 /** Vertex has its own name for Anthropic's first API version. */
 const FIRST_VERSION = '2023-06-01';
 const FIRST_VERTEX_VERSION = 'vertex-2023-10-16';
 
 export interface Outgoing {
-  /** Relative to the base URL. */
+  /** The path, relative to the provider's base URL. */
   readonly path: string;
   /** Alternating lowercase names and values. */
   readonly headers: string[];
   readonly body: Buffer | null;
 }
 
-/** The body must already have been accepted as a `JsonObject`. */
+/** Returns the request for this provider. Its body must already have passed as a `JsonObject`. */
 export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
   const { cloud, addBetas = [] } = settings;
   const rewrites = rewritesFor(settings, given);
@@ -57,7 +61,7 @@ function keptHeaders(
   return kept;
 }
 
-/** Undefined if none remains. */
+/** Drops and renames the flags of an `anthropic-beta` header. Returns undefined if none remains. */
 function keptFlags(header: string, { dropBetas, renameBetas }: AllRewrites): string | undefined {
   const flags = header
     .split(',')
@@ -68,7 +72,7 @@ function keptFlags(header: string, { dropBetas, renameBetas }: AllRewrites): str
   return [...new Set(flags)].join(',') || undefined;
 }
 
-/** Leaves one `anthropic-beta` header, with the client's flags first. */
+/** Merges the added flags into one `anthropic-beta` header, with the client's flags first. */
 function addFlags(headers: string[], added: readonly string[]): void {
   const flags = [...added];
   for (let at = headers.length - 2; at >= 0; at -= 2) {
@@ -133,7 +137,7 @@ class Fields {
   }
 }
 
-/** Returns whether anything was removed. */
+/** Removes the field at `path`, from every element of an array. Returns whether it found any. */
 function dropIn(value: unknown, path: readonly string[]): boolean {
   if (Array.isArray(value)) return value.filter((one) => dropIn(one, path)).length > 0;
   const [key = '', ...rest] = path;

@@ -1,4 +1,7 @@
-/** Credentials from AWS's default chain, and Signature Version 4. */
+/**
+ * Authenticates requests to Amazon Bedrock: obtains credentials from AWS's default chain, and signs
+ * each request with Signature Version 4.
+ */
 import { createHash, createHmac } from 'node:crypto';
 import { defaultProvider } from '@aws-sdk/credential-provider-node';
 import { SignatureV4 } from '@smithy/signature-v4';
@@ -10,8 +13,9 @@ type SignedRequest = Parameters<SignatureV4['presign']>[0];
 type Data = string | ArrayBuffer | ArrayBufferView;
 
 /**
- * AWS's own headers, such as a guardrail's, which only the provider's settings can supply. Others
- * stay unsigned, because a proxy or load balancer on the way may change them.
+ * The configured headers that are signed: AWS's own, such as a guardrail's, which only the
+ * provider's settings can supply. Others stay unsigned, because a proxy or load balancer on the way
+ * may change them.
  */
 const SIGNED_HEADER = /^x-amzn-/;
 

@@ -1,4 +1,4 @@
-/** Microsoft Entra tokens from Azure's default chain. */
+/** Obtains a Microsoft Entra token for an Azure provider, from Azure's default credential chain. */
 import {
   DefaultAzureCredential,
   type DefaultAzureCredentialOptions,
@@ -22,6 +22,7 @@ export async function obtainAzure(url: string, client: TokenClient): Promise<Cre
   return bearer(token, expiresOnTimestamp);
 }
 
+/** Adapts the gateway's `TokenClient` to the HTTP interface of Azure's library. */
 function httpClientOf(client: TokenClient): HttpClient {
   return {
     async sendRequest(request) {

@@ -1,20 +1,25 @@
-/** What the price catalog knows about Bedrock's model IDs and their inference profiles. */
+/**
+ * Finds a model's ID on Amazon Bedrock in the price catalog. Bedrock serves most models through an
+ * inference profile, a prefix such as `global.` or `eu.` that selects where they run, and not every
+ * model has every profile. `ModelTable` uses the result to send the right ID, or to warn that the
+ * model is not listed under the configured profile.
+ */
 
 import { isSameModel } from '#policy/names/aliases.js';
 import type { PriceCatalog } from '#pricing/published-prices.js';
 import { bedrockId, type Cloud, type Vendor } from './cloud.js';
 
-/** The catalog has one entry for the global profile, and one for all others. */
+/** The prefixes of the catalog's entries: one for the global profile, and one for all others. */
 const ENTRY_PREFIX = /^(?:global|regional)\./;
 /** Only dated IDs are exact: the catalog adds `-v1:0` to others that have no suffix at Bedrock. */
 const DATED_ID = /-20\d{6}-v\d+:\d+$/;
-/** A rule that matches this ignores the profile, and so tells nothing about it. */
+/** A made-up profile. A catalog rule that matches it ignores profiles, and so proves none. */
 const NO_PROFILE = 'none';
 
-/** Both fields are absent if the catalog cannot tell, as for a model that is newer than it. */
+/** A model's listing. Both fields are absent if the catalog cannot tell, as for a newer model. */
 export interface Listing {
   readonly id?: string;
-  /** A sentence, if the catalog lists the model or its vendor only under other profiles. */
+  /** A warning, if the catalog lists the model or its vendor only under other profiles. */
   readonly unlisted?: string;
 }
 
@@ -26,7 +31,9 @@ export class BedrockCatalog {
     this.ids = catalog.ids('aws');
   }
 
-  /** `model` is the vendor's name or a pattern. The result never has another profile. */
+  /**
+   * Looks up a vendor's model name or a pattern. The ID never has another profile than the cloud's.
+   */
   find(cloud: Cloud | undefined, model: string): Listing {
     const profile = cloud?.type === 'bedrock' ? cloud.inferenceProfile : undefined;
     if (profile === undefined || !/^(?:claude|gpt)-/.test(model)) return {};
@@ -50,7 +57,7 @@ export class BedrockCatalog {
     return this.vendorsUnder(profile).length > 0;
   }
 
-  /** Empty for a profile that the catalog does not know. */
+  /** Returns the vendors with models under this profile; none if the catalog does not know it. */
   private vendorsUnder(profile: string): readonly Vendor[] {
     let vendors = this.vendors.get(profile);
     if (vendors === undefined) {

@@ -1,11 +1,15 @@
-/** The three clouds: their settings, their endpoints and their names for models. */
+/**
+ * The `cloud` setting of a provider on Amazon Bedrock, Google Vertex AI or Azure: its schema, the
+ * base URL that it implies, and the names under which that cloud and the price catalog list a
+ * model.
+ */
 import { define, dynamic, type Infer, object, optional, type Struct } from 'superstruct';
 import type { Dialect } from '#pricing/usage.js';
 import { flag, name, word } from '#runtime/yaml/yaml-values.js';
 
 export const CLOUD_TYPES = ['bedrock', 'vertex', 'azure'] as const;
 
-/** These become part of a host name or a path. */
+/** Defines a setting that becomes part of a host name or a path, and so must be a plain name. */
 function label(example: string, pattern = /^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$/) {
   const expected = `must be a lowercase name such as ${example}`;
   return define<string>(
@@ -53,7 +57,7 @@ const BEDROCK_SUFFIXES: ReadonlyMap<string, string> = new Map([
   ['claude-opus-4-6', '-v1'],
 ]);
 
-/** The base URL that the vendor's SDK uses. */
+/** Returns the cloud's base URL, as the vendor's SDK builds it. */
 export function cloudUrl(cloud: Cloud, dialect: Dialect): string {
   const path = dialect === 'anthropic' ? 'anthropic' : 'openai/v1';
   if (cloud.type === 'azure') return `https://${cloud.resource}.services.ai.azure.com/${path}`;
@@ -65,7 +69,7 @@ export function cloudUrl(cloud: Cloud, dialect: Dialect): string {
   return `https://${region}-aiplatform.googleapis.com/v1`;
 }
 
-/** The cloud's ID for one of Anthropic's or OpenAI's names, by rule. Any other is unchanged. */
+/** Derives the cloud's ID from one of Anthropic's or OpenAI's names. Any other is unchanged. */
 export function cloudModel(cloud: Cloud | undefined, model: string): string {
   if (cloud?.type === 'vertex' && model.startsWith('claude-')) return model.replace(DATED, '@$1');
   const profile = cloud?.type === 'bedrock' ? cloud.inferenceProfile : undefined;
@@ -85,7 +89,7 @@ export function usesCatalogIds(cloud: Cloud | undefined): boolean {
   return cloud?.type === 'bedrock' && cloud.catalogIds === true;
 }
 
-/** Another gateway can serve one vendor's models through the other's API. */
+/** Returns a model's maker, by its name first: another gateway can serve it through either API. */
 export function vendorOf(model: string, dialect: Dialect): Vendor {
   if (model.startsWith('claude-')) return 'anthropic';
   return /^(?:gpt-[\d*]|o\d|codex-)/.test(model) ? 'openai' : dialect;
@@ -104,8 +108,9 @@ interface Priced {
 }
 
 /**
- * Where the price catalog may list a model, best first. Its Bedrock prices include the regional
- * surcharge, so a provider with a `priceFactor` starts from the maker's list price instead.
+ * Returns the names under which the price catalog may list a model, best first. Its Bedrock prices
+ * include the regional surcharge, so a provider with a `priceFactor` starts from the maker's list
+ * price instead.
  */
 export function catalogNames(
   { dialect, cloud, priceFactor }: Priced,

@@ -1,4 +1,8 @@
-/** `halo-gateway check --connect`: one request to each provider and MCP server. */
+/**
+ * `halo-gateway check --connect` and `--call`: sends one request to each provider and MCP server,
+ * and turns the response into a verdict with advice. With `--connect`, a provider gets a request
+ * without input, which is free: if it complains about the input, it has accepted the credentials.
+ */
 
 import type { Probe } from '#coding-agents/parts/gateway.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -56,7 +60,7 @@ interface Reply {
 
 type Outcome = Reply | { readonly error: Error };
 
-/** With `isReal`, each provider gets a small billed call instead of a free, invalid one. */
+/** Tests all servers concurrently. With `isReal`, each provider gets a small billed call. */
 export function checkConnections(
   config: GatewayConfig,
   clock: Clock,
@@ -129,7 +133,7 @@ function providerVerdict(
   return { result: isServed || status < 400 ? 'failed' : 'unsure', detail };
 }
 
-/** `isComplete`: it is a whole response of the model API, without an error. */
+/** Returns a reply's error, and whether it is a whole, successful response of the model API. */
 function contentOf({ status, text }: Reply, { endpoint }: Target) {
   const body = parseJson(text);
   if (status >= 300) return { error: errorIn(body), isComplete: false };
@@ -193,7 +197,10 @@ function adviceFor(code: string): string {
   return ' Check the address, or set proxy: HTTPS_PROXY is ignored.';
 }
 
-/** An MCP server may keep a successful response open, so `readsSuccess` is false for it. */
+/**
+ * Sends the probe, and reads the reply. An MCP server may keep a successful response open, so
+ * `readsSuccess` is false for it.
+ */
 async function send(
   settings: UpstreamSettings,
   probe: Probe,

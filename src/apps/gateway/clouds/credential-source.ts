@@ -1,4 +1,7 @@
-/** Where credentials come from. Each cloud's library is loaded by its first call. */
+/**
+ * Selects how an upstream server's short-lived credential is obtained: with OAuth, or from AWS,
+ * Google or Azure. Each cloud's library is loaded only by its first call.
+ */
 import type { Cloud } from './cloud.js';
 import type { CredentialSource } from './credential.js';
 import { type OAuthClient, obtainOAuth } from './oauth.js';

@@ -1,11 +1,14 @@
-/** A credential that the gateway obtains at run time, and the failure to obtain one. */
+/**
+ * The contract between `RenewedCredential` and the sources of short-lived credentials (AWS, Google,
+ * Azure and OAuth), and the error for a source that fails.
+ */
 import type { TokenClient } from './token-client.js';
 
 /** A request as it will be sent, apart from its credential. */
 export interface Unsigned {
   readonly method: string;
   readonly host: string;
-  /** With the query. */
+  /** The path and the query. */
   readonly path: string;
   /** Alternating lowercase names and values. */
   readonly headers: readonly string[];
@@ -15,21 +18,22 @@ export interface Unsigned {
 export interface Credential {
   /** The secret that the upstream server receives and could echo, so it must be masked. */
   readonly token: string | undefined;
-  /** Wall time. Undefined if the source reports no expiration. */
+  /** When it expires, on the wall clock. Undefined if the source reports no expiration. */
   readonly expiresAtMs: number | undefined;
-  /** The headers to add, as alternating names and values. */
+  /** Returns the headers that authenticate the request, as alternating names and values. */
   headersFor(request: Unsigned, nowMs: number): readonly string[] | Promise<readonly string[]>;
 }
 
 export interface CredentialSource {
-  /** Such as `AWS credentials`. */
+  /** What the source supplies, for error messages, such as `AWS credentials`. */
   readonly what: string;
   /** What an operator should check after a failure. */
   readonly hint: string;
-  /** Bypasses the library's own cache where the library allows it. */
+  /** Obtains a new credential, bypassing the library's own cache where the library allows it. */
   obtain(client: TokenClient, nowMs: number): Promise<Credential>;
 }
 
+/** Builds a credential that sends a bearer token, and `more` header names and values. */
 export function bearer(token: unknown, expiresAtMs?: number, ...more: string[]): Credential {
   if (typeof token !== 'string' || !/^[!-~]+$/.test(token)) throw failure('invalid_token_response');
   return { token, expiresAtMs, headersFor: () => ['authorization', `Bearer ${token}`, ...more] };
@@ -39,7 +43,10 @@ export function failure(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** Its message is safe to log, unlike a library's, which can quote a key file or a response. */
+/**
+ * A credential could not be obtained. The message is safe to log, unlike a library's, which can
+ * quote a key file or a response.
+ */
 export class CredentialError extends Error {
   readonly code = 'HALO_CREDENTIAL';
 

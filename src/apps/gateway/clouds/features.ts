@@ -1,4 +1,7 @@
-/** What each kind of provider supports. Routing, failover and `adapt` all read this table. */
+/**
+ * The features of the model APIs that some providers lack, such as web search on Bedrock. Routing,
+ * failover and `adapt` all read this table.
+ */
 import type { Cloud } from './cloud.js';
 
 export type Feature =
@@ -11,7 +14,7 @@ export type Feature =
   | 'conversation';
 
 interface Support {
-  /** A provider without a `cloud` has every feature. */
+  /** The clouds that lack the feature. A provider without a `cloud` has every feature. */
   readonly lackedBy: readonly Cloud['type'][];
   /** Its flag in `anthropic-beta`, which `adapt` drops for those clouds. */
   readonly beta?: string;
@@ -39,7 +42,10 @@ export interface FeatureSettings {
   readonly dropFields?: readonly string[] | undefined;
 }
 
-/** `keep` declares that a cloud has gained a feature, and `dropFields` that a server lacks one. */
+/**
+ * Returns whether a provider has the feature. Its `keep` declares that a cloud has gained a
+ * feature, and its `dropFields` that a server lacks one.
+ */
 export function supports({ cloud, keep, dropFields }: FeatureSettings, feature: Feature): boolean {
   const { lackedBy, carriesHistory } = FEATURES[feature];
   if (carriesHistory && dropFields?.some((path) => path.split('.')[0] === feature)) return false;

@@ -1,4 +1,4 @@
-/** Access tokens from Google's Application Default Credentials. */
+/** Obtains an access token for Vertex AI from Google's Application Default Credentials. */
 import { GoogleAuth } from 'google-auth-library';
 import type { RequestInit } from 'undici';
 import type { CloudOf } from './cloud.js';

@@ -1,4 +1,4 @@
-/** The OAuth client credentials grant (RFC 6749 §4.4). */
+/** Obtains a token for an MCP server with the OAuth client credentials grant (RFC 6749 §4.4). */
 import { isRecord } from '#runtime/json.js';
 import { bearer, type Credential, failure } from './credential.js';
 import type { TokenClient } from './token-client.js';
@@ -10,7 +10,7 @@ export interface OAuthClient {
   readonly clientId: string;
   /** The client secret, which changes with its file. */
   readonly key: string | null;
-  /** Such as `scope`. */
+  /** Further form fields of the token request, such as `scope`. */
   readonly parameters: Readonly<Record<string, string>>;
 }
 

@@ -16,7 +16,7 @@ const ANTHROPIC_VERSION = ['anthropic-version', '2023-06-01'];
 
 /** The model to test a provider with. */
 export interface Target {
-  /** The provider's name for it. */
+  /** The provider's name for the model. */
   readonly model: string;
   readonly endpoint: Endpoint;
   /** The client whose default model it is, if any. */
@@ -25,7 +25,7 @@ export interface Target {
   readonly isServed: boolean;
 }
 
-/** The client's default model if the provider serves it, or else one that the file names. */
+/** Chooses a coding agent's default model if the provider serves it, or else a configured one. */
 export function targetOf({ models }: GatewayConfig, provider: Provider): Target {
   const [agent = CODING_AGENTS[0]] = agentsCalling(provider.dialect);
   const usual = PRODUCTS[agent].defaultModel;
@@ -49,14 +49,16 @@ function endpointName(dialect: Dialect, model: string, client: string | undefine
   return client !== undefined || model.includes('codex') ? 'responses' : 'chat';
 }
 
-/** Without input it is invalid, so it is rejected after authentication and costs nothing. */
+/** Builds a request without input. It is rejected after authentication, and costs nothing. */
 export function emptyProbe({ model, endpoint: { name, path } }: Target): Probe {
   const headers = name === 'messages' ? ANTHROPIC_VERSION : [];
   if (name === 'messages') return { path, headers, body: { model, messages: [], max_tokens: 1 } };
   return { path, headers, body: { model, [name === 'chat' ? 'messages' : 'input']: [] } };
 }
 
-/** A real call. For a client's default model, it has that client's flags, headers and fields. */
+/**
+ * Builds a small real call. A client's default model gets that client's flags, headers and fields.
+ */
 export function realProbe({ model, endpoint, client }: Target, provider: Provider): Probe {
   const { name, path } = endpoint;
   const sample = client && GATEWAY_PARTS[client].sampleCall?.(model, PROMPT, OUTPUT_TOKENS);

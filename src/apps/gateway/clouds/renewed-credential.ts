@@ -1,4 +1,11 @@
-/** Keeps one upstream server's credential fresh, with one request for all concurrent calls. */
+/**
+ * Caches and renews the short-lived credential of one upstream server, such as AWS credentials or
+ * an OAuth token.
+ *
+ * The first call obtains it, and concurrent calls share that request. Shortly before it expires, a
+ * call starts a renewal in the background. Calls wait only if there is no usable credential, or the
+ * server has rejected it with 401 or 403.
+ */
 import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { KeyMask } from '../http/key-mask.js';
 import type { UpstreamHandlers as Handlers } from '../http/stale-retry.js';
@@ -24,7 +31,7 @@ const PAUSE_MS = 2_000;
 /** AWS's 403 errors for a bad credential. They become 401, since no permission is missing. */
 const AWS_REJECTION = /^(ExpiredToken|UnrecognizedClient|InvalidSignature|InvalidClientTokenId)/;
 
-/** Times are monotonic. */
+/** The cached credential. Times are on the monotonic clock. */
 interface Held {
   readonly credential: Credential;
   readonly renewAtMs: number;
@@ -45,7 +52,10 @@ export class RenewedCredential {
     private readonly clock: Clock,
   ) {}
 
-  /** All headers of the request, and handlers that notice a rejection. Throws `CredentialError`. */
+  /**
+   * Returns the request's headers with the credential, and handlers that notice if the server
+   * rejects it. Throws `CredentialError`.
+   */
   async authorize(request: Unsigned, handlers: Handlers): Promise<[string[], Handlers]> {
     const held = await this.current();
     const added = await held.credential.headersFor(request, this.clock.wallMs());
@@ -74,7 +84,7 @@ export class RenewedCredential {
     return held !== undefined && this.clock.monotonicMs() < held.usableUntilMs ? held : undefined;
   }
 
-  /** Never rejects. */
+  /** Obtains a new credential, or stores the error in `failed`. Never rejects. */
   private async renew(): Promise<void> {
     const { clock } = this;
     let timer: Timer | undefined;
@@ -111,6 +121,7 @@ export class RenewedCredential {
   }
 }
 
+/** Wraps the handlers, so that status 401 or 403 marks the credential as rejected. */
 function watching(handlers: Handlers, held: Held): Handlers {
   return {
     onConnect: (abort) => handlers.onConnect?.(abort),

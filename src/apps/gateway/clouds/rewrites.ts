@@ -1,6 +1,8 @@
 /**
- * What each cloud must not receive. The table follows the differences between the requests that
- * Claude Code and Codex send through a gateway and in their own cloud modes. Pure.
+ * Decides which beta flags, headers and body fields are dropped or renamed for a provider, because
+ * its cloud would reject them. `adapt.ts` applies the result. The table follows the differences
+ * between the requests that Claude Code and Codex send through a gateway and in their own cloud
+ * modes. Pure.
  */
 
 import {
@@ -15,7 +17,9 @@ import { FEATURES, type FeatureSettings, lackedFeatures } from './features.js';
 
 export interface Adaptation extends Rewrites {
   readonly cloud?: Cloud | undefined;
-  /** True applies the cloud's whole table, and false none of it. See `isHarmless`. */
+  /**
+   * True applies the cloud's whole table, false none of it, and undefined the `isHarmless` rows.
+   */
   readonly adapt?: boolean | undefined;
   /** Flags to send in `anthropic-beta`, in addition to the client's. */
   readonly addBetas?: readonly string[] | undefined;
@@ -32,7 +36,7 @@ const TABLE: readonly CloudRewrite[] = [
     dropFields: ['system.cache_control.scope', 'tools.cache_control.scope'],
   },
   {
-    // The one-hour cache needs no flag there.
+    // On Bedrock, the one-hour cache needs no flag.
     clouds: ['bedrock'],
     applies: ({ path }) => path.startsWith('/messages'),
     dropBetas: ['extended-cache-ttl-*'],
@@ -47,7 +51,7 @@ const TABLE: readonly CloudRewrite[] = [
 
 export type AllRewrites = { readonly [Key in keyof Rewrites]-?: NonNullable<Rewrites[Key]> };
 
-/** The provider's own settings, and the rows for its cloud without what it keeps. */
+/** Merges the provider's own rewrites with the table's rows for its cloud, except what it keeps. */
 export function rewritesFor(settings: Adaptation, request: CloudRequest): AllRewrites {
   const { adapt, keep = [], renameBetas: renamed = {} } = settings;
   const rows = rowsOf(settings).filter((row) => (adapt ?? row.isHarmless) && row.applies(request));
@@ -65,7 +69,7 @@ export function rewritesFor(settings: Adaptation, request: CloudRequest): AllRew
   };
 }
 
-/** What `keep` can name. */
+/** Returns the entries of a cloud's table, which a provider's `keep` can name. */
 export function tableEntries(cloud: Cloud | undefined): string[] {
   const entries = rowsOf({ cloud }).flatMap((row) => [
     ...Object.keys(row.renameBetas ?? {}),
@@ -76,6 +80,7 @@ export function tableEntries(cloud: Cloud | undefined): string[] {
   return [...new Set(entries), ...lackedFeatures({ cloud })];
 }
 
+/** Returns whether an entry equals the name or, if it ends with `*`, is a prefix of it. */
 export function isListed(entries: readonly string[], name: string): boolean {
   return entries.some((one) =>
     one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one,

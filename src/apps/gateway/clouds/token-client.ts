@@ -1,4 +1,7 @@
-/** The HTTP client of token requests. Unlike the libraries' own, it ignores `HTTPS_PROXY`. */
+/**
+ * The HTTP client that the cloud libraries and the OAuth grant use to request tokens. Unlike the
+ * libraries' own clients, it uses the upstream server's `proxy`, and ignores `HTTPS_PROXY`.
+ */
 import { Agent, type buildConnector, fetch, type RequestInit, type Response } from 'undici';
 import type { Clock } from '#runtime/time/clock.js';
 
@@ -13,7 +16,10 @@ const LIMITS = {
   bodyTimeout: REQUEST_MS,
 };
 
-/** Never closed: Azure's library keeps the first client that it is given, also across reloads. */
+/**
+ * The agent for requests without a proxy. It is never closed, because Azure's library keeps the
+ * first client that it is given, also across reloads.
+ */
 let direct: Agent | undefined;
 
 export class TokenClient {
@@ -26,7 +32,9 @@ export class TokenClient {
     this.proxied = connect && new Agent({ ...LIMITS, connect });
   }
 
-  /** Only HTTPS goes through the proxy: metadata services are local, and use plain HTTP. */
+  /**
+   * Sends a request. Only HTTPS uses the proxy: metadata services are local, and use plain HTTP.
+   */
   async fetch(url: string | URL, init: RequestInit): Promise<Response> {
     direct ??= new Agent(LIMITS);
     const dispatcher = (String(url).startsWith('https:') && this.proxied) || direct;

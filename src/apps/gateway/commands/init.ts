@@ -19,7 +19,7 @@ const PROVIDERS = {
   local: { dialect: 'openai', url: 'http://127.0.0.1:11434/v1' },
 } as const;
 const PRICES_FILE = 'prices.yaml';
-/** Not `policy`, which a running server may be reading. */
+/** The example policy's directory. It is not `policy`, which a running server may be reading. */
 const POLICY_DIR = 'example-policy';
 const INPUT_TOKENS_DEFAULT = 128_000;
 /** A placeholder, because the published prices include no output limits. */
@@ -54,7 +54,7 @@ export const INIT_OPTIONS: ReadonlyArray<OptionSpec<string>> = [
   { name: CONFIG_OPTION.name, value: CONFIG_OPTION.value, help: CONFIG_OPTION.help },
 ];
 
-/** Never overwrites a file. */
+/** Writes the starter files. It never overwrites one. */
 export async function init(given: GivenOptions<string>, console: Console): Promise<void> {
   const names = [...new Set((given.text('model') ?? '').split(',').map((name) => name.trim()))];
   const chosen = given.text('provider')?.toLowerCase();

@@ -1,3 +1,4 @@
+/** The command line of `halo-gateway`: `init`, `check`, `serve` and `demo`. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -30,7 +31,7 @@ const CHECK_OPTIONS = [
   },
 ];
 
-/** `clock` times the calls of `serve`. */
+/** Runs a command, and resolves with its exit code. `clock` times the calls of `serve`. */
 export function runHaloGateway(
   args: readonly string[],
   console: Console,
@@ -86,7 +87,7 @@ async function serve(given: GivenOptions<string>, clock: Clock): Promise<number>
   );
 }
 
-/** As `halo` commands do, it also finds the setup that `halo init` has written here. */
+/** Returns the file to check. Like `halo` commands, it also finds the setup of `halo init` here. */
 function fileToCheck(given: GivenOptions<string>): string {
   const path = readConfigPath(given);
   if (given.text(CONFIG_OPTION.name) !== undefined || existsSync(path)) return path;

@@ -1,4 +1,4 @@
-/** The schema of `--config-file`. `docs/reference/configuration-files.md` has each field. */
+/** The schema of `gateway.yaml`. `docs/reference/configuration-files.md` describes each field. */
 
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
 import { LIKELY_CALLS_MAX, SUBJECT_KINDS } from '#client/admissions/admission-types.js';

@@ -14,8 +14,9 @@ export interface ConfigUser {
 }
 
 /**
- * A version applies once two polls in a row have read it, because a partly written file can be
- * valid and lack a restriction. An invalid one is retried, because a key file may appear later.
+ * Polls the files, and passes each new version to `user`. A version applies once two polls in a row
+ * have read it, because a partly written file can be valid and lack a restriction. An invalid one
+ * is retried, because a key file may appear later.
  */
 export function watchConfig(path: string, user: ConfigUser, clock: Clock, log: Log): Timer {
   let candidate: string | undefined;

@@ -1,3 +1,7 @@
+/**
+ * Reads `gateway.yaml`, and the price and key files that it names, into a validated
+ * `GatewayConfig`. It runs at startup, for each reload, and for `halo-gateway check`.
+ */
 import { dirname, resolve } from 'node:path';
 import { loadConfigFile, startupErrors } from '#command-line/files/config-file.js';
 import { othersCanRead, readText, whyUnreadable } from '#command-line/files/private-file.js';
@@ -36,7 +40,7 @@ export interface McpConfig {
   /** The gateway's origin, as clients see it. Empty if it is not set. */
   readonly publicUrl: string;
   readonly issuer: string | undefined;
-  /** A secret. */
+  /** The secret that binds MCP session IDs to their callers. Default: the gateway token. */
   readonly sessionKey: string | undefined;
 }
 
@@ -50,9 +54,9 @@ export interface EgressConfig {
 export interface GatewayConfig {
   readonly providers: readonly Provider[];
   readonly models: ModelTable;
-  /** What `halo prices update` has installed. */
+  /** The price catalog that `halo prices update` has installed; undefined for the bundled one. */
   readonly catalog: CatalogFile | undefined;
-  /** A mirror's URL, or true for the catalog's publisher. */
+  /** The source of daily price downloads: a mirror's URL, true for the publisher, or false. */
   readonly priceUpdates: boolean | string;
   readonly mcp: McpConfig;
   readonly egress: EgressConfig;
@@ -63,24 +67,33 @@ export interface GatewayConfig {
   readonly decide: boolean;
   readonly requireAgent: boolean;
   readonly requirePosture: boolean;
-  /** A stored ID serves only the caller that created it, and an unknown thread is rejected. */
+  /**
+   * Whether a stored ID serves only the caller that created it, and unknown threads are rejected.
+   */
   readonly requireOwner: boolean;
   readonly drainMs: number;
   readonly onOutage: {
     readonly credentialsMs: number;
     readonly allowsUnbudgeted: boolean;
-    /** Coding agents continue in observe mode. */
+    /** Whether coding agents continue during an outage while the policy is in observe mode. */
     readonly isAuto: boolean;
   };
-  /** For kills of callers. Undefined: only to the calls that a kill ends. */
+  /**
+   * Whether a killed caller sees the kill's reason. If undefined, only running calls that it ends
+   * do.
+   */
   readonly showKillReasons: boolean | undefined;
   readonly secretNotices: boolean;
   /** With `secretNotices`, users' messages are scanned too. */
   readonly scanUserText: boolean;
-  /** Secrets are replaced in the calls of guarded agents. It turns on the two settings above. */
+  /**
+   * Whether secrets are replaced in the calls of guarded agents. It implies the two settings above.
+   */
   readonly hideSecrets: boolean;
   readonly shadow: { readonly url: string; readonly token: string; readonly sample: number } | null;
-  /** Reloading these changes the keys of providers and MCP servers, and the shadow token. */
+  /**
+   * The files with the keys of providers and MCP servers, and the shadow token. They are polled.
+   */
   readonly keyFiles: readonly KeyFile[];
   /** The text of the configuration and price files, by path; undefined for an absent one. */
   readonly sources: ReadonlyMap<string, string | undefined>;
@@ -88,7 +101,7 @@ export interface GatewayConfig {
   readonly warnings: readonly string[];
 }
 
-/** Throws `CodedError` `gateway_config_invalid`, whose message never contains a key. */
+/** Reads the configuration. Throws `gateway_config_invalid`, whose message never contains a key. */
 export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
   const warnings: string[] = [];
   const sources = new Map<string, string | undefined>();
@@ -193,6 +206,9 @@ async function pricesOf(path: string, file: ConfigFile, read: typeof readText, w
   }
 }
 
+/**
+ * Reports what the schema cannot check: duplicate names, and settings that depend on each other.
+ */
 function checkReferences(file: ConfigFile, reader: YamlReader): void {
   for (const list of ['providers', 'models', 'mcp', 'budgets'] as const) {
     const seen = new Set<string>();
@@ -256,7 +272,9 @@ function shadowOf(written: NonNullable<ConfigFile['shadow']>, tokenFile: KeyFile
 
 type OpenKey = (name: string) => Promise<KeyFile>;
 
-/** The session key is not reloaded, because a new one ends every session. */
+/**
+ * Builds the MCP settings. The session key is not reloaded, because a new one ends every session.
+ */
 async function mcpOf(file: ConfigFile, secret: OpenKey, files: SecretFiles) {
   const servers: (McpServer | UserServerSettings)[] = [];
   for (const written of file.mcp) servers.push(await mcpServerOf(written, files));
@@ -275,7 +293,9 @@ function egressOf(written: ConfigFile['egress']): EgressConfig {
   return { privateNetworks: networks, tunnelsPerCaller, idleMs: configMs(idle) };
 }
 
-/** A password or a header's value, in which `#`, quotes and spaces have no special meaning. */
+/**
+ * Reads a password or a header's value, in which `#`, quotes and spaces have no special meaning.
+ */
 function wholeLine(text: string): string {
   return text.trim();
 }

@@ -1,4 +1,7 @@
-/** Warns of headers that expose a credential, or that erase the client's beta flags. */
+/**
+ * Warns about configured headers of a provider or MCP server that look like a credential, which
+ * would not be masked in responses, or that erase the client's beta flags.
+ */
 import { SECRET_FORM } from '#audit/masking/secret-forms.js';
 import { setsBetaHeader, type WrittenProvider, type WrittenServer } from './upstream-file.js';
 

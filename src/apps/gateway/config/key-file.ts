@@ -1,4 +1,4 @@
-/** Key files that can be replaced while the gateway runs. */
+/** Reloads key files while the gateway runs, so that a key can be rotated without a restart. */
 import { readGoogleCredentials } from '#command-line/files/google-credentials.js';
 import { describe } from '#runtime/failure.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';
@@ -10,20 +10,22 @@ const RELOAD_EVERY_MS = 1_000;
 export interface KeyFile {
   readonly path: string;
   key: string;
-  /** Rejects if the file has no valid key, with a message that never contains one. */
+  /**
+   * Reads the current key. Rejects if there is no valid one, with a message that contains no key.
+   */
   read(): Promise<string>;
 }
 
 /**
- * Google's library reads this file for each new token, so it may be missing at startup. It is
- * watched only to report its changes and faults.
+ * Opens Google's credentials file, only to report its changes and faults. Google's library reads
+ * the file itself for each new token, so it may be missing at startup.
  */
 export async function googleCredentialsFile(path: string): Promise<KeyFile> {
   const read = (): Promise<string> => readGoogleCredentials(path);
   return { path, key: await read().catch(() => ''), read };
 }
 
-/** Polls, so that calls never wait for the disk. A missing or invalid file keeps its last key. */
+/** Polls the files, so that calls never wait for the disk. An unusable file keeps its last key. */
 export function watchKeyFiles(
   files: () => readonly KeyFile[],
   clock: Clock,

@@ -1,4 +1,8 @@
-/** The other names that a configuration gives a model, which its own name does not reveal. */
+/**
+ * Finds the other names of a configured model, so that a kill, a policy or a budget on one name
+ * covers the rest. An entry of `gateway.yaml` can call a model `fast` and send it to its provider
+ * as `gpt-4o-mini`, which neither name reveals.
+ */
 import { AliasIndex, isSameModel, mostSpecific } from '#policy/names/aliases.js';
 import type { Model } from './model.js';
 
@@ -23,7 +27,7 @@ export class ModelAliases {
   private readonly served: AliasIndex<Served>;
   private readonly cached = new WeakMap<Model, readonly string[]>();
 
-  /** `named`: the entries of the file that are not patterns. */
+  /** Indexes `named`, the entries of the configuration that are not patterns. */
   constructor(named: readonly Model[]) {
     // A release's name stands for whichever variant serves a call.
     const renamed = named
@@ -34,8 +38,9 @@ export class ModelAliases {
   }
 
   /**
-   * Its names at its providers, and the entries that send the same model to one of them. An entry
-   * for another provider account stays separate, so that rules can tell accounts apart.
+   * Returns the model's names at its providers, and the entries that send the same model to one of
+   * them. An entry for another provider account stays separate, so that rules can tell accounts
+   * apart.
    */
   of(model: Model): readonly string[] {
     let aliases = this.cached.get(model);
@@ -50,7 +55,7 @@ export class ModelAliases {
     return aliases;
   }
 
-  /** A kill of any of these stops the model. */
+  /** Returns the targets whose kill stops the model. */
   killTargets(model: Model): { kind: string; id: string }[] {
     return mostSpecific([model.name, ...this.of(model)]).map((id) => ({ kind: 'model', id }));
   }

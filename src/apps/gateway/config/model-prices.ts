@@ -1,4 +1,10 @@
-/** Finds a model's price: in the price file, in the catalog, by its family, or the fallback. */
+/**
+ * Finds the price of a model at one provider, for `ModelTable`. The first source that has one wins:
+ * 1. the operator's price file;
+ * 2. the catalog of published prices;
+ * 3. with `estimates`, the price of the nearest model of the same family;
+ * 4. the price file's `fallback`.
+ */
 import { isSameModel } from '#policy/names/aliases.js';
 import { isOtherVersion, ModelFamilies } from '#policy/names/model-family.js';
 import { MAIN_PROVIDERS } from '#pricing/catalog-providers.js';
@@ -9,22 +15,28 @@ import { catalogNames, vendorOf } from '../clouds/cloud.js';
 import type { Model, Provider } from './model.js';
 import { exactPrice, priceByName } from './vendor-prices.js';
 
-/** Each host sets its own price for these, so the one listed under OpenAI is only an estimate. */
+/**
+ * The prefix of OpenAI's open-weight models. Each host sets its own price for them, so the one
+ * listed under OpenAI is only an estimate.
+ */
 const OPEN_MODELS = 'gpt-oss-';
 
+/** The model whose price is wanted, with each name under which the price may be listed. */
 export interface PricedModel {
   readonly provider: Provider;
-  /** Its name at this provider, if the provider's entry has one; `*` stands for `providerModel`. */
+  /** The model's name at this provider, if its entry has one; `*` stands for `providerModel`. */
   readonly template: string | undefined;
   readonly name: string;
   readonly providerModel: string;
   /** The requested model, if this is another one that serves as its fallback. */
   readonly replaces?: string | undefined;
   readonly cloudId: string | undefined;
-  /** `providerModel` is a dated name that the caller requested. */
+  /** Whether `providerModel` is a dated name that the caller requested. */
   readonly isAlias: boolean;
   readonly pattern: string | undefined;
-  /** Otherwise only the price file's own entries apply. */
+  /**
+   * Whether the catalog, estimates and the fallback apply, and not only the price file's entries.
+   */
   readonly isAutomatic: boolean;
 }
 
@@ -53,8 +65,8 @@ export class ModelPrices {
   }
 
   /**
-   * The priced model that a provider's name stands for, without a cloud's prefix. Undefined for a
-   * deployment's name.
+   * Returns the priced model that a provider's name stands for, without a cloud's prefix. Returns
+   * undefined for a deployment's name.
    */
   modelNamed(provider: Provider, id: string): string | undefined {
     const { catalog } = this;
@@ -71,6 +83,7 @@ export class ModelPrices {
     return (seller ? exactPrice(catalog, seller, id) : priceByName(catalog, id)) && id;
   }
 
+  /** Returns the model's own price: from the price file, or else from the catalog. */
   private listed(model: PricedModel): FoundPrice {
     const { provider, name, providerModel, isAlias, pattern } = model;
     const own = ownName(model);
@@ -129,7 +142,10 @@ export class ModelPrices {
     return provider.cloud || host ? undefined : priceByName(catalog, name);
   }
 
-  /** The context window is not copied: a newer model's may be larger, and it bounds holds. */
+  /**
+   * Returns the price of the nearest priced model of the same family. Its context window is not
+   * copied: a newer model's may be larger, and the window bounds holds.
+   */
   private estimated(model: PricedModel): FoundPrice | undefined {
     if (model.name.endsWith('*')) return undefined;
     const families = this.familiesOf(vendorOf(model.providerModel, model.provider.dialect));
@@ -158,6 +174,7 @@ export class ModelPrices {
   }
 }
 
+/** Returns the name that the provider's entry gives the model, if it gives one. */
 export function ownName({
   template,
   providerModel,

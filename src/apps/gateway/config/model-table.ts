@@ -1,4 +1,11 @@
-/** The models of a configuration: those that it names, and those that its patterns match. */
+/**
+ * Resolves the model name in a request to a `Model`: its providers, prices and token limits.
+ *
+ * An entry of `gateway.yaml` names one model, or is a pattern such as `claude-*`. Named models and
+ * the price catalog's matches are built up front. Any other match is built on first use, and
+ * cached. A table has fixed prices, so `at` returns a new table when the catalog's prices change
+ * with the date or hour, or after a download.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
@@ -18,7 +25,7 @@ import { type Model, offered, type Provider, perApi } from './model.js';
 import { ModelAliases } from './model-aliases.js';
 import { type FoundPrice, ModelPrices, ownName } from './model-prices.js';
 
-/** Recognizes a model that is newer than the catalog. */
+/** Matches a maker's model name, to recognize a model that is newer than the catalog. */
 const MAKERS_NAME = /^(?:claude-[a-z]+|gpt|gemini)-\d+(?:-\d+)*$/;
 
 /** One provider of a model. `model` is its name there; `*` stands for the requested name. */
@@ -32,10 +39,12 @@ export interface Entry extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly servers: readonly Server[];
 }
 
-/** The catalog has no output limits. Both defaults are high, because they size holds. */
+/**
+ * Default token limits: the catalog has none for output. Both are high, because they size holds.
+ */
 const OUTPUT_TOKENS_DEFAULT = 128_000;
 const INPUT_TOKENS_DEFAULT = 1_000_000;
-/** Callers choose the names, so the cache is emptied when it is full. */
+/** The most cached pattern matches. Callers choose the names, so a full cache is emptied. */
 const RESOLVED_MAX = 1_000;
 /**
  * The text that `*` can match: lowercase, without special characters. Otherwise a provider that
@@ -52,7 +61,7 @@ function dialectsOf({ servers }: Entry): Dialect[] {
   return [...new Set(servers.map(({ provider }) => provider.dialect))];
 }
 
-/** The vendors whose models a pattern is meant for. */
+/** Returns the vendors whose models a pattern is meant for. */
 function vendorsOf({ name, servers }: Entry, catalog: PriceCatalog | undefined): string[] {
   return servers.flatMap(({ provider: { dialect, url, cloud } }) => {
     const other = cloud ? undefined : (catalog?.providerAt(url) ?? catalog?.makerOf(name));
@@ -77,14 +86,14 @@ function matches({ name: pattern }: Entry, name: string): boolean {
  * reports cover it, and keeps its own as `providerModel`.
  */
 export class ModelTable extends Map<string, Model> {
-  /** One for each entry of the file and each of its APIs, including patterns. */
+  /** One model for each entry of the file and each API that serves it, including patterns. */
   readonly declared: readonly Model[];
   readonly aliases: ModelAliases;
   private readonly named: ReadonlyMap<string, Entry>;
-  /** The longest first. */
+  /** The entries that are patterns, longest first. */
   private readonly patterns: readonly Entry[];
   private readonly modelPrices: ModelPrices;
-  /** Supplies only rates. Names, IDs and sizes come from the installed catalog. */
+  /** The downloaded prices. Names, IDs and sizes still come from the installed catalog. */
   private readonly downloadedPrices: ModelPrices | undefined;
   private readonly bedrock: BedrockCatalog | undefined;
   private readonly resolved = new Map<string, Model>();
@@ -116,7 +125,9 @@ export class ModelTable extends Map<string, Model> {
     private readonly prices: Prices | undefined,
     undated: PriceCatalog | undefined,
     atMs: number,
-    /** The tables of all periods share this object, until the files or the download change. */
+    /**
+     * The downloaded prices. All periods' tables share this object until it or the files change.
+     */
     readonly download: CatalogData = [],
   ) {
     super();
@@ -146,7 +157,7 @@ export class ModelTable extends Map<string, Model> {
     }
   }
 
-  /** The same models with the prices of that time, which the catalog changes by date and hour. */
+  /** Returns the table with the prices of that time, which the catalog changes by date and hour. */
   at(atMs: number): ModelTable {
     const { fromMs, untilMs } = this.latest.period;
     if (atMs < fromMs || atMs >= untilMs) {
@@ -165,7 +176,7 @@ export class ModelTable extends Map<string, Model> {
     return this.catalog !== undefined;
   }
 
-  /** The model's entry in the catalog, without any download. */
+  /** Returns the model's entry in the catalog, without any download. */
   installedModel(provider: string, id: string): ModelInfo | undefined {
     return this.catalog?.all(provider).findLast((model) => model.id === id);
   }
@@ -180,12 +191,14 @@ export class ModelTable extends Map<string, Model> {
     return super.get(name) ?? this.resolved.get(name) ?? this.resolve(name);
   }
 
-  /** For a name that `get` does not resolve: a pattern that only its spelling keeps it from. */
+  /** Returns the pattern that has the name's prefix, to explain why `get` rejects its spelling. */
   nearPattern(name: string): string | undefined {
     return this.patterns.find((one) => name.startsWith(one.name.slice(0, -1)))?.name;
   }
 
-  /** One for each provider of an entry that the catalog does not list under its profile. */
+  /**
+   * Returns a warning for each model that the catalog lacks under its Bedrock inference profile.
+   */
   unlistedWarnings(): string[] {
     return [...this.named.values()].flatMap(({ name, providerModel = name, servers }) =>
       servers.flatMap(({ provider, model: template }) => {
@@ -215,7 +228,10 @@ export class ModelTable extends Map<string, Model> {
     return model;
   }
 
-  /** A pattern must not bypass the cap that an entry sets on another name of the model. */
+  /**
+   * Returns the lowest `outputCap` of the pattern and the entries for the same model, so that a
+   * pattern cannot bypass the cap that an entry sets on another name.
+   */
   private lowestCap(requested: string, pattern: Entry): number | undefined {
     const caps = [...this.named.values()]
       .filter((one) => one.outputCap !== undefined)
@@ -224,7 +240,10 @@ export class ModelTable extends Map<string, Model> {
     return caps.length === 0 ? undefined : Math.min(...caps);
   }
 
-  /** Adds `-0` where the catalog does: `claude-sonnet-4-20250514` becomes `claude-sonnet-4-0`. */
+  /**
+   * Removes a name's date, and adds `-0` where the catalog does: `claude-sonnet-4-20250514` becomes
+   * `claude-sonnet-4-0`.
+   */
   private undated(requested: string, dialects: readonly Dialect[]): string {
     const name = requested.replace(ALIAS_SUFFIX, '') || requested;
     const hasZero = dialects.some((dialect) => this.catalog?.models(dialect).includes(`${name}-0`));
@@ -239,7 +258,9 @@ export class ModelTable extends Map<string, Model> {
     return otherApi ? { ...model, otherApi } : model;
   }
 
-  /** The model that a fallback serves instead, if it names one that has its own price. */
+  /**
+   * Returns the other model that a fallback provider serves, if it names one with its own price.
+   */
   private otherModelOf({ provider, model: template }: Server, entry: Entry): string | undefined {
     const { name, providerModel = name, servers } = entry;
     const own = ownName({ template, providerModel });
@@ -255,7 +276,10 @@ export class ModelTable extends Map<string, Model> {
     return this.named.has(own) ? own : this.undated(other, [provider.dialect]);
   }
 
-  /** A deployment's name says nothing of its model, so the entry's name stands for it. */
+  /**
+   * Returns the model that the provider really runs. A cloud deployment's name says nothing of its
+   * model, so the entry's name stands for it.
+   */
   private realNameOf(provider: Provider, name: string, providerModel: string, own = providerModel) {
     const isPrefixed = ['.', '/'].some((mark) => own.endsWith(mark + providerModel));
     const isModel = (id: string): boolean =>
@@ -266,6 +290,7 @@ export class ModelTable extends Map<string, Model> {
     return (isPrefixed ? [providerModel] : [own, providerModel]).find(isModel);
   }
 
+  /** Builds the model as one of its providers serves it, with that provider's ID and price. */
   private servedBy(server: Server, whole: Entry, matched?: Entry, isAlias = false): Model {
     const { servers: _, ...entry } = whole;
     const { name, providerModel = name } = entry;

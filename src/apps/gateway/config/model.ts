@@ -1,4 +1,4 @@
-/** A configured model and its provider. */
+/** A model and its provider, as `ModelTable` builds them from the configuration and the prices. */
 import type { Price } from '#pricing/price.js';
 import type { PriceEntry } from '#pricing/price-file.js';
 import type { Dialect } from '#pricing/usage.js';
@@ -13,10 +13,11 @@ export interface Provider extends UpstreamSettings {
   readonly outputLimit: string;
   /** How long a small streamed call waits for headers before it moves. Undefined: no deadline. */
   readonly stallTimeoutMs: number | undefined;
-  /** Multiplies the prices of tokens. */
+  /** A factor on the prices of tokens, such as a regional surcharge. */
   readonly priceFactor?: number | undefined;
 }
 
+/** A model as one provider serves it. */
 export interface Model extends Omit<ConfigFile['models'][number], 'provider' | 'providers'> {
   readonly provider: Provider;
   /** With several providers: the model as each of them serves it, in order of preference. */
@@ -27,15 +28,15 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly servedAs?: string | undefined;
   /** The model that its provider runs, as far as names show it. Default: `name`. */
   readonly realName?: string | undefined;
-  /** The ID that the catalog lists for it at a cloud with `catalogIds`. */
+  /** The model's ID in the catalog, if its cloud has `catalogIds`. */
   readonly cloudId?: string | undefined;
-  /** Why its provider does not serve it; its calls are then rejected. */
+  /** Why the provider does not serve the model. Its calls are then rejected. */
   readonly unavailable?: string | undefined;
   readonly maxInputTokens: number;
   /** `maxInputTokens`, unless that is only a default. */
   readonly contextWindow?: number | undefined;
   readonly maxOutputTokens: number;
-  /** Undefined if it has none; its calls are then rejected. */
+  /** The model's price. Without one, its calls are rejected. */
   readonly price: Price | undefined;
   /** The unprocessed price entry. `priceSource` is where it comes from. */
   readonly rates?: PriceEntry | undefined;
@@ -50,7 +51,7 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly pattern?: string | undefined;
 }
 
-/** The model once for each API through which it is served. */
+/** Returns the model once for each API through which it is served. */
 export function perApi(model: Model): Model[] {
   return model.otherApi ? [model, model.otherApi] : [model];
 }
@@ -60,7 +61,7 @@ export function offered(model: Model): Model[] {
   return perApi(model).filter(({ unavailable }) => unavailable === undefined);
 }
 
-/** The model as it is served through this API, or else through its only one. */
+/** Returns the model as it is served through this API, or else through its only one. */
 export function forApi(model: Model, dialect: Dialect): Model {
   return model.otherApi?.provider.dialect === dialect ? model.otherApi : model;
 }

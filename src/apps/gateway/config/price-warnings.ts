@@ -59,7 +59,10 @@ export function priceWarnings(table: ModelTable, pricesFile = 'The catalog'): st
   return [...warnings];
 }
 
-/** A pattern such as `claude-*` needs the fallback only for future models, unlike `local/*`. */
+/**
+ * Returns whether the pattern matches a model with a known price. Such a pattern, like `claude-*`
+ * but unlike `local/*`, needs the fallback only for future models.
+ */
 function hasKnownMatch(table: ModelTable, name: string): boolean {
   return [...table.values()].some(({ pattern }) => pattern === name);
 }

@@ -1,4 +1,8 @@
-/** Reports each version of the gateway's settings to the server, which records what changed. */
+/**
+ * Reports each version of the gateway's settings to the server, which records what changed. The
+ * settings are the configuration and price files, the catalog's prices, and the identity of each
+ * key. Versions are queued, and sent in order.
+ */
 
 import { basename, dirname, relative } from 'node:path';
 import type { ServerAccess } from '#client/transport/server-access.js';
@@ -20,7 +24,7 @@ import type { GatewayConfig } from './config.js';
 import { offered } from './model.js';
 import type { ModelTable } from './model-table.js';
 
-/** Shorter than the time between two reloads, so that no version is missed. */
+/** How often the settings are compared: more often than reloads, so that no version is missed. */
 const POLL_MS = 250;
 const CALL_MS = 5_000;
 const INVALID = [400, 413, 422];
@@ -74,7 +78,7 @@ export function reportSettings(
   };
 }
 
-/** The files that an operator writes. */
+/** Returns the files that an operator writes, which excludes the price catalog. */
 function writtenFiles(sources: GatewayConfig['sources']): { path: string; text: string }[] {
   return [...sources].flatMap(([path, text]) =>
     text === undefined || basename(path) === CATALOG_FILE ? [] : { path, text },
@@ -104,7 +108,7 @@ function gatewaySettings({ sources, keyFiles, mcp }: GatewayConfig, models: Mode
   return boundedSettings([...keys, ...files, ...prices, ...downloadedPrices(models)]);
 }
 
-/** Also covers announced prices, and the models that no entry of `gateway.yaml` lists yet. */
+/** Lists each downloaded price change, including announced prices and unconfigured models. */
 function downloadedPrices(table: ModelTable): Setting[] {
   return table.download.flatMap(({ id: provider, models }) =>
     models.map((model) => ({

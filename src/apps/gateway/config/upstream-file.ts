@@ -1,4 +1,7 @@
-/** The schema of `providers` and `mcp`: the servers that the gateway forwards to. */
+/**
+ * The schema of `providers` and `mcp` in `gateway.yaml`, which list the servers that the gateway
+ * forwards to, and the checks for settings that conflict within one entry.
+ */
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import { priceFactor } from '#pricing/price-file.js';
 import { durationMs } from '#runtime/time/duration.js';
@@ -10,7 +13,7 @@ import { isSettable } from '../http/headers.js';
 const ROUTE_AT_END = /\/(chat\/completions|responses|embeddings|messages)\/*$/;
 /** `dropFields` cannot remove these: the call would not run or be metered as it was admitted. */
 const NEEDED_FIELD = /^(model|stream|stream_options(\..*)?|max_\w*tokens)$/;
-/** Nor can `dropHeaders` remove these, which the gateway sets or every request needs. */
+/** `dropHeaders` cannot remove these, which the gateway sets or every request needs. */
 const NEEDED_HEADERS = [
   'authorization',
   'x-api-key',
@@ -43,7 +46,7 @@ function matching(pattern: RegExp, expected: string) {
 }
 
 const headerName = matching(/^[\w-]{1,64}$/, 'a header name');
-/** A number needs quotes, because YAML would change `1.10` or `007`. */
+/** A header's value. A number needs quotes, because YAML would change `1.10` or `007`. */
 const headerValue = define<string | boolean>('a header value', (one) => {
   if (typeof one === 'boolean') return true;
   const isText = typeof one === 'string' && /^[ -~]{1,4096}$/.test(one);
@@ -58,7 +61,7 @@ const proxyUrl = define<string>('a URL', (one) =>
     : (origin.validate(one)[0]?.message ?? true),
 );
 
-/** Milliseconds of a duration in `gateway.yaml`; NaN if it is invalid. */
+/** Converts a duration in `gateway.yaml` to milliseconds; NaN if it is invalid. */
 export function configMs(text: unknown): number {
   return durationMs(text, ['ms', 's', 'm', 'h']);
 }
@@ -119,7 +122,7 @@ export const mcpServer = object({
 export type WrittenProvider = Infer<typeof provider>;
 export type WrittenServer = Infer<typeof mcpServer>;
 
-/** What is wrong with the combination of an entry's keys, if anything. */
+/** Returns what is wrong with the combination of an entry's keys, if anything. */
 export function conflictOf(written: WrittenProvider | WrittenServer): string | undefined {
   if ('auth' in written && written.auth === 'user') return userServerConflict(written);
   if (written.proxyKeyFile && !written.proxy) return 'proxyKeyFile needs a proxy';
@@ -190,7 +193,10 @@ function serverConflict(written: WrittenServer): string | undefined {
   ]);
 }
 
-/** `supplied` has the headers that the entry's credentials use. */
+/**
+ * Returns an error if the entry sets a reserved header, or sets one twice. `supplied` has the
+ * headers that its credentials use.
+ */
 function headerConflict(
   written: WrittenProvider | WrittenServer,
   supplied: readonly (string | undefined)[],

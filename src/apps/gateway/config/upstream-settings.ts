@@ -29,13 +29,16 @@ export interface UserServerSettings extends Pick<UpstreamSettings, 'plainHeaders
 export interface SecretFiles {
   /** The configuration file's directory. */
   readonly directory: string;
-  /** A file with one word, and possibly comments. */
+  /** Opens a file with one word, and possibly comments. */
   key(name: string): Promise<KeyFile>;
-  /** A file with one line, which is taken literally. */
+  /** Opens a file with one line, which is taken literally. */
   line(name: string): Promise<KeyFile>;
 }
 
-/** By each SDK's convention, an OpenAI base URL includes `/v1` and an Anthropic one does not. */
+/**
+ * Builds a provider's settings. By each SDK's convention, an OpenAI base URL includes `/v1` and an
+ * Anthropic one does not, so it is added here.
+ */
 export async function providerOf(written: WrittenProvider, files: SecretFiles): Promise<Provider> {
   const { name, dialect, outputLimit, priceFactor, keyFile } = written;
   const { addBetas, renameBetas, dropBetas, dropFields, adapt, keep, stallTimeout } = written;
@@ -127,6 +130,7 @@ async function proxyOf(written: WrittenProvider | WrittenServer, files: SecretFi
   return withKey({ url }, proxyKeyFile === undefined ? null : await files.line(proxyKeyFile));
 }
 
+/** Adds a `key` getter that always returns the file's current key. */
 function withKey<T extends object>(settings: T, file: KeyFile | null) {
   return {
     ...settings,
@@ -136,6 +140,7 @@ function withKey<T extends object>(settings: T, file: KeyFile | null) {
   };
 }
 
+/** Returns a warning for each server whose secret would cross the network without TLS. */
 export function withoutTls(
   providers: readonly Provider[],
   mcp: readonly (McpServer | UserServerSettings)[],

@@ -3,10 +3,15 @@ import { isSameModel } from '#policy/names/aliases.js';
 import { CATALOG_PROVIDERS } from '#pricing/catalog-providers.js';
 import type { PriceCatalog, PublishedPrice } from '#pricing/published-prices.js';
 
-/** One reseller's discount leaves no doubt about a list price. Open models have many prices. */
+/**
+ * How many other prices resellers may list before a name is ambiguous. One reseller's discount
+ * leaves no doubt about a list price, while open models have many prices.
+ */
 const OTHER_PRICES_MAX = 1;
 
-/** For `VENDOR/MODEL`, or a name that shows its maker. Undefined if the name is ambiguous. */
+/**
+ * Returns the list price of `VENDOR/MODEL`, or of a name that shows its maker, unless ambiguous.
+ */
 export function priceByName(catalog: PriceCatalog, name: string): PublishedPrice | undefined {
   const [, prefix, model = name] = /^([^/]+)\/(.+)$/.exec(name) ?? [];
   const vendor = prefix === undefined ? catalog.makerOf(name) : catalog.providerNamed(prefix);
@@ -19,7 +24,10 @@ export function priceByName(catalog: PriceCatalog, name: string): PublishedPrice
   return prices.size > OTHER_PRICES_MAX ? undefined : found;
 }
 
-/** Ignores a rule that matches any suffix, and so takes `deepseek-r1:8b` for the full model. */
+/**
+ * Returns the seller's price for the name. It ignores a catalog rule that matches any suffix, which
+ * would take `deepseek-r1:8b` for the full model.
+ */
 export function exactPrice(
   catalog: PriceCatalog,
   seller: string,

@@ -1,4 +1,8 @@
-/** Resolves a tunnel's host once, and connects only to the addresses that passed the check. */
+/**
+ * Resolves the host of an egress tunnel, and connects only to its allowed addresses: public ones,
+ * and those in `egress.privateNetworks`. The host is resolved once, so that a second DNS response
+ * cannot lead to an address that was not checked.
+ */
 import { lookup } from 'node:dns/promises';
 import { connect, isIP, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
 
@@ -14,7 +18,7 @@ export type Resolver = (host: string) => Promise<readonly HostAddress[]>;
 
 export const systemResolver: Resolver = (host) => lookup(host, { all: true });
 
-/** The allowed addresses of a host, at least one. Throws `Rejection`. */
+/** Returns the allowed addresses of a host, at least one. Throws `Rejection`. */
 export async function allowedAddresses(
   host: string,
   networks: readonly Network[],

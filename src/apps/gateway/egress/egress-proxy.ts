@@ -1,4 +1,8 @@
-/** The CONNECT proxy of `--egress-listen`: one decision per tunnel. It does not inspect TLS. */
+/**
+ * The CONNECT proxy of `--egress-listen`, which agents use as `HTTPS_PROXY`. For each tunnel, it
+ * authenticates the caller, has the policy decide on the host and port, connects, and copies bytes
+ * until either side closes or a kill ends the tunnel. It does not inspect TLS.
+ */
 
 import { createServer, type IncomingMessage, type RequestListener, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -43,6 +47,7 @@ export interface EgressOptions {
   readonly log: Log;
 }
 
+/** One CONNECT request. Its optional fields are set as the tunnel is established. */
 interface Attempt {
   readonly request: IncomingMessage;
   readonly client: Socket;
@@ -55,7 +60,7 @@ interface Attempt {
   upstream?: Socket;
 }
 
-/** Order: `listen`, `drain`, `close`. */
+/** Call `listen`, then `drain`, then `close`. */
 export class EgressProxy {
   private readonly server = createServer();
   private readonly watch = new ConnectionWatch(this.server, CONNECTION_TIMEOUTS);
@@ -95,7 +100,7 @@ export class EgressProxy {
     return this.attempts.size;
   }
 
-  /** Resolves with the URL. */
+  /** Starts listening, and resolves with the proxy's URL. */
   listen(address: ListenAddress): Promise<string> {
     return listenOn(this.server, address, 'serve egress', this.options.log);
   }
@@ -151,7 +156,7 @@ export class EgressProxy {
     log.info({ requestId, host, outcome, durationMs, ...bytes, ...caller }, 'Tunnel closed.');
   }
 
-  /** Throws if the tunnel cannot be established. Otherwise returns why it was cut, if it was. */
+  /** Runs the tunnel, and returns why it was cut, if it was. Throws if it cannot be established. */
   private async tunnel(attempt: Attempt): Promise<Rejection | undefined> {
     const { admission, egress } = this.options;
     const { request, client } = attempt;
@@ -219,7 +224,7 @@ function targetOf(text: string): string {
   throw new Rejection('request_invalid', `The target ${quoted(text)} must be HOST:PORT.`);
 }
 
-/** A bearer token, or Basic authentication's password, or else its user name. */
+/** Reads the credential: a bearer token, or else Basic authentication's password or user name. */
 function presentedToProxy({ headers, socket }: IncomingMessage): Presented {
   const [, scheme = '', value = ''] =
     /^(\w+) +(\S+)$/.exec(headers['proxy-authorization'] ?? '') ?? [];

@@ -26,8 +26,8 @@ export function downloadTo(client: Socket, pass: Pass, resume: () => void): OnRe
 }
 
 /**
- * `upstream` is paused, and reads with `downloadTo`. Resolves when both sockets are closed, with
- * the reason if the pass ended the tunnel.
+ * Connects the two sockets. `upstream` must be paused, and read with `downloadTo`. Resolves when
+ * both sockets are closed, with the reason if the pass ended the tunnel.
  */
 export function runTunnel(
   client: Socket,
@@ -56,7 +56,10 @@ export function runTunnel(
   });
 }
 
-/** A TCP reset also discards unsent data, but fails once the write side is shutting down. */
+/**
+ * Closes a socket immediately. A TCP reset also discards unsent data, but fails once the write side
+ * is shutting down.
+ */
 function cut(socket: Socket): void {
   if (socket.destroyed) return;
   if (socket.writableEnded) socket.destroy();

@@ -1,4 +1,9 @@
-/** Decides what happens to the secrets in one model call: they are hidden, noticed, or ignored. */
+/**
+ * Decides what happens to secrets, such as leaked API keys, in the text of one model call. If
+ * `hideSecrets` is on and the agent's token has a guard tag, they are replaced before the call is
+ * forwarded. Otherwise, with `secretNotices`, the request is scanned after the response. Either
+ * way, they are reported.
+ */
 import { guardTagIn } from '#coding-agents/hooks/secret-placeholder.js';
 import type { Pass } from '../admission/pass.js';
 import type { GatewayConfig } from '../config/config.js';
@@ -17,7 +22,10 @@ export interface SecretsHost {
 /** Reports the call's secrets. Call it after the response, with the providers that got the call. */
 export type SecretsReport = (providers: readonly string[]) => void;
 
-/** Call before the body is prepared for a provider, because it may replace the body's bytes. */
+/**
+ * Hides the secrets or collects the text to scan, and returns the function that reports them. Call
+ * it before the body is prepared for a provider, because it may replace the body's bytes.
+ */
 export function handleSecrets(
   { config, secrets: watch, buffers }: SecretsHost,
   pass: Pass,
@@ -26,7 +34,7 @@ export function handleSecrets(
 ): SecretsReport | undefined {
   if (watch === undefined) return undefined;
   const { caller } = pass;
-  // The server has verified the token. Its own claim is also known during an outage.
+  // The server has verified the token, so its tag can be read here, even during an outage.
   const tag = config.hideSecrets ? guardTagIn(pass.presented.credential) : undefined;
   if (tag === undefined) {
     const unscanned = watch.collect(caller, session, body.parsed, config.scanUserText);

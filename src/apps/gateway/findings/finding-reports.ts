@@ -1,7 +1,8 @@
 /**
- * Sends findings to the server. A digest would let its reader confirm a guess of the secret, so
- * reports wait only in memory and are never logged. After a restart, the resent history causes
- * them again.
+ * Queues findings, which report a secret in a model call, and sends them to the server one by one.
+ * A report has the secret's digest, which would let its reader confirm a guess, so reports wait
+ * only in memory and are never logged. After a restart, clients resend their history, which causes
+ * the reports again.
  */
 import { type FindingReport, OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
@@ -11,7 +12,9 @@ import type { Clock, Timer } from '#runtime/time/clock.js';
 
 const PATH = '/api/v1/secret-findings';
 const WAITING_MAX = 2_000;
-/** So that one user's findings cannot displace the others' during an outage. */
+/**
+ * A limit for each caller, so that one user's findings cannot displace others' during an outage.
+ */
 const WAITING_PER_CALLER_MAX = 2 * OPEN_FINDINGS_MAX;
 const KNOWN_KEPT = 10_000;
 const REPORT_MS_MAX = 10_000;
@@ -21,7 +24,7 @@ export class FindingReports {
   readonly counts = { sent: 0, retried: 0, dropped: 0 };
   private readonly calls: ServerCalls;
   private readonly waiting: FindingReport[] = [];
-  /** Those that are waiting or sent. The server ignores a repetition too. */
+  /** The findings that are waiting or sent, to skip repetitions. The server ignores those too. */
   private readonly known = new RecentMap<string, boolean>(KNOWN_KEPT);
   private readonly closing = new AbortController();
   private sending: Promise<void> | undefined;
@@ -87,7 +90,8 @@ export class FindingReports {
       }
       const report = waiting.shift() as FindingReport;
       const isStored = result.status === 200 && result.body['isFull'] !== true;
-      // It is reported again when the secret next appears, and the list may have capacity by then.
+      // An unstored finding is reported again when its secret next appears, in case it fits by
+      // then.
       if (!isStored) this.known.set(keyOf(report), false);
       counts[isStored ? 'sent' : 'dropped'] += 1;
     }

@@ -8,13 +8,18 @@ import {
   USER_MESSAGE,
 } from '#client/secret-findings.js';
 
-/** One more than a user can have open, so that the server learns of an overflow. */
+/**
+ * The most findings per call: one more than a user can have open, to show the server an overflow.
+ */
 export const CALL_FINDINGS_MAX = OPEN_FINDINGS_MAX + 1;
 const TOOL_NAME = /^[\w.:-]{1,128}$/;
 
 export type FoundSecret = Pick<FindingReport, 'kind' | 'digest' | 'tool' | 'hidden'>;
 
-/** `source` comes from the request, so it is kept only if it looks like a tool's name. */
+/**
+ * Reduces a secret to its kind and digest. `source` comes from the request, so it is kept only if
+ * it looks like a tool's name.
+ */
 export function foundSecret({ kind, value }: Credential, source = ''): FoundSecret {
   const isShown = source === USER_MESSAGE || source === INSTRUCTIONS || TOOL_NAME.test(source);
   return { kind, tool: isShown ? source : undefined, digest: hash('sha256', value, 'hex') };

@@ -16,17 +16,22 @@ import { type Replacement, type StringEdit, withEditedStrings } from '../http/js
 import { CALL_FINDINGS_MAX, type FoundSecret, foundSecret } from './found-secret.js';
 import { turnsOf } from './turns.js';
 
-/** Twice the largest context window. It bounds how long one call can occupy the gateway. */
+/** The most text scanned in one call, which bounds its time: twice the largest context window. */
 const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
-/** Further placeholders in one text are short, so that a list of secrets hardly grows. */
+/**
+ * How many placeholders in one text explain themselves. The rest are short, to limit its growth.
+ */
 const EXPLAINED_MAX = 10;
-/** Each repeated password costs one more search of every later text. */
+/**
+ * The most passwords that are also hidden where they recur. Each costs a search of every later
+ * text.
+ */
 const PASSWORDS_MAX = 32;
-/** Private keys begin alike, so the end of a secret's value identifies it. */
+/** The length of the suffix by which a secret is searched for, because private keys begin alike. */
 const PROBE_LENGTH = 40;
 
 export interface Hiding {
-  /** The same buffer if nothing was found. */
+  /** The body with placeholders; the same buffer if nothing was found. */
   readonly bytes: Buffer;
   /** The secrets to report. A secret that `bytes` still has elsewhere is not `hidden`. */
   readonly secrets: readonly FoundSecret[];
@@ -67,7 +72,10 @@ export function hideSecrets(body: JsonObject, tag: string): Hiding {
   return { bytes, secrets: reported(occurrences, bytes), scanned, skipped };
 }
 
-/** The model's own output can have a secret too, and is forwarded unchanged. */
+/**
+ * Returns the secrets to report. One counts as `hidden` only if the body no longer has it: the
+ * model's own output can have a secret too, and is forwarded unchanged.
+ */
 function reported(occurrences: ReadonlyMap<string, Occurrence>, bytes: Buffer): FoundSecret[] {
   const all = [...occurrences.values()];
   const newest = all.slice(-CALL_FINDINGS_MAX);
@@ -84,13 +92,16 @@ function reported(occurrences: ReadonlyMap<string, Occurrence>, bytes: Buffer): 
   });
 }
 
-/** A key's written form is no probe, because it ends with a footer that other keys share. */
+/**
+ * Returns the texts that show a secret in the body. A private key's written form is not one of
+ * them, because it ends with a footer that other keys share.
+ */
 function probesOf({ value, written }: Occurrence): string[] {
   const isEncoded = written !== value && !written.startsWith('-----');
   return [value.slice(-PROBE_LENGTH), ...(isEncoded ? [written] : [])];
 }
 
-/** A password that was found in a URL often stands alone too, as in `DB_PASSWORD=`. */
+/** Adds each place of a password to `found`. One from a URL often recurs, as in `DB_PASSWORD=`. */
 function addOccurrences(
   text: string,
   { kind, value }: Credential,
@@ -101,7 +112,9 @@ function addOccurrences(
   }
 }
 
-/** Overlapping secrets share one placeholder, which names the kind of the first. */
+/**
+ * Returns the placeholders to insert. Overlapping secrets share one, with the kind of the first.
+ */
 function replacementsOf(found: LocatedCredential[], tag: string): Replacement[] {
   const replacements: { start: number; end: number; text: string }[] = [];
   for (const { kind, start, end } of found.sort((one, other) => one.start - other.start)) {

@@ -17,19 +17,20 @@ import type { FindingReports } from './finding-reports.js';
 import { CALL_FINDINGS_MAX, type FoundSecret, foundSecret } from './found-secret.js';
 import { type Turn, turnsOf } from './turns.js';
 
-/** About half of the largest context window. Ordinary text of this length takes some 10 ms. */
+/** The most text scanned in one call: about half of the largest context window, or some 10 ms. */
 const CALL_LENGTH_MAX = 2 * 1024 * 1024;
 const CALL_TURNS_MAX = 2_000;
-/** About 10 MB when full. */
+/** The marks take about 10 MB when full. */
 const MARKS_KEPT = 20_000;
 /** Bounds the size of a mark. Only this many of the newest secrets follow a change of provider. */
 const MARK_SECRETS_MAX = 20;
 
+/** Records that a conversation has been scanned up to one turn. */
 interface Mark {
   readonly checksum: number;
-  /** Those in this turn and the earlier ones. */
+  /** The secrets in this turn and the earlier ones. */
   readonly secrets: readonly FoundSecret[];
-  /** Those that have received all of the secrets. */
+  /** The providers that have received all of the secrets. */
   readonly providers: readonly string[];
 }
 
@@ -37,7 +38,7 @@ interface Mark {
 export interface Unscanned {
   readonly caller: Caller;
   readonly session: string | undefined;
-  /** Newest first. */
+  /** The unscanned turns, newest first. */
   readonly turns: readonly Turn[];
   /** The mark of the turn before them. */
   readonly before: Mark | undefined;
@@ -46,13 +47,13 @@ export interface Unscanned {
 }
 
 export class SecretWatch {
-  /** In bytes, because a body is parsed as Latin-1. */
+  /** The amount of text scanned and skipped, in bytes, because a body is parsed as Latin-1. */
   readonly counts = { scanned: 0, skipped: 0 };
   private readonly marks = new RecentMap<string, Mark>(MARKS_KEPT);
 
   constructor(private readonly reports: Pick<FindingReports, 'add'>) {}
 
-  /** Undefined if the request has nothing to scan. Never throws. */
+  /** Returns the turns after the last mark, or undefined if the request has none. Never throws. */
   collect(
     caller: Caller,
     session: string | undefined,
@@ -80,7 +81,9 @@ export class SecretWatch {
     return { caller, session, turns, before, key: keyOf(last) };
   }
 
-  /** `providers` are those to which the request was written. */
+  /**
+   * Scans and marks the turns, and reports their secrets for each provider that got the request.
+   */
   scan({ caller, session, turns, before, key }: Unscanned, providers: readonly string[]): void {
     if (providers.length === 0) return;
     const found = this.secretsIn(turns);
@@ -127,7 +130,9 @@ export class SecretWatch {
   }
 }
 
-/** It only tells one caller's turns at one position apart, so it need not resist an attack. */
+/**
+ * Returns a turn's CRC. It only tells one caller's turns apart, so it need not resist an attack.
+ */
 function checksumOf({ inputs }: Turn): number {
   return inputs.reduce((sum, { text }) => crc32(text, sum), 0);
 }

@@ -1,5 +1,6 @@
 /**
- * Reads the text that the client wrote into a request to Messages, Responses or Chat Completions.
+ * Extracts the text that the secret scan reads from a request to Messages, Responses or Chat
+ * Completions: what the client wrote, such as tool results and users' messages, grouped into turns.
  * It skips the model's own output, images and files.
  */
 import { INSTRUCTIONS, USER_MESSAGE } from '#client/secret-findings.js';
@@ -13,7 +14,9 @@ type Item = Readonly<Record<string, unknown>>;
 export type Scope = 'results' | 'user' | 'all';
 
 export interface Input extends StringPlace {
-  /** A tool's name, which is untrusted, `USER_MESSAGE` or `INSTRUCTIONS`. */
+  /**
+   * Where the text is from: a tool's name, which is untrusted, `USER_MESSAGE` or `INSTRUCTIONS`.
+   */
   readonly source: string | undefined;
   /** Never an image, a file or a signature. */
   readonly text: string;
@@ -31,7 +34,7 @@ const CALLS_SEARCHED_MAX = 128;
 const TEXT_FIELDS = ['content', 'output', 'text', 'stdout', 'stderr'];
 const TEXT_BLOCKS: readonly unknown[] = ['text', 'input_text', 'document', 'search_result'];
 
-/** Oldest first, beginning with any instructions. */
+/** Returns the request's turns, oldest first, beginning with any instructions. */
 export function turnsOf({ parsed }: JsonObject, scope: Scope): Turn[] {
   const reader = new TurnReader(scope);
   if (scope === 'all') {
@@ -78,14 +81,16 @@ class TurnReader {
     }
   }
 
-  /** Undefined if the text of this role is out of scope. */
+  /** Returns the `source` for text of this role, or undefined if it is out of scope. */
   private sourceOf(role: unknown): string | undefined {
     if (this.scope === 'results' || role === 'assistant') return undefined;
     if (role === 'user') return USER_MESSAGE;
     return this.scope === 'all' ? INSTRUCTIONS : undefined;
   }
 
-  /** Some providers number their calls, so the latest call with the ID counts. */
+  /**
+   * Returns the name of a result's tool. Some providers reuse call IDs, so the latest call counts.
+   */
   private toolOf(result: Item): string | undefined {
     const id = idOf(result);
     const first = Math.max(this.calls.length - CALLS_SEARCHED_MAX, 0);

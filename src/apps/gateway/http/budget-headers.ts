@@ -1,11 +1,11 @@
-/** Budget usage in the response headers that a coding agent shows to its user. */
+/** Adds the caller's budget usage to a response, in the headers that its coding agent displays. */
 import type { ServerResponse } from 'node:http';
 import type { BudgetUse } from '#client/admissions/admission-types.js';
 import { adapterOf } from './coding-agents.js';
 import { addHeader } from './request-id.js';
 
 const DAY_MINUTES = 1_440;
-/** A `total` budget has no length. */
+/** The length of each budget period. A `total` budget has none. */
 const PERIOD_MINUTES: Readonly<Record<string, number>> = {
   '1m': 1,
   '1h': 60,
@@ -22,7 +22,7 @@ export function periodMinutes(period: string): number | undefined {
   return PERIOD_MINUTES[period];
 }
 
-/** A budget of one minute is a rate limit, which needs no warning. */
+/** Sets the headers, fullest budget first. A one-minute budget is a rate limit, and is left out. */
 export function setBudgetHeaders(response: ServerResponse, usage: readonly BudgetUse[]): void {
   const gauges = usage
     .filter(({ period }) => period !== '1m')

@@ -1,12 +1,12 @@
-/** The ID under which a client groups the calls of one conversation. */
+/** Reads the session ID, under which a client groups the calls of one conversation. */
 import type { IncomingMessage } from 'node:http';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 
-/** Any client can send the first. */
+/** The headers that can carry the ID: Halos's own, which any client can send, and the agents'. */
 const HEADERS = ['x-halo-session', ...ALL_GATEWAY_PARTS.flatMap((part) => part.sessionHeaders)];
 const SESSION_ID = /^[!-~]{1,128}$/;
 
-/** Untrusted, so combine it with the caller wherever it is a key. Visible ASCII, or undefined. */
+/** Returns the ID if it is valid. It is untrusted, so combine it with the caller in any key. */
 export function clientSession({ headers }: Pick<IncomingMessage, 'headers'>): string | undefined {
   for (const name of HEADERS) {
     const value = headers[name];

@@ -1,6 +1,7 @@
 /**
- * Errors in the form that coding agents show to their users. They retry or hide most of the
- * usual statuses; `docs/internals/adr/0034-errors-for-coding-agents.md` has what each one does.
+ * Recognizes the coding agent that sent a request, and adapts an error's status and message so that
+ * its user sees the cause and the next step. Coding agents retry or hide most of the usual
+ * statuses; `docs/internals/adr/0034-errors-for-coding-agents.md` has what each one does.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -62,8 +63,8 @@ const SCREENS: Partial<Record<ErrorCode, string>> = {
 };
 
 /**
- * For a client that retries on one line. Its status and countdown leave 40 of 80 columns, and it
- * shows only "Server error" or "Rate limited" instead of a longer message.
+ * Short messages for a client that shows its retries on one line. Its status and countdown leave 40
+ * of 80 columns, and it shows only "Server error" or "Rate limited" instead of a longer message.
  */
 const ONE_LINE_MESSAGES: Partial<Record<ErrorCode, string>> = {
   control_plane_unavailable: 'Halos is unavailable (no server).',
@@ -77,18 +78,21 @@ const ONE_LINE_MESSAGES: Partial<Record<ErrorCode, string>> = {
 };
 const SIGN_IN_RATE_LIMIT = 'Halos rate limit. See the console.';
 
-/** Untrusted, so it selects only the form of errors and how prompts are told apart. */
+/**
+ * Returns the coding agent that the headers claim. They are untrusted, so the result selects only
+ * the form of errors and how prompts are told apart.
+ */
 export function codingAgentOf({ headers }: IncomingMessage): CodingAgent | undefined {
   return CODING_AGENTS.find((agent) => GATEWAY_PARTS[agent].isSender(headers));
 }
 
-/** The adapter of the coding agent that claims to have sent the request. */
+/** Returns the adapter of the coding agent that claims to have sent the request. */
 export function adapterOf(request: IncomingMessage): GatewayPart | undefined {
   const agent = codingAgentOf(request);
   return agent && GATEWAY_PARTS[agent];
 }
 
-/** The status of a model route's error for this caller. */
+/** Returns the status with which this caller gets a model route's error. */
 export function statusFor(request: IncomingMessage, rejection: Rejection): number {
   // After a 401, a coding agent runs its credential helper again.
   if (rejection.isRenewable) return rejection.status;
@@ -97,12 +101,17 @@ export function statusFor(request: IncomingMessage, rejection: Rejection): numbe
   return adapterOf(request)?.statusOf(rejection, request.headers) ?? rejection.status;
 }
 
-/** MCP clients respond to a 403 by asking their user to sign in. */
+/**
+ * Replaces 403 for a coding agent, whose MCP client would respond by asking its user to sign in.
+ */
 export function mcpStatusFor(request: IncomingMessage, status: number): number {
   return status === 403 && codingAgentOf(request) !== undefined ? MCP_DENIED : status;
 }
 
-/** Undefined if the caller shows the whole explanation. It does not retry an MCP call. */
+/**
+ * Returns the short message for a call that its client retries on one line. Returns undefined if
+ * the client shows the whole explanation, as it does for an MCP call, which it does not retry.
+ */
 export function oneLineMessage(request: IncomingMessage, { code }: Rejection): string | undefined {
   const isRetried = adapterOf(request)?.retriesOnOneLine && !request.url?.startsWith('/mcp/');
   if (!isRetried) return undefined;
@@ -110,7 +119,9 @@ export function oneLineMessage(request: IncomingMessage, { code }: Rejection): s
   return isSignIn ? SIGN_IN_RATE_LIMIT : ONE_LINE_MESSAGES[code];
 }
 
-/** The message with its source, the next step and a link. Terminals show its start first. */
+/**
+ * Returns the message with its source, the next step and a link. Terminals show its start first.
+ */
 export function explanation(
   request: IncomingMessage,
   rejection: Rejection,

@@ -3,7 +3,7 @@ import { isRecord, parseJson } from '#runtime/json.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** The data of each event that is a JSON object. */
+/** Parses server-sent events, and returns the data of each event that is a JSON object. */
 export function eventData(events: string): Json[] {
   const found: Json[] = [];
   const onEvent = ({ data }: { readonly data: string }): void => {

@@ -1,6 +1,7 @@
 /**
- * Splits a stream of server-sent events after its last complete event. Text is Latin-1, one
- * character per byte, so it is forwarded unchanged wherever a chunk ends.
+ * Cuts the chunks of a server-sent event stream at event boundaries, so that a relay forwards only
+ * complete events. Text is Latin-1, one character per byte, so it is forwarded unchanged wherever a
+ * chunk ends.
  */
 
 const LF = 10;
@@ -8,7 +9,7 @@ const CR = 13;
 /** A keep-alive need not end with an empty line. */
 const COMMENT_LINE = /^:[^\r\n]*\r?\n$/;
 
-/** The cost is linear in the response's length. */
+/** Splits one response, in time that is linear in its length. */
 export class EventSplitter {
   /** The start of an event that is not complete yet. */
   rest = '';
@@ -35,13 +36,13 @@ export class EventSplitter {
   }
 }
 
-/** The position after the last empty line that ends beyond `from`, or 0. */
+/** Returns the position after the last empty line that ends beyond `from`, or 0. */
 function lastEventEnd(text: string, from: number): number {
   for (let end = text.length; end > from; end -= 1) if (endsEmptyLine(text, end)) return end;
   return 0;
 }
 
-/** Lines end with CRLF, LF or CR. */
+/** Returns whether an empty line ends at `end`. Lines end with CRLF, LF or CR. */
 function endsEmptyLine(text: string, end: number): boolean {
   const last = text.charCodeAt(end - 1);
   if (last !== LF && last !== CR) return false;
@@ -50,7 +51,9 @@ function endsEmptyLine(text: string, end: number): boolean {
   return before === LF || before === CR;
 }
 
-/** The start and end of the event that contains a position, in a text of complete events. */
+/**
+ * Returns the start and end of the event that contains a position, in a text of complete events.
+ */
 export function eventAround(text: string, position: number): readonly [number, number] {
   let start = position;
   while (start > 0 && !endsEmptyLine(text, start)) start -= 1;

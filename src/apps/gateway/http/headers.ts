@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Presented } from '../admission/credentials.js';
 import type { KeyMask } from './key-mask.js';
 
-/** RFC 9110 §7.6.1, and the length, which the gateway sets itself. */
+/** The hop-by-hop headers of RFC 9110 §7.6.1, and the length, which the gateway sets itself. */
 const HOP_BY_HOP = [
   'connection',
   'keep-alive',
@@ -54,13 +54,15 @@ const NOT_RETURNED = new Set([
   'strict-transport-security',
 ]);
 
-/** Enough for ten IPv6 hops. The server reads the list from its end. */
+/**
+ * The length of `X-Forwarded-For` that is kept: ten IPv6 hops. The server reads it from its end.
+ */
 const FORWARDED_FOR_MAX = 512;
 const BEARER = /^bearer(?: +|$)/i;
 const VALID_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 const VALID_NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
 
-/** The credential in `Authorization`, or else in `x-api-key` or Azure's `api-key`. */
+/** Reads the credential from `Authorization`, or else from `x-api-key` or Azure's `api-key`. */
 export function presentedBy(request: IncomingMessage, audience: string): Presented {
   const { authorization, 'x-api-key': apiKey, 'api-key': azureKey } = request.headers;
   // A client whose token variable is set but empty sends the scheme alone.
@@ -68,7 +70,7 @@ export function presentedBy(request: IncomingMessage, audience: string): Present
   return { credential, audience, clientAddress: forwardedFor(request) };
 }
 
-/** The hops so far and the peer. The server decides which of them to trust. */
+/** Returns the hops so far and the peer. The server decides which of them to trust. */
 function forwardedFor({ headers, socket }: IncomingMessage): string {
   const peer = socket.remoteAddress ?? 'unknown';
   const hops = headers['x-forwarded-for'];
@@ -88,7 +90,7 @@ export function isSettable(name: string): boolean {
 
 export type ClientRequest = Pick<IncomingMessage, 'method' | 'url' | 'headers' | 'rawHeaders'>;
 
-/** The request's headers for an upstream server, as alternating names and values. */
+/** Returns the headers to forward, as alternating names and values. None has the credential. */
 export function requestHeaders(
   { rawHeaders, headers }: ClientRequest,
   credential: string,

@@ -6,7 +6,9 @@ import { isUtf8 } from 'node:buffer';
 import { closingQuote, fromJson } from '#runtime/json.js';
 import { quoted, Rejection } from '../errors.js';
 
-/** Parsing costs about a hundred bytes and 100 ns per value; no real request comes close. */
+/**
+ * The most values in a body. Each takes about 100 bytes and 100 ns; no real request comes close.
+ */
 const VALUES_MAX = 1_000_000;
 const DEPTH_MAX = 200;
 const KEYS_MAX = 1_000;
@@ -29,9 +31,11 @@ interface Field {
 }
 
 export class JsonObject {
-  /** Parsed as Latin-1, which is faster than UTF-8. Use `decoded` for text beyond ASCII. */
+  /**
+   * The body parsed as Latin-1, which is faster than UTF-8. Use `decoded` for text beyond ASCII.
+   */
   readonly parsed: Readonly<Record<string, unknown>>;
-  /** By case-folded key. */
+  /** The position of each top-level field, by case-folded key. */
   private readonly fields = new Map<string, Field>();
   private readonly changes = new Map<string, unknown>();
 
@@ -49,7 +53,7 @@ export class JsonObject {
   }
 
   /**
-   * The value of a key; undefined for null. Throws if the body has the key in another case,
+   * Returns the value of a key; undefined for null. Throws if the body has the key in another case,
    * because some servers ignore case and others do not.
    */
   get(key: string): unknown {
@@ -67,13 +71,13 @@ export class JsonObject {
     return fromJson(this.bytes.toString('utf8', start, end));
   }
 
-  /** The bytes of a value that `get` has found. */
+  /** Returns the bytes of a value that `get` has found. */
   raw(key: string): Buffer {
     const { start, end } = this.fields.get(key) as Field;
     return this.bytes.subarray(start, end);
   }
 
-  /** The bytes of every value, by key, without the changes of `set`. */
+  /** Returns the bytes of every value, by key, without the changes of `set`. */
   rawFields(): Map<string, Buffer> {
     const all = [...this.fields.values()];
     return new Map(all.map(({ key, start, end }) => [key, this.bytes.subarray(start, end)]));
@@ -90,7 +94,7 @@ export class JsonObject {
     this.set(key, undefined);
   }
 
-  /** The same buffer if nothing was set. */
+  /** Returns the body with the changes of `set` and `remove`; the same buffer if there are none. */
   edited(): Buffer {
     const { bytes, fields, changes } = this;
     if (changes.size === 0) return bytes;
@@ -167,7 +171,7 @@ export class JsonObject {
   }
 }
 
-/** The JSON object with these keys and the bytes of their values. */
+/** Builds a JSON object from keys and the bytes of their values. */
 export function objectOf(values: ReadonlyMap<string, Buffer>): Buffer {
   const parts = [...values].flatMap(([key, value], at) => [
     Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify(key)}:`),

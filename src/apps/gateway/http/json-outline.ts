@@ -1,14 +1,15 @@
 /**
- * Reduces a JSON text of any size to an outline as it passes, in constant memory. The outline has
- * the same structure, but long strings, deeply nested arrays and large top-level values are empty.
- * What it omits is not validated.
+ * Reduces a JSON text of any size to an outline as it passes, in constant memory, so that the
+ * gateway can read the usage of a response that is too large to buffer. The outline has the same
+ * structure, but long strings, deeply nested arrays and large top-level values are empty. What it
+ * omits is not validated.
  */
 
-/** Longer than any ID or name. */
+/** The longest string that is kept, which is longer than any ID or name. */
 const STRING_BYTES_MAX = 1_024;
-/** `usage.iterations` is at this depth. Vectors and content parts are deeper. */
+/** The deepest array that is kept, as `usage.iterations`. Vectors and content parts are deeper. */
 const ARRAY_DEPTH_MAX = 3;
-/** For the outline of one top-level value: enough for a thousand output items. */
+/** The largest outline of one top-level value: enough for a thousand output items. */
 const VALUE_BYTES_MAX = 256 * 1024;
 const OUTLINE_BYTES_MAX = 4 * VALUE_BYTES_MAX;
 
@@ -40,7 +41,7 @@ export class JsonOutline {
     return this.depth > 0;
   }
 
-  /** In Latin-1. It is invalid JSON if even the outline is too large. */
+  /** The outline, in Latin-1. It is invalid JSON if even the outline is too large. */
   get text(): string {
     return this.kept.toString('latin1', 0, this.length);
   }

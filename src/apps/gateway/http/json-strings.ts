@@ -1,4 +1,8 @@
-/** Replaces parts of the strings in a JSON body, and keeps every other byte. */
+/**
+ * Replaces parts of the strings in a JSON body, and keeps every other byte. `hideSecrets` finds
+ * secrets in the parsed body, so this file maps each such string back to its place in the JSON
+ * text.
+ */
 import { closingQuote, fromJson } from '#runtime/json.js';
 import type { JsonObject } from './json-object.js';
 
@@ -9,7 +13,7 @@ export interface StringPlace {
 }
 
 export interface Replacement {
-  /** Positions in the parsed string. */
+  /** The start and end of the part to replace, in the parsed string. */
   readonly start: number;
   readonly end: number;
   /** ASCII that needs no escaping in JSON. */
@@ -19,7 +23,7 @@ export interface Replacement {
 export interface StringEdit extends StringPlace {
   /** The whole string, as it was parsed. */
   readonly text: string;
-  /** In order, and without overlaps. */
+  /** The replacements, in order and without overlaps. */
   readonly replacements: readonly Replacement[];
 }
 
@@ -90,7 +94,7 @@ function forEachString(
   }
 }
 
-/** The position in a JSON string after `count` more characters of its value. */
+/** Returns the position in a JSON string after `count` more characters of its value. */
 function skip(json: string, from: number, count: number): number {
   let at = from;
   for (let left = count; left > 0; left -= 1) {

@@ -1,8 +1,13 @@
-/** Hides an upstream server's secrets wherever that server echoes them. */
+/**
+ * Masks an upstream server's keys and tokens in its responses, so that a server that echoes one
+ * does not reveal it to the client.
+ */
 
-/** Anything shorter is a placeholder, such as `ollama`, and would also match ordinary text. */
+/** The shortest key that is masked. A placeholder such as `ollama` would match ordinary text. */
 const KEY_LENGTH_MIN = 8;
-/** Run-time tokens kept. Each lasts minutes or hours, so this covers every running call. */
+/**
+ * The most run-time tokens kept. Each lasts minutes or hours, so this covers every running call.
+ */
 const ADDED_MAX = 8;
 
 /** Replaces each secret with as many asterisks, so that lengths stay the same. */
@@ -10,7 +15,7 @@ export class KeyMask {
   private forms: readonly string[];
   private added: readonly string[] = [];
 
-  /** It also hides whatever `base` does, now or later. */
+  /** Hides `secrets`, and whatever `base` hides now or later. */
   constructor(
     private readonly secrets: readonly string[] = [],
     private readonly base?: KeyMask,
@@ -38,7 +43,7 @@ export class KeyMask {
   }
 }
 
-/** Each secret as it is, in JSON and in a URL. */
+/** Returns each secret as it is, as it appears in JSON, and as it appears in a URL. */
 function formsOf(secrets: readonly string[]): string[] {
   const forms = secrets.flatMap((key) => {
     if (key.length < KEY_LENGTH_MIN) return [];

@@ -5,7 +5,7 @@ import { describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import { listenFailure } from '#runtime/threads/exclusive-port.js';
 
-/** Resolves with the URL. Throws `CodedError`, whose message names the `purpose`. */
+/** Binds a server, and resolves with its URL. Throws a `CodedError` that names the `purpose`. */
 export async function listenOn(
   server: Server,
   address: ListenAddress,

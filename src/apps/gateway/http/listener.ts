@@ -1,4 +1,8 @@
-/** The gateway's HTTP listener: probes, routing and draining. */
+/**
+ * The HTTP server for model and MCP calls. It gives each request an ID, runs its route's handler,
+ * sends a thrown `Rejection` as an error response, serves `/healthz` and `/readyz`, and drains at
+ * shutdown.
+ */
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { ListenAddress } from '#command-line/options/option-values.js';
@@ -22,7 +26,7 @@ const IDLE_POLL_MS = 20;
 export type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 export interface ListenerOptions {
-  /** By method and path, such as `GET /v1/models`. */
+  /** The handlers by method and path, such as `GET /v1/models`. */
   readonly routes: ReadonlyMap<string, Handler>;
   /** Awaited before a request without a route is rejected. */
   readonly onUnrouted: (request: IncomingMessage, path: string) => Promise<void>;
@@ -36,7 +40,7 @@ export interface ListenerOptions {
   readonly log: Log;
 }
 
-/** Order: `listen`, `drain`, `close`. */
+/** Call `listen`, then `drain`, then `close`. */
 export class Listener {
   private readonly server = createServer({
     keepAliveTimeout: KEEP_ALIVE_MS,
@@ -56,7 +60,7 @@ export class Listener {
     this.server.on('checkExpectation', serve);
   }
 
-  /** Resolves with the URL. */
+  /** Starts listening, and resolves with the URL. */
   listen(address: ListenAddress): Promise<string> {
     return listenOn(this.server, address, 'listen', this.options.log);
   }
@@ -109,6 +113,7 @@ export class Listener {
     });
   }
 
+  /** Serves the health probes, and throws a `Rejection` for any other request without a route. */
   private probe(
     { method, headers }: IncomingMessage,
     response: ServerResponse,

@@ -1,6 +1,7 @@
 /**
- * undici 6 throws an uncaught assertion error if a server closes the connection while its response
- * is paused for a slow client. undici 8 has a fix, so delete this file with that upgrade.
+ * Works around a bug in undici 6, which throws an uncaught assertion error if a server closes the
+ * connection while its response is paused for a slow client. undici 8 has a fix, so delete this
+ * file with that upgrade.
  */
 import type { Socket } from 'node:net';
 import { buildConnector } from 'undici';
@@ -12,7 +13,10 @@ interface Parser {
   resume(): void;
 }
 
-/** Handlers on these connections must not pause for an empty chunk, which a resume can deliver. */
+/**
+ * Wraps a connector, so that a paused response survives the end of its connection. Handlers on
+ * these connections must not pause for an empty chunk, which a resume can deliver.
+ */
 export function pausableConnector(connect = buildConnector({})): buildConnector.connector {
   return (target, done) =>
     connect(target, (...result) => {

@@ -1,4 +1,7 @@
-/** Reads request bodies within the limits for one body, for one caller and for all of them. */
+/**
+ * Reads request bodies, and accounts for the memory that requests and buffered responses take. It
+ * limits the size of one body, the share of one caller, and the total.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
@@ -6,13 +9,16 @@ import type { Limits } from '../limits.js';
 import { expectsContinue } from './headers.js';
 
 export class Buffers {
-  /** The total for all calls. */
+  /** The bytes in memory for all calls. */
   bytes = 0;
   private readonly byOwner = new Map<string, number>();
 
   constructor(private readonly limits: Limits) {}
 
-  /** A caller gets half of what the others leave free, so some is always left for the next one. */
+  /**
+   * Returns whether the caller may buffer `bytes` more. It gets half of what the others leave free,
+   * so some is always left for the next caller.
+   */
   fits({ owner }: Pass, bytes: number): boolean {
     const own = this.byOwner.get(owner) ?? 0;
     const others = this.bytes - own;
@@ -27,7 +33,7 @@ export class Buffers {
     else this.byOwner.delete(pass.owner);
   }
 
-  /** Idempotent. */
+  /** Releases all the bytes that are counted for the call. Idempotent. */
   free(pass: Pass): void {
     this.add(pass, -pass.bufferedBytes);
   }

@@ -1,10 +1,10 @@
-/** Every response names its request, so that an operator can find the call in the activity log. */
+/** Gives every response a request ID, so that an operator can find the call in the activity log. */
 import { type OutgoingHttpHeader, type OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Random } from '#runtime/random.js';
 import type { Rejection } from '../errors.js';
 import { codingAgentOf, explanation, oneLineMessage } from './coding-agents.js';
 
-/** Providers' own `request-id` and `x-request-id` pass through unchanged. */
+/** The gateway's header. Providers' own `request-id` and `x-request-id` pass through unchanged. */
 export const REQUEST_ID_HEADER = 'x-halo-request-id';
 const ID_BYTES = 12;
 
@@ -14,7 +14,10 @@ export function newRequestId(random: Random): string {
   return `req_${Buffer.from(random.bytes(ID_BYTES)).toString('hex')}`;
 }
 
-/** Adds the header in `writeHead`. After `setHeader`, Node would merge repeated headers. */
+/**
+ * A response that adds the gateway's headers in `writeHead`. They cannot be set earlier, because
+ * after `setHeader`, Node would merge repeated headers.
+ */
 export class IdentifiedResponse extends ServerResponse {
   requestId = '';
   /** Where users reach the Halos server, for links in errors. */
@@ -44,7 +47,7 @@ export function withRequestId(rejection: Rejection, id: string): Rejection {
   return rejection.withMessage(`${rejection.message} (request ${id})`);
 }
 
-/** The rejection as this response's caller receives it. */
+/** Rewrites a rejection's message for this caller: with the request ID, and advice for an agent. */
 export function forCaller(rejection: Rejection, response: ServerResponse): Rejection {
   const { requestId, serverUrl, req: request } = response as IdentifiedResponse;
   if (codingAgentOf(request) === undefined) return withRequestId(rejection, requestId);

@@ -1,4 +1,7 @@
-/** The gateway's own responses, with errors in the format that each dialect's clients read. */
+/**
+ * Sends the gateway's own responses. Errors have OpenAI's or Anthropic's format, to suit the
+ * client.
+ */
 
 import type { ServerResponse } from 'node:http';
 import { cutResponse } from '#http/front/cut-connection.js';
@@ -8,7 +11,7 @@ import { adapterOf, statusFor } from './coding-agents.js';
 import { expectsContinue } from './headers.js';
 import { forCaller } from './request-id.js';
 
-/** Both dialects' SDKs know these types. */
+/** The error `type` for each status. Both OpenAI's and Anthropic's SDKs know these. */
 const ERROR_TYPES: Readonly<Record<number, string>> = {
   400: 'invalid_request_error',
   401: 'authentication_error',
@@ -26,7 +29,7 @@ export interface ErrorFields {
   readonly type?: string | undefined;
 }
 
-/** The body of an error response, and the data of an error event. */
+/** Builds the body of an error response, which is also the data of an error event. */
 export function errorBody(dialect: Dialect, error: ErrorFields): object {
   const { code, message, type = ERROR_TYPES[error.status] ?? 'api_error' } = error;
   if (dialect === 'anthropic')
@@ -36,7 +39,7 @@ export function errorBody(dialect: Dialect, error: ErrorFields): object {
   };
 }
 
-/** Anthropic's SDK recovers a thread by this code, whatever the status is. */
+/** Returns the details by which Anthropic's SDK recovers a lost thread, whatever the status is. */
 function threadDetails(code: string): object | undefined {
   if (!code.startsWith('thread_')) return undefined;
   return { details: { error_code: code === 'thread_unavailable' ? 'thread_not_found' : code } };
@@ -97,7 +100,7 @@ export function sendError(response: ServerResponse, dialect: Dialect, error: Rej
   }
 }
 
-/** The error of a streamed response that has already begun, as its caller receives it. */
+/** Returns the error of a streamed response that has already begun, as its caller receives it. */
 export function streamError(rejection: Rejection, response: ServerResponse): ErrorFields {
   const error = forCaller(rejection, response);
   const code = adapterOf(response.req)?.streamErrorCodeOf?.(error) ?? error.code;

@@ -1,6 +1,7 @@
 /**
- * Whether the kernel still holds bytes that were written to a TCP connection. Its send buffer takes
- * megabytes, so a completed write does not prove that a request has left. Node has no API for this.
+ * Finds out whether the kernel still holds bytes that were written to a TCP connection, for
+ * `upload-watch.ts`. The send buffer takes megabytes, so a completed write does not prove that a
+ * request has left. Node has no API for this, so it reads Linux's tables in `/proc/net`.
  */
 import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
@@ -13,7 +14,9 @@ const WAITING_ROW = /:([\dA-F]{4}) [\dA-F]+:([\dA-F]{4}) 01 (?!0{8})/g;
 
 const tables = new Map<string, { readonly atMs: number; readonly ports: Promise<Set<string>> }>();
 
-/** False if the system does not report it. Never rejects. */
+/**
+ * Resolves with whether bytes are queued; false if the system does not report it. Never rejects.
+ */
 export async function hasUnsentBytes(socket: Socket): Promise<boolean> {
   const { localPort, remotePort, remoteFamily } = socket;
   const path = remoteFamily === 'IPv6' ? '/proc/net/tcp6' : '/proc/net/tcp';

@@ -1,15 +1,22 @@
-/** Repeats a request once if its pooled connection was lost before the server had received it. */
+/**
+ * Repeats a request once if it was sent on a pooled connection that the server had already closed.
+ * `StaleRetry` wraps undici's handlers, and retries only if `upload-watch.ts` has found that the
+ * server cannot have received the whole request.
+ */
 import type { Dispatcher } from 'undici';
 import { systemClock, type Timer } from '#runtime/time/clock.js';
 import { lostUploadOf, RESET_WITHIN_MS } from './upload-watch.js';
 
-/** A closed connection shows within one round trip, and its probe takes another. */
+/**
+ * How long a sent request stays repeatable. A closed connection shows within one round trip, and
+ * its probe takes another.
+ */
 const KEPT_MS = 2 * RESET_WITHIN_MS;
 /** Linux's largest send buffer by default. A larger write completes only on a live connection. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface UpstreamHandlers extends Dispatcher.DispatchHandlers {
-  /** The request is written in full. undici calls it, but its types omit it. */
+  /** Called when the request is written in full. undici calls it, but its types omit it. */
   onRequestSent?(): void;
 }
 

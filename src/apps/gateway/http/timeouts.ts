@@ -1,9 +1,11 @@
 import type { ConnectionTimeouts } from '#http/front/connection-watch.js';
 
-/** Longer than the 60 seconds of most load balancers, so that they close idle connections first. */
+/**
+ * How long an idle connection stays open. Most load balancers close theirs first, at 60 seconds.
+ */
 export const KEEP_ALIVE_MS = 75_000;
 
-/** For the gateway's listeners. Node also allows a request at most five minutes to arrive. */
+/** The timeouts of the gateway's listeners. Node also allows a request five minutes to arrive. */
 export const CONNECTION_TIMEOUTS: ConnectionTimeouts = {
   receivingMs: KEEP_ALIVE_MS + 5_000,
   // If a request offers an upgrade and its body is malformed, Node reports no error, and the body

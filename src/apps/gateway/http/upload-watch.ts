@@ -1,7 +1,13 @@
 /**
- * Follows each request on a connection until its response begins, to find out whether a server that
- * drops the connection can have received it. It also keeps a failed write from discarding an early
- * response. `Upstream` writes each request in one piece, so a write is a request.
+ * Finds out whether an upstream server that dropped a connection can have received the request. If
+ * it cannot, the call is not charged, and may be repeated on a new connection.
+ *
+ * Each socket's reads and writes are wrapped, to follow a request until its response begins.
+ * `Upstream` writes each request in one piece, so a write is a request. The upload counts as lost
+ * if the write did not finish, if the kernel still held part of it, or if a reused connection was
+ * reset immediately.
+ *
+ * The wrapper also keeps a failed write from discarding an early response, such as a 413.
  */
 import type { Socket } from 'node:net';
 import type { buildConnector } from 'undici';
@@ -10,14 +16,22 @@ import { hasUnsentBytes } from './send-queue.js';
 
 /** A reset within this time may come from a connection that was already closed. */
 export const RESET_WITHIN_MS = 1_000;
-/** A connection that cannot be written to also ends its input immediately, unless it is paused. */
+/**
+ * How long a write error is delayed, so that an early response can be read. A connection that
+ * cannot be written to also ends its input immediately, unless it is paused.
+ */
 const WRITE_ERROR_HELD_MS = 1_000;
 /** A server's kernel accepts this much even if the server reads nothing. */
 const ACCEPTED_BYTES = 64 * 1024;
-/** Below the five seconds for which a dropped call is free, so that no sample is too old. */
+/**
+ * How often the kernel's send queue is sampled. It is below the five seconds for which a dropped
+ * call is free, so that no sample is too old.
+ */
 const SAMPLE_MS = 3_000;
 const RESETS = ['ECONNRESET', 'EPIPE'];
-/** HTTP servers ignore an empty line between requests. */
+/**
+ * What is written to test a closed connection. HTTP servers ignore an empty line between requests.
+ */
 const PROBE = Buffer.from('\r\n');
 
 /** A request that its server has not received in full. */
@@ -39,7 +53,9 @@ type WriteCallback = (error?: Error | null) => void;
 
 const lostUploads = new WeakMap<Error, LostUpload>();
 
-/** Takes a request's error. Undefined if the server may have received the whole request. */
+/**
+ * Returns the upload that failed with this error, unless the server may have received all of it.
+ */
 export function lostUploadOf(error: Error): LostUpload | undefined {
   return lostUploads.get(error);
 }
@@ -124,8 +140,9 @@ class UploadWatch {
   }
 
   /**
-   * The server may have closed an idle connection while the request was on its way, or may have
-   * read the request first. Only in the first case does a reset follow, which fails the next write.
+   * Handles the end of the server's side, by probing it. The server may have closed an idle
+   * connection while the request was on its way, or may have read the request first. Only in the
+   * first case does a reset follow, which fails the next write.
    */
   private onEnd(): boolean {
     const { upload } = this;

@@ -1,4 +1,8 @@
-/** A server that the gateway forwards to, with its connections and its credentials. */
+/**
+ * Sends requests to one model provider or MCP server. It owns the connection pool, replaces the
+ * caller's credential with the server's own, adapts the request for a cloud, and supplies the mask
+ * that hides the server's secrets in responses.
+ */
 import type { Readable } from 'node:stream';
 import { type Dispatcher, Pool } from 'undici';
 import { type ProxySettings, proxyConnector } from '#http/outbound/proxy-connector.js';
@@ -16,7 +20,7 @@ import { watchingUploads } from './upload-watch.js';
 
 /** A header whose value is a secret, which changes with its file. */
 export interface SecretHeader {
-  /** Lowercase. */
+  /** The header's name, in lowercase. */
   readonly name: string;
   readonly key: string;
   /** With a user, the key is the password of Basic authentication. */
@@ -24,11 +28,11 @@ export interface SecretHeader {
 }
 
 export interface UpstreamSettings extends Adaptation, SourceSettings {
-  /** May have a path and a query. */
+  /** The base URL, which may have a path and a query. */
   readonly url: string;
-  /** A secret, which changes with its file; null if the server needs none. */
+  /** The server's secret key, which changes with its file; null if the server needs none. */
   readonly key: string | null;
-  /** Lowercase. `authorization` carries the key as a bearer token. */
+  /** The lowercase header that carries the key. In `authorization`, it is a bearer token. */
   readonly keyHeader: string;
   readonly headers?: readonly SecretHeader[] | undefined;
   /** Lowercase names, with values that are not secret and so are not masked. */
@@ -54,7 +58,7 @@ export class Upstream {
   private readonly obtained: KeyMask | undefined;
   private masked: { readonly keys: string | null; readonly mask: KeyMask } | undefined;
   private readonly pool: Pool;
-  /** Keeps no connection open, because a retry must not meet another stale one. */
+  /** The pool for retries. It keeps no connection open, so a retry cannot meet a stale one. */
   private readonly retryPool: Pool;
   private readonly tokens: TokenClient | undefined;
   private readonly renewed: RenewedCredential | undefined;
@@ -160,7 +164,7 @@ export class Upstream {
     dispatch(this.pool, request, new StaleRetry(handlers, bodyBytes, retry));
   }
 
-  /** The client cannot override a parameter of the configured URL. */
+  /** Merges the client's query into the configured URL's, whose parameters it cannot override. */
   private searchFor(url: string, credential: string): string {
     const start = url.indexOf('?');
     if (start < 0) return this.search;
@@ -177,7 +181,10 @@ export class Upstream {
   }
 }
 
-/** undici keeps a buffer until its response ends, so it gets an iterable that empties itself. */
+/**
+ * Sends the request. undici keeps a buffer until its response ends, so the body is passed as an
+ * iterable that empties itself.
+ */
 function dispatch(pool: Pool, request: UpstreamRequest, handlers: UpstreamHandlers): void {
   if (!request.body?.length) {
     pool.dispatch(request, handlers);
@@ -202,7 +209,7 @@ function headerValue({ key, user }: SecretHeader): string {
   return user === undefined ? key : `Basic ${Buffer.from(`${user}:${key}`).toString('base64')}`;
 }
 
-/** A server may echo a value without its scheme, such as `Basic` or `Token`. */
+/** Returns the texts to mask. A server may echo a value without its scheme, such as `Basic`. */
 function secretsOf(header: SecretHeader): string[] {
   return [header.key, headerValue(header).replace(/^\S+ +/, '')];
 }

@@ -1,4 +1,7 @@
-/** Asks Halos for a caller's admission together with its user's access token. */
+/**
+ * The client for MCP servers with `auth: user`. One request to Halos admits the caller, and returns
+ * its user's access token for that MCP server.
+ */
 import { notAdmitted } from '#client/admissions/admission-requests.js';
 import type { Admission } from '#client/admissions/admission-types.js';
 import {
@@ -16,11 +19,11 @@ import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { retry } from '#runtime/time/retry.js';
 
-/** Longer than the server waits for a refresh. */
+/** The time for one attempt, which is longer than the server waits for a token refresh. */
 const ATTEMPT_MS = 12_000;
-/** In addition to one per server, which may have closed an idle connection. */
+/** Attempts in addition to one per server, which may have closed an idle connection. */
 const EXTRA_ATTEMPTS = 1;
-/** For a server that responds with 503, as it does when a stall makes it miss its deadlines. */
+/** The pauses after a 503, which a server returns when a stall makes it miss its deadlines. */
 const BUSY_PAUSES_MS = [100, 300, 1_000, 2_000];
 
 export type ConnectionAdmission = Admission & { readonly connection?: CallerConnection };
@@ -37,8 +40,9 @@ export class ConnectionClient {
   }
 
   /**
-   * Never rejects. Retries are safe, because the server refreshes each token only once. With
-   * `precedesTool`, the caller must have `tool:call` decided before it uses the token.
+   * Requests the admission, and never rejects. Retries are safe, because the server refreshes each
+   * token only once. With `precedesTool`, the caller must have `tool:call` decided before it uses
+   * the token.
    */
   async admit(request: ConnectionRequest, precedesTool = false): Promise<ConnectionAdmission> {
     const body = JSON.stringify({ ...request, id: uuidV7(this.random, this.clock.wallMs()) });

@@ -1,4 +1,8 @@
-/** Relays one response of an MCP server: event by event if it is streamed, and otherwise whole. */
+/**
+ * Relays one response of an MCP server to the client: event by event if it is streamed, and
+ * otherwise whole. On the way, it masks the server's secrets, binds a new session ID to the caller,
+ * and lets an interceptor replace messages, as for filtering `tools/list`.
+ */
 
 import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
@@ -23,7 +27,7 @@ export interface McpRelayParts {
   readonly response: ServerResponse;
   readonly pass: Pass;
   readonly mask: KeyMask;
-  /** The request has its user's own token. */
+  /** Whether the request carries its user's own token. */
   readonly isAsUser: boolean;
   readonly sessions: Sessions;
   readonly buffers: Buffers;
@@ -31,7 +35,7 @@ export interface McpRelayParts {
   readonly intercept: Interceptor | undefined;
   /** For a tool call: called if the server reports that it failed. */
   readonly onToolError?: (() => void) | undefined;
-  /** Called once. After a rejection, the owner ends the response. */
+  /** Called once, when the relay ends. After a rejection, the relay's owner ends the response. */
   readonly onEnd: (rejection: Rejection | undefined) => void;
 }
 
@@ -147,7 +151,9 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
       });
   }
 
-  /** Text that the interceptor does not replace stays byte for byte the same. */
+  /**
+   * Passes each message to the interceptor. What it does not replace stays byte for byte the same.
+   */
   private async intercepted(latin1: string): Promise<string> {
     const replacementOf = async (part: string, parse: (text: string) => unknown) => {
       const message = await this.parts.intercept?.(parse(Buffer.from(part, 'latin1').toString()));
@@ -198,7 +204,10 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
   }
 }
 
-/** RFC 6750 §3.1. The client cannot ask for more scopes itself. */
+/**
+ * Returns the rejection for an `insufficient_scope` challenge (RFC 6750 §3.1). The client cannot
+ * ask for more scopes itself.
+ */
 function missingScope(headers: readonly string[]): Rejection | undefined {
   const challenge = headers.find((_, at) => at % 2 === 1 && headers[at - 1] === 'www-authenticate');
   if (!challenge?.includes('insufficient_scope')) return undefined;

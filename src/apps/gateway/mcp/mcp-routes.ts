@@ -1,4 +1,11 @@
-/** `/mcp/{name}`: authorizes each message of MCP's streamable HTTP transport, and forwards it. */
+/**
+ * The routes at `/mcp/{name}`, which proxy MCP's streamable HTTP transport to configured servers.
+ *
+ * For each message, the gateway authenticates the caller, checks that the session is theirs, has
+ * the policy decide (`tool:call` for a tool call, otherwise `mcp:use`), and forwards it. `McpRelay`
+ * returns the response. A server with `auth: user` goes through `UserServer`, which adds the user's
+ * own token.
+ */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Decision, Intent } from '#client/admissions/admission-types.js';
@@ -38,10 +45,12 @@ import {
 import { checkQuery, SESSION_HEADER, Sessions } from './sessions.js';
 import { type Target, UserServer } from './user-server.js';
 
-/** RFC 9728 puts this before the resource's path. */
+/** The path of OAuth resource metadata. RFC 9728 puts it before the resource's own path. */
 const METADATA_PATH = '/.well-known/oauth-protected-resource';
 const MANDATE_HEADER = 'x-halo-mandate';
-/** No client can supply it, because the gateway forwards no `x-halo-` header. */
+/**
+ * Carries the signed caller token. No client can supply it, as no `x-halo-` header is forwarded.
+ */
 const CALLER_HEADER = 'x-halo-caller';
 const MANDATE_ID = /^[A-Za-z0-9][\w.:-]{0,127}$/;
 
@@ -149,7 +158,7 @@ export class McpRoutes {
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       metrics.rejected(error.code);
-      // This one has its own advice and link.
+      // `connection_required` has its own advice and link.
       const isExplained = error.code === 'connection_required';
       this.reject(call, isExplained ? error : forCaller(error, call.response));
       this.record(call, startMs, error);
@@ -240,7 +249,11 @@ export class McpRoutes {
     });
   }
 
-  /** Undefined for most calls, whose responses are forwarded without being parsed. */
+  /**
+   * Returns an interceptor that removes denied tools from a list, or that extends an approval to a
+   * tool's request for more input. Other responses need none, and are forwarded without being
+   * parsed.
+   */
   private interceptorOf(
     { route, message }: Call,
     pass: Pass,
@@ -266,6 +279,9 @@ export class McpRoutes {
     };
   }
 
+  /**
+   * Sends a rejection in the form that the client can use: an event, a tool's error or a status.
+   */
   private reject(call: Call, rejection: Rejection): void {
     const { route, response, message } = call;
     const { code, headers } = rejection;
@@ -331,7 +347,7 @@ export class McpRoutes {
   }
 }
 
-/** A notification response stays open. If it ends without an error, the client reopens it. */
+/** Returns whether the client opens a notification stream, which it reopens after a clean end. */
 function isListening({ request, message }: Call): boolean {
   return request.method === 'GET' || message?.method === 'subscriptions/listen';
 }

@@ -40,11 +40,13 @@ export interface ToolCall {
   readonly arguments: string;
   /** The client expects a task or an error, and cannot read a tool result. */
   readonly isTask: boolean;
-  /** Empty, unless the call replies to a request for more input. */
+  /** A digest of the request for more input that this call replies to; otherwise empty. */
   readonly round: string;
 }
 
-/** Rejects whatever an MCP server might read differently than the gateway. Throws `Rejection`. */
+/**
+ * Parses a client's message. Throws `Rejection` for whatever an MCP server might read differently.
+ */
 export function readMessage(bytes: Buffer): Message {
   if (/^\s*\[/.test(bytes.toString('latin1', 0, 64))) {
     throw invalid('JSON-RPC batches are not supported. Send one message per request.');
@@ -93,7 +95,7 @@ export function errorMessage(id: RequestId, { code, message }: Rejection): objec
   return { jsonrpc: '2.0', id, error };
 }
 
-/** Clients show a failed tool result to the model, but usually not a protocol error. */
+/** Builds a failed tool result, which clients show to the model, unlike most protocol errors. */
 export function toolError(id: RequestId, { message }: Rejection): object {
   const content = [{ type: 'text', text: message }];
   return { jsonrpc: '2.0', id, result: { resultType: 'complete', isError: true, content } };
@@ -112,20 +114,20 @@ function nameOf(method: string, params: JsonObject | undefined): unknown {
   return params.decoded(method.startsWith('resources/') ? 'uri' : 'name');
 }
 
-/** The `round` of the follow-up that a response asks for; undefined for any other message. */
+/** Returns the `round` of the follow-up that a response asks for; undefined for other messages. */
 export function requestedRound(message: unknown): string | undefined {
   const result = isRecord(message) ? message['result'] : undefined;
   const asksForInput = isRecord(result) && result['resultType'] === 'input_required';
   return asksForInput ? roundOf(result['requestState']) : undefined;
 }
 
-/** The names in a `tools/list` result that a client could call through the gateway. */
+/** Returns the names in a `tools/list` result that a client could call through the gateway. */
 export function listedTools(message: unknown): string[] {
   const names = toolsIn(message).map((tool) => (isRecord(tool) ? tool['name'] : undefined));
   return names.filter((name) => typeof name === 'string' && TOOL_NAME.test(name)) as string[];
 }
 
-/** A `tools/list` result for one caller; undefined if it needs no change. */
+/** Removes these tools from a `tools/list` result, and makes it private. Undefined if unchanged. */
 export function withoutTools(message: unknown, names: ReadonlySet<unknown>): object | undefined {
   const all = toolsIn(message);
   if (all.length === 0) return undefined;

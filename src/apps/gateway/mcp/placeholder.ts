@@ -1,7 +1,7 @@
 /**
- * The MCP server that the gateway plays until the user has connected. Clients drop a server that
- * fails to start, and hide protocol errors, so this one starts and has one tool, which returns the
- * link.
+ * Stands in for an MCP server with `auth: user` until the user has connected their account. Clients
+ * drop a server that fails to start, and hide protocol errors. So the placeholder starts normally,
+ * and offers one tool, which returns the link at which the user can connect.
  */
 import type { ServerResponse } from 'node:http';
 import { isRecord, parseJson } from '#runtime/json.js';
@@ -13,7 +13,7 @@ import { SESSION_HEADER, type Sessions } from './sessions.js';
 export const CONNECT_TOOL = 'halos_connect';
 /** Starts the ID of every session that the placeholder opened. No MCP server ever receives one. */
 export const PLACEHOLDER_SESSION = 'halos-placeholder';
-/** The revisions that have `initialize`, newest first. */
+/** The MCP protocol revisions that have `initialize`, newest first. */
 const REVISIONS = ['2025-11-25', '2025-06-18', '2025-03-26'];
 const METHOD_NOT_FOUND = -32601;
 const TOOLS_CHANGED = { jsonrpc: '2.0', method: 'notifications/tools/list_changed' };
@@ -26,7 +26,7 @@ export interface Asked {
   readonly body: Buffer | null;
 }
 
-/** For anything but a GET. Throws `Rejection` for what needs the real server. */
+/** Responds to any request but a GET. Throws `Rejection` for one that needs the real server. */
 export function respondAsPlaceholder(asked: Asked, advice: string, session: string): void {
   const { server, response, sessions, message } = asked;
   const id = message?.id;
@@ -56,7 +56,7 @@ export function respondAsPlaceholder(asked: Asked, advice: string, session: stri
   }
 }
 
-/** The result of the connect tool once the user has connected. */
+/** Responds to a call of the connect tool after the user has connected. */
 export function respondAsConnected(response: ServerResponse, id: RequestId, server: string): void {
   const text =
     `The user has connected ${server}. If its tools do not appear, ask them to reconnect this ` +

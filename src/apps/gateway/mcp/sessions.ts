@@ -26,13 +26,16 @@ export class Sessions {
     private readonly identity: string,
   ) {}
 
-  /** The ID for the client. */
+  /** Turns the MCP server's session ID into the client's, by appending the MAC. */
   seal(id: string): string {
     const bound = JSON.stringify([SESSION_HEADER, this.server, this.identity, id]);
     return `${id}.${createHmac('sha256', this.key).update(bound).digest('base64url')}`;
   }
 
-  /** The server's ID. Throws a 404 `Rejection`, which tells a client to start a new session. */
+  /**
+   * Verifies a client's session ID, and returns the MCP server's. Throws a 404 `Rejection`, which
+   * tells a client to start a new session.
+   */
   open(sealed: string): string {
     const id = sealed.slice(0, Math.max(0, sealed.lastIndexOf('.')));
     const sent = Buffer.from(sealed);

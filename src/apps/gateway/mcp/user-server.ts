@@ -1,6 +1,11 @@
 /**
- * An MCP server with `auth: user`. Each message gets its caller's own access token from Halos,
- * together with the URL to send it to. The gateway keeps no token after the call.
+ * Serves an MCP server with `auth: user`, which acts with each user's own OAuth token. Each message
+ * gets its caller's access token from Halos, together with the URL to send it to. The gateway keeps
+ * no token after the call.
+ *
+ * If the user has not connected, `placeholder.ts` responds instead of the server. If the server
+ * rejects the token, Halos renews it and the message is sent again, unless it is a tool call, which
+ * may already have had an effect.
  */
 import type { IncomingMessage } from 'node:http';
 import type { CallerConnection, UserToken } from '#client/admissions/connection-types.js';
@@ -22,7 +27,10 @@ import {
   respondAsPlaceholder,
 } from './placeholder.js';
 
-/** How often a waiting client's connection is checked: soon after it got the link, and later. */
+/**
+ * How often Halos is asked whether a waiting client's user has connected: at `POLL_MS` for
+ * `EXPECTED_MS` after the user got the link, and otherwise at `IDLE_POLL_MS`.
+ */
 const POLL_MS = 1_000;
 const IDLE_POLL_MS = 30_000;
 const EXPECTED_MS = 5 * 60_000;
@@ -51,7 +59,9 @@ export interface UserServerParts {
 }
 
 export class UserServer {
-  /** By URL and proxy, which change only with the policy directory. */
+  /**
+   * The connections to the server, by URL and proxy, which change only with the policy directory.
+   */
   private readonly upstreams = new Map<string, Upstream>();
   /** When each user last got the link, on the monotonic clock. */
   private readonly linkedAtMs = new BoundedCache<string | undefined, number>(EXPECTED_USERS_MAX);
@@ -61,13 +71,14 @@ export class UserServer {
     private readonly parts: UserServerParts,
   ) {}
 
-  /** Throws `Rejection`. */
+  /** Handles one message, or a GET for notifications. Throws `Rejection`. */
   async serve(call: UserCall): Promise<void> {
     const { message, response } = call;
     const { name } = this.settings;
     const connection = await this.connectionOf(call);
     if (connection.token === undefined) return this.serveUnconnected(call, connection);
-    // Its client would otherwise lose the session while it is still starting.
+    // The placeholder keeps serving the session of a rejected token. Its client would otherwise
+    // lose the session while it is still starting.
     if (call.session === rejectedSession(connection.token)) {
       return this.serveRejected(call, connection.page, connection.token);
     }
@@ -115,7 +126,9 @@ export class UserServer {
     return grant.connection as CallerConnection;
   }
 
-  /** Returns false if the server rejected the token. The client has then received nothing. */
+  /**
+   * Forwards the message. Returns false, with nothing sent to the client, if the token is rejected.
+   */
   private async tryForward(call: UserCall, token: UserToken): Promise<boolean> {
     const { url, accessToken } = token;
     const rejection = await call.forward({ upstream: this.upstreamOf(token), url, accessToken });
@@ -203,18 +216,21 @@ export class UserServer {
   }
 }
 
-/** Clients drop a server that fails while they start. */
+/**
+ * Returns whether the placeholder must respond: to its own session, or to a client that is
+ * starting, because that would drop a server that fails.
+ */
 function needsPlaceholder({ message, session = '' }: UserCall): boolean {
   const isStarting = message?.method === 'initialize' || message?.method === 'server/discover';
   return isStarting || session.startsWith(PLACEHOLDER_SESSION);
 }
 
-/** A placeholder session that lasts until this token, which the server rejects, is replaced. */
+/** Returns the ID of a placeholder session that lasts until this rejected token is replaced. */
 function rejectedSession({ revision }: UserToken): string {
   return `${PLACEHOLDER_SESSION}-${revision}`;
 }
 
-/** What the user must do. Throws `Rejection` if connecting would not help. */
+/** Returns what the user must do. Throws `Rejection` if connecting would not help. */
 function adviceFor(server: string, connection: CallerConnection): string {
   const { status, reason, page, renewalRejected } = connection;
   if (status === 'no_user') {

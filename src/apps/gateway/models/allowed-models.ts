@@ -1,4 +1,8 @@
-/** Applies the caller's lists of models to what a call would really run. */
+/**
+ * Checks a model call against the lists of models to which the caller's teams and API key are
+ * limited. It compares the models that would really run, so that a gateway's own name for a model
+ * cannot bypass a list.
+ */
 import { allowsModel, modelDenial, ownNameText } from '#client/admissions/model-lists.js';
 import type { Pass } from '../admission/pass.js';
 import { forApi, type Model } from '../config/model.js';
@@ -10,7 +14,9 @@ export function isAllowed({ identified }: Pass, { name, realName = name }: Model
   return modelDenial(identified.modelLists, realName) === undefined;
 }
 
-/** `request` has the further models that the client names, such as an advisor. */
+/**
+ * Returns a rejection if a list forbids the model, or one that `request` adds, such as an advisor.
+ */
 export function modelRejection(
   call: RoutedCall,
   request: Pick<ModelRequest, 'otherModels' | 'toolModels'>,

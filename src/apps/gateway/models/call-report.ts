@@ -1,4 +1,4 @@
-/** What remains of a model call: its record, its metrics and its log line. */
+/** Reports a model call that has ended: its activity record, its metrics and its log line. */
 
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import { recordModelCall } from '../calls/model-call.js';
@@ -10,6 +10,7 @@ import { NO_CHARGE } from './cost/charge.js';
 import type { RelayResult } from './response/relay-contract.js';
 import type { ModelRoutesOptions } from './route-options.js';
 
+/** Queues the call's record, in one write with the usage that `settling` reports. */
 export function storeCall(
   { recorder }: ModelRoutesOptions,
   call: ModelCall,
@@ -58,7 +59,10 @@ export function reportCall(
   else log.warn({ ...fields, reason: rejection.message }, 'Call failed.');
 }
 
-/** A provider's refusal comes first, because a client may disconnect as soon as it reads one. */
+/**
+ * Returns the call's outcome: `ok` or an error code. A provider's refusal comes first, because a
+ * client may disconnect as soon as it reads one.
+ */
 export function outcomeOf(result: RelayResult | undefined, rejection?: Rejection): string {
   const decided = result?.refusal?.outcome ?? rejection?.code;
   if (decided !== undefined) return decided;

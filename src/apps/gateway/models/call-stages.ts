@@ -44,7 +44,7 @@ export interface AdmittedCall extends SessionCall {
   readonly meter: Meter;
 }
 
-/** Its charge and its record are saved. `model` is as its last provider serves it. */
+/** A call whose charge and record are saved. `model` is as its last provider serves it. */
 export interface SettledCall extends AdmittedCall {
   readonly charge: Charge;
   readonly result: RelayResult;

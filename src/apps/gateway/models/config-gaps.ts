@@ -1,4 +1,8 @@
-/** What calls needed and the configuration lacked: features, routes and exact prices. */
+/**
+ * Collects what calls needed and the configuration lacked: rejected features, missing routes and
+ * models without an exact price. `status-report.ts` sends them to the server, so that an
+ * administrator can see what to add.
+ */
 import { STATUS_LIMITS } from '#client/catalog.js';
 import {
   type RejectedFeature,
@@ -13,7 +17,9 @@ import type { Rejection } from '../errors.js';
 import type { Charge } from './cost/charge.js';
 import type { Endpoint } from './endpoints.js';
 
-/** Callers choose the names, and an administrator may copy one into a file. */
+/**
+ * The names that are reported. Callers choose them, and an administrator may copy one into a file.
+ */
 const PLAIN_NAME = /^[\w.:/@-]{1,64}$/;
 
 interface EndedCall {
@@ -26,7 +32,7 @@ interface EndedCall {
 
 export class ConfigGaps {
   rejected: readonly RejectedFeature[] = [];
-  /** New prices begin with an empty set. */
+  /** The models whose price was estimated, by price download. A new download starts with none. */
   private readonly estimated = new WeakMap<ModelTable['download'], Set<string>>();
 
   constructor(private readonly clock: Clock) {}
@@ -52,7 +58,7 @@ export class ConfigGaps {
     this.add(rejectedRoute(route), pass);
   }
 
-  /** The models whose calls needed an estimate under this table's prices. */
+  /** Returns the models whose calls needed an estimate under this table's prices. */
   estimatedUnder({ download }: ModelTable): string[] {
     return [...(this.estimated.get(download) ?? [])];
   }

@@ -1,6 +1,7 @@
 /**
- * The models that `/v1/models` offers. The catalog keeps retired models without marking them, and
- * learns of new ones late, while clients often choose the first of the list.
+ * Selects and orders the models that `/v1/models` offers. Clients often choose the first of the
+ * list, while the price catalog keeps retired models without marking them, and learns of new ones
+ * late.
  */
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { generationOf, newestFirst } from '#policy/names/model-family.js';
@@ -12,7 +13,7 @@ const NUMBERED = /^(?:claude-|gpt-|o\d)/;
 /** The newest generation, and the one before it. */
 const GENERATIONS_LISTED = 2;
 
-/** Those that the configuration names, the coding agents' defaults, then others, newest first. */
+/** Returns the configured models, the coding agents' defaults, and then others, newest first. */
 export function currentModels(table: ModelTable): Model[] {
   const all = [...table.values()];
   const named = all.filter(({ pattern }) => pattern === undefined);
@@ -24,13 +25,16 @@ export function currentModels(table: ModelTable): Model[] {
   return [...new Map([...named, ...defaults, ...current].map((one) => [one.name, one])).values()];
 }
 
-/** A new model most likely has the window of its nearest relative. */
+/** Returns the model's context window. A new model most likely has that of its nearest relative. */
 export function contextWindowOf(model: Model, table: ModelTable): number | undefined {
   const { contextWindow, relative } = model;
   return contextWindow ?? (relative ? table.get(relative)?.contextWindow : undefined);
 }
 
-/** These makers' entries without a context window are retired, or are not language models. */
+/**
+ * Drops Anthropic's and OpenAI's older generations, and their entries without a context window,
+ * which are retired or are not language models.
+ */
 function withoutRetired(models: readonly Model[]): Model[] {
   const newest = new Map<string, number>();
   for (const { family, version } of models.flatMap(({ name }) => generationOf(name) ?? [])) {

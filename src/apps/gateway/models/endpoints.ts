@@ -5,24 +5,27 @@ export interface Endpoint {
   readonly name:
     | ('chat' | 'responses' | 'compact' | 'input_tokens' | 'embeddings' | 'search')
     | ('messages' | 'count_tokens');
-  /** Below `/v1` at the gateway, and below the base URL at the provider. */
+  /** The path below `/v1` at the gateway, and below the base URL at the provider. */
   readonly path: string;
   readonly dialect: Dialect;
   /** Request fields that limit the output. Empty if the route has none. */
   readonly outputLimits: readonly string[];
-  /** The provider does not bill it. */
+  /** Set if the provider does not bill the route. */
   readonly isFree?: true;
-  /** It generates nothing, and only runs this provider-run tool once. */
+  /** Set if the route generates nothing, and only runs this provider-run tool once. */
   readonly tool?: string;
 }
 
-/** Such a route has its own quota and permission, so it says nothing about a model's health. */
+/**
+ * Returns whether the route only counts tokens or runs a tool. Such a route has its own quota and
+ * permission, so it says nothing about a model's health.
+ */
 export function isAuxiliary({ isFree, tool }: Endpoint): boolean {
   return isFree === true || tool !== undefined;
 }
 
 /**
- * An allowlist: other routes could read or change what other callers stored under the provider key.
+ * The only routes forwarded: others could read or change what other callers stored at the provider.
  */
 export const ENDPOINTS: readonly Endpoint[] = [
   {

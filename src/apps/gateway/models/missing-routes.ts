@@ -1,4 +1,7 @@
-/** Notes who calls a provider's route that the gateway lacks. The call still gets its 404. */
+/**
+ * Notes who calls a provider's route that the gateway lacks, such as `/v1/files`, for the gateway's
+ * status report. The call still gets its 404.
+ */
 import type { IncomingMessage } from 'node:http';
 import { MISSING_ROUTES } from '#client/missing-routes.js';
 import type { Admission } from '../admission/admission.js';
@@ -11,7 +14,7 @@ import type { ConfigGaps } from './config-gaps.js';
 /** A stored response or completion, below a route that the gateway serves. */
 const STORED = /^(\/v1\/(?:responses|chat\/completions))\/(?:resp_|chatcmpl-)/;
 
-/** The route's fixed name, so that nothing of the caller's path is reported. */
+/** Returns the route's fixed name, so that nothing of the caller's path is reported. */
 export function missingRouteOf(path: string): string | undefined {
   const parent = STORED.exec(path)?.[1];
   if (parent !== undefined) return `${parent}/{id}`;

@@ -1,4 +1,7 @@
-/** The routes below `/v1/models`. */
+/**
+ * `GET /v1/models` and `/v1/models/{id}`: lists the models that this caller may use, from the
+ * gateway's own configuration. No provider is called.
+ */
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
@@ -61,8 +64,8 @@ async function usableModels(
 }
 
 /**
- * One body serves both dialects: it has the fields of both, which do not conflict. With `wanted`,
- * it describes only that model. Throws `Rejection` if there is none.
+ * Builds the response, with the fields of both OpenAI's and Anthropic's format, which do not
+ * conflict. With `wanted`, it describes only that model, and throws `Rejection` if there is none.
  */
 function modelListBody(
   models: readonly Model[],
@@ -94,7 +97,10 @@ function modelListBody(
   return { object: 'list', data, has_more: false, ...ends, ...catalog };
 }
 
-/** Any proxy may have terminated TLS, whatever protocol it reports. */
+/**
+ * Returns whether the client surely uses plain HTTP. Any proxy may have terminated TLS, whatever
+ * protocol it reports.
+ */
 function isPlainHttp(headers: IncomingHttpHeaders): boolean {
   const hop = headers['x-forwarded-for'] ?? headers['x-forwarded-proto'] ?? headers.forwarded;
   return hop === undefined && LOCAL_HOST.test(headers.host ?? '');

@@ -1,4 +1,4 @@
-/** How a policy sees a model call. */
+/** The action and the resource under which a policy sees a model call. */
 
 import type { Resource } from '#client/admissions/admission-types.js';
 import type { GatewayConfig, Model } from '../config/config.js';

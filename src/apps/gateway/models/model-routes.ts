@@ -1,4 +1,15 @@
-/** The routes below `/v1`: each call is admitted, held, forwarded, settled and logged. */
+/**
+ * The model routes below `/v1`. `serve` takes each call through these stages, whose types are in
+ * `call-stages.ts`:
+ * 1. Authenticate the caller, and read the body.
+ * 2. Route: resolve the model's name, and any release's variant.
+ * 3. Find the call's session and prompt, and hide or collect its secrets.
+ * 4. Prepare: validate the request, and list the providers that can serve it.
+ * 5. Admit: have the policy decide, and hold the cost on the caller's budgets.
+ * 6. Forward the call, relay the response and settle its cost (`Forwarder`).
+ *
+ * A stage can throw a `Rejection`. The call is then reported with what is known so far.
+ */
 
 import type { IncomingMessage } from 'node:http';
 import { versionRejection } from '../admission/client-versions.js';
@@ -109,7 +120,7 @@ export class ModelRoutes {
     }
   }
 
-  /** Separate from `serve`, whose variables would keep the bytes until the call ends. */
+  /** Reads the body. It is separate from `serve`, whose variables would keep the bytes alive. */
   private async readBody(call: AuthenticatedCall): Promise<CallBody | undefined> {
     const bytes = await this.options.buffers.read(call.request, call.response, call.pass);
     return bytes && new CallBody(bytes);
@@ -215,7 +226,7 @@ export class ModelRoutes {
     return { failover, grant, meter, ...call };
   }
 
-  /** Chooses the first provider. If it throws or the client has left, the hold is released. */
+  /** Chooses the first provider, and returns whether to forward. If not, it releases the hold. */
   private begin(call: AdmittedCall): boolean {
     const { request, response, pass, grant, failover } = call;
     const { budgets } = this.options;

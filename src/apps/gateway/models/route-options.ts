@@ -11,6 +11,7 @@ import type { ModelState } from './model-state.js';
 import type { ShadowQueue } from './releases/shadow-queue.js';
 import type { RelayHost } from './response/relay-contract.js';
 
+/** What the model routes depend on. `Gateway` builds it for each version of the configuration. */
 export interface ModelRoutesOptions extends RelayHost {
   readonly config: GatewayConfig;
   readonly admission: Admission;

@@ -1,4 +1,9 @@
-/** With `priceUpdates`, downloads prices daily and gives them to the active model table. */
+/**
+ * Keeps the gateway's prices current, if `priceUpdates` is set. Once a day, a worker thread
+ * downloads the published prices and drops doubtful ones (`pricing/download-review.ts`). The result
+ * is saved in `--usage-dir` for the next start, and then applied to the model table. After a
+ * failure, the previous prices stay, and the download is retried with backoff.
+ */
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,7 +24,7 @@ import { DOWNLOAD_FILE, type Download, readDownload, saveDownload } from './save
 
 const CHECK_MS = 1_000;
 const RETRIES = { backoffMinMs: 60_000, backoffMaxMs: HOUR_MS };
-/** For the download and its review, which take a few seconds. */
+/** The time limit for the download and its review, which take a few seconds. */
 const TASK_MS = 120_000;
 
 export interface PriceStatus {
@@ -52,7 +57,7 @@ export class PriceUpdates {
     this.path = join(usageDir, DOWNLOAD_FILE);
   }
 
-  /** Undefined if no model uses the catalog. */
+  /** The state of the prices, for the status report; undefined if no model uses the catalog. */
   get status(): PriceStatus | undefined {
     const { config, download, failure } = this;
     if (!config.models.usesCatalog) return undefined;
@@ -81,7 +86,9 @@ export class PriceUpdates {
     if (!this.isClosed) this.timer = repeat(this.clock, CHECK_MS, () => this.updateIfDue());
   }
 
-  /** Call before a configuration serves its first call. */
+  /**
+   * Applies the last download to a new configuration. Call it before that serves its first call.
+   */
   follow(config: GatewayConfig): void {
     const catalogDigest = digestOf([BUNDLED_CATALOG.version, config.catalog?.providers]);
     const sourceDigest = digestOf(config.priceUpdates);
@@ -96,7 +103,7 @@ export class PriceUpdates {
     config.models.useDownload(this.download?.providers ?? [], this.clock.wallMs());
   }
 
-  /** Never rejects. */
+  /** Downloads, saves and applies new prices if they are due. Never rejects. */
   async updateIfDue(): Promise<void> {
     const { digests, clock, log } = this;
     const { priceUpdates: source, models } = this.config;
@@ -172,13 +179,15 @@ export class PriceUpdates {
   }
 }
 
-/** Undefined if the prices are those of the installed catalog, and so have its age. */
+/** Returns when downloaded prices last changed; undefined if they equal the installed catalog's. */
 function changedAtMsOf(download: Download | undefined): number | undefined {
   if (download === undefined || download.providers.length === 0) return undefined;
   return Math.min(download.changedAtMs ?? download.atMs, download.atMs);
 }
 
-/** By model, because neither a new order nor a new context window is a new price. */
+/**
+ * Returns the prices by model, so that a new order or context window does not count as a change.
+ */
 function pricesIn(data: CatalogData = []): Map<string, unknown> {
   return new Map(
     data.flatMap(({ id, models }) =>

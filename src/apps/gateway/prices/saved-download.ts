@@ -1,4 +1,4 @@
-/** The last accepted download, which a gateway keeps in `--usage-dir` for its next start. */
+/** Saves the last accepted price download in `--usage-dir`, and reads it at the next start. */
 import { array, assert, literal, number, optional, string, type } from 'superstruct';
 import { hasCode, readText } from '#command-line/files/private-file.js';
 import { parseCatalogData } from '#pricing/catalog-data.js';
@@ -14,7 +14,9 @@ export interface Download extends ReviewedPrices {
   readonly atMs: number;
   /** When a download first had these prices. Release 1.5 did not save it. */
   readonly changedAtMs?: number | undefined;
-  /** Identifies the installed catalog that it was compared with. It applies to no other. */
+  /**
+   * Identifies the installed catalog that the download was compared with. It applies to no other.
+   */
   readonly catalogDigest: string;
   readonly sourceDigest: string;
 }
@@ -31,7 +33,7 @@ const savedFile = type({
   providers: array(type({ id: string() })),
 });
 
-/** Undefined if there is no such file. Throws if it is damaged. */
+/** Reads the saved download. Returns undefined if there is none, and throws if it is damaged. */
 export async function readDownload(path: string): Promise<Download | undefined> {
   try {
     const file: unknown = fromJson(await readText(path));

@@ -1,5 +1,6 @@
 /**
- * Detects coding agents that run tools, and has the server check that their hooks ran.
+ * Detects a coding agent that runs tools without its Halos hook. The gateway sees tool results in
+ * model calls, and reports them to the server, which checks that the session's hook has called it.
  *
  * The last tool result in a request is kept as a mark, with the current time. If a later request
  * has results after that mark, the model called those tools after that time, so the session must
@@ -19,26 +20,29 @@ import type { JsonObject } from '../../http/json-object.js';
 
 /** Results needed for a report. A single one could be a quirk of the client. */
 const RESULTS_MIN = 3;
-/** About 3 MB. A conversation needs only its newest mark. */
+/** The most marks kept: about 3 MB. A conversation needs only its newest mark. */
 const MARKS_MAX = 10_000;
 /** The items at the end of a conversation that are searched for a mark. */
 const ITEMS_MAX = 128;
-/** These are searched first. A mark moves on after `RESULTS_MIN` results, so it is often there. */
+/**
+ * How many items are searched first. A mark moves on after `RESULTS_MIN` results, so it is often
+ * there.
+ */
 const NEWEST_ITEMS = 16;
 const ID_LENGTH_MAX = 128;
 /** The longest `withinMs` that the server accepts. */
 const WITHIN_MS_MAX = HOUR_MS;
-/** Within the margin that the server allows for a report's delay. */
+/** The timeout of a report, which is within the margin that the server allows for its delay. */
 const REPORT_MS_MAX = 10_000;
 const REPORTS_MAX = 64;
 
 interface ToolResult {
   readonly id: string;
-  /** It succeeded, and its tool runs the hook. */
+  /** Whether the tool call succeeded, and its tool is one that runs the hook. */
   readonly isHooked: boolean;
 }
 
-/** Never rejects. */
+/** Sends one report to the server. Never rejects. */
 export type Reporter = (results: object) => Promise<unknown>;
 
 export function reporter(access: ServerAccess, clock: Clock): Reporter {
@@ -62,7 +66,7 @@ export class HookWatch {
     private readonly clock: Clock,
   ) {}
 
-  /** Call before the request is forwarded. */
+  /** Looks for new tool results in a request, and reports them. Call it before forwarding. */
   observe(caller: Caller, session: string | undefined, body: JsonObject): void {
     const owner = session && hookOwnerOf(caller);
     if (!owner) return;
@@ -91,7 +95,7 @@ export class HookWatch {
     if (this.marks.size > MARKS_MAX) this.marks.delete(this.marks.keys().next().value ?? '');
   }
 
-  /** A lost report is not repeated: the next results cause another. */
+  /** Sends a report. A lost one is not repeated, because the next results cause another. */
   private async report(results: object): Promise<void> {
     if (this.reports >= REPORTS_MAX) return;
     this.reports += 1;
@@ -100,13 +104,13 @@ export class HookWatch {
   }
 }
 
-/** Who would run the hook. Only the server knows whether a workload has opted in. */
+/** Returns who would run the hook. Only the server knows whether a workload has opted in. */
 function hookOwnerOf({ device, user, agent, workload, chain = [] }: Caller): object | undefined {
   if (workload !== undefined) return chain.length === 1 ? { workload, agent } : undefined;
   return device && user && isCodingAgent(agent) ? { device, user, agent } : undefined;
 }
 
-/** From the last `count` of Anthropic's `messages` or OpenAI's `input`, in order. */
+/** Returns the tool results in the last `count` of Anthropic's `messages` or OpenAI's `input`. */
 function resultsOf(body: JsonObject, count: number): ToolResult[] {
   const messages = lastItems(body.get('messages'), count).flatMap(({ content }) =>
     lastItems(content),

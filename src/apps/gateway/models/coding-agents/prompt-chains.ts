@@ -1,7 +1,11 @@
 /**
- * Finds the prompt that a model call counts toward. Coding agents start turns without a message of
- * the user, with a new prompt ID or with none, for example when another agent sends a message. A
- * loop of these would never reach a cap, so such a turn counts toward the session's last prompt.
+ * Finds the prompt, a message of the user, whose cap (`per: prompt`) a model call counts toward.
+ * This is the call's root.
+ *
+ * Usually it is the prompt ID that the client sends. But coding agents also start turns without a
+ * message of the user, with a new prompt ID or with none, for example when another agent sends a
+ * message. A loop of these would never reach a cap, so such a turn counts toward the session's last
+ * prompt.
  */
 import type { IncomingMessage } from 'node:http';
 import type { CallWithoutPromptId, RequestBody } from '#coding-agents/parts/gateway.js';
@@ -12,7 +16,7 @@ import { clientSession } from '../../http/client-session.js';
 import { adapterOf } from '../../http/coding-agents.js';
 import { promptIdFrom, promptIdOf } from '../../http/prompt-id.js';
 
-/** About 5 MB each. Only running prompts and their sessions need an entry. */
+/** The size of each map: about 5 MB. Only running prompts and their sessions need an entry. */
 const ENTRIES_MAX = 20_000;
 
 interface LastPrompt {
@@ -26,11 +30,13 @@ export class PromptChains {
   private readonly roots = new RecentMap<string, string>(ENTRIES_MAX);
   private readonly lastBySession = new RecentMap<string, LastPrompt>(ENTRIES_MAX);
 
-  /** Undefined if no cap applies. Only the first call with an ID reads `body`. */
+  /**
+   * Returns the call's root, or undefined if no cap applies. Only an ID's first call reads `body`.
+   */
   rootOf(caller: string, request: IncomingMessage, body: RequestBody): string | undefined {
     const { headers } = request;
     const sessionId = clientSession(request);
-    // Another version, which can resume the session, may send no prompt IDs.
+    // The key has the client's version: another one can resume the session, and send no prompt IDs.
     const session = `${caller}\n${sessionId}\n${clientOf(request)}`;
     const id = promptIdOf(headers);
     if (id === undefined) {

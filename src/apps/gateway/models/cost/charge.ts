@@ -1,13 +1,19 @@
-/** What a call holds and is charged, in each unit that a budget can have. Pure. */
+/**
+ * Computes what a model call uses in each unit that a budget can have: microusd, tokens and
+ * requests. A charge is the call's maximum, an estimate while it runs, or its final cost, which
+ * comes from the provider's reported usage if there is any. Pure.
+ */
 import { isSameModel } from '#policy/names/aliases.js';
 import { Price } from '#pricing/price.js';
 import { inputTokens, type Usage } from '#pricing/usage.js';
 import { BYTES_PER_TOKEN } from '../request/input-size.js';
 import type { ModelRequest } from '../request/model-request.js';
 
-/** Reasoning is billed but can be hidden, so an unfinished call is also metered by its time. */
+/**
+ * The output rate assumed for an unfinished call, because reasoning is billed but can be hidden.
+ */
 const TOKENS_PER_SECOND = 50;
-/** For an image model without a price: the highest list prices among OpenAI's image models. */
+/** The price of an image model that has none: the highest list prices among OpenAI's. */
 const IMAGE_ESTIMATE = new Price({ input: 10, cacheRead: 2.5, output: 40 }, 'openai');
 
 export interface Charge {
@@ -33,7 +39,7 @@ export interface Charge {
 
 /** The state of a response so far. */
 export interface Progress {
-  /** Undefined until the provider has reported any. */
+  /** The usage that the provider has reported so far, if any. */
   readonly usage: Usage | undefined;
   readonly isFinal: boolean;
   readonly generatedBytes: number;
@@ -42,10 +48,10 @@ export interface Progress {
 
 const NO_USAGE: Usage = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0, output: 0 };
 
-/** For a call that the provider did not bill. */
+/** The charge of a call that the provider did not bill. */
 export const NO_CHARGE: Charge = { ...chargeOf(0, NO_USAGE, false), requests: 0 };
 
-/** The most that the request can cost, if every fallback runs too. */
+/** Returns the most that the request can cost, if every fallback runs too. */
 export function maximumCharge(request: ModelRequest): Charge {
   const { price, bounds, fallbacks, endpoint } = request;
   if (endpoint.tool !== undefined) return priced(request, NO_USAGE, true);
@@ -59,7 +65,10 @@ export function maximumCharge(request: ModelRequest): Charge {
   return chargeOf(microusd, usage, true);
 }
 
-/** The reported input, or else the estimate with this share read from the cache, plus `output`. */
+/**
+ * Returns the charge for `output` tokens and the reported input. Without a report, the input is
+ * estimated, with `cachedShare` of it read from the cache.
+ */
 export function estimatedCharge(
   request: ModelRequest,
   output: number,
@@ -73,7 +82,10 @@ export function estimatedCharge(
   return priced(request, { ...counts, output }, true);
 }
 
-/** The reported usage, or else an estimate. Only an unmetered estimate is capped at the maximum. */
+/**
+ * Returns the charge for the final usage, or else an estimate. Only an unmetered call's estimate is
+ * capped at the maximum.
+ */
 export function finalCharge(
   request: ModelRequest,
   progress: Progress,
@@ -93,13 +105,14 @@ export interface LastCall {
   readonly provider: string;
   readonly inputTokens: number;
   readonly cachedTokens: number;
-  /** What the gateway had estimated. */
+  /** The input tokens that the gateway had estimated for that call. */
   readonly likelyInputTokens: number;
 }
 
 /**
- * The likely input of a call that extends the session's previous one. It favors the caller, so it
- * is only for calls that the provider broke off.
+ * Estimates the input of a call that extends the session's previous one, as that call's input from
+ * the cache plus the growth. This favors the caller, so it is only for calls that the provider
+ * broke off.
  */
 export function continuedUsage(
   { model, likelyInputTokens }: ModelRequest,
@@ -111,6 +124,9 @@ export function continuedUsage(
   return { ...NO_USAGE, cacheRead: last.inputTokens, input };
 }
 
+/**
+ * Returns the output tokens to count so far: the highest of those by size, by time and as reported.
+ */
 export function meteredOutput(request: ModelRequest, progress: Progress): number {
   const bySize = progress.generatedBytes / BYTES_PER_TOKEN;
   const byTime = (progress.elapsedMs * TOKENS_PER_SECOND) / 1000;
@@ -123,12 +139,12 @@ export function withinLimit(request: ModelRequest, output: number): number {
   return request.isOutputLimited ? Math.min(output, largestOutput(request)) : output;
 }
 
-/** The output limit of the largest attempt, because a fallback can have a higher one. */
+/** Returns the output limit of the largest attempt, because a fallback can have a higher one. */
 export function largestOutput({ bounds, fallbacks }: ModelRequest): number {
   return fallbacks.reduce((most, one) => Math.max(most, one.outputTokens), bounds.outputTokens);
 }
 
-/** A provider that does not report the tier or region is assumed to have used the requested one. */
+/** Prices the usage. If the provider reports no tier or region, the requested one is assumed. */
 function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Charge {
   const { price, bounds, impliedTools, endpoint } = request;
   const { region = bounds.region, tools = impliedTools, fallbackModel } = usage;
@@ -164,13 +180,16 @@ function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Char
   return isGuess ? { ...charge, isPriceEstimated: true } : charge;
 }
 
-/** A fee per image in the model's price entry takes the place of the image tokens. */
+/** Returns the cost of the image tool's tokens, unless the price entry has a fee per image. */
 function imageCost({ price, imagePrice }: ModelRequest, { images }: Usage): number {
   if (images === undefined || price.isFree || price.hasTool('image_generation')) return 0;
   return (imagePrice ?? IMAGE_ESTIMATE).cost(images);
 }
 
-/** A provider may report a model under another spelling, such as its dated name. */
+/**
+ * Finds the price of a model that the provider reports, also under a spelling such as its dated
+ * name.
+ */
 function priceOfReported(request: ModelRequest, reported: string): Price | undefined {
   const { model, price, otherPrices } = request;
   const exact = otherPrices.get(reported);

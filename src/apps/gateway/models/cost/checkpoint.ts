@@ -8,7 +8,7 @@ import { type Charge, meteredOutput, type Progress } from './charge.js';
 import type { Meter } from './meter.js';
 import { settlementsOf } from './spending.js';
 
-/** The outcome in the record of such a call. */
+/** The outcome in the record of a call that was running when its gateway crashed. */
 export const CRASHED = 'gateway_crashed';
 /** A checkpoint includes this much future output, so that it need not follow every event. */
 const AHEAD = { tokensMin: 32, share: 0.05 };
@@ -22,7 +22,7 @@ export interface CheckpointOptions {
   readonly recordOf: (charge: Charge) => CallRecord;
 }
 
-/** For one attempt of a call. */
+/** The checkpoint of one attempt of a call, in the journal of running calls. */
 export class Checkpoint implements RunningSource {
   /** What the last snapshot covers. */
   private saved = { outputTokens: 0, reportedInput: 0, holds: 0, isSent: false };
@@ -31,7 +31,10 @@ export class Checkpoint implements RunningSource {
     options.journal.add(this);
   }
 
-  /** Call as the response proceeds, before the client receives more of it. */
+  /**
+   * Saves a new snapshot if the call has outgrown the last. Call it before the client receives
+   * more.
+   */
   update(): void {
     const { journal, relay, meter } = this.options;
     if (!journal.isSaved(this)) return;

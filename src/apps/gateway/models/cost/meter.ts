@@ -1,7 +1,10 @@
 /**
- * Tracks one call's cost against its holds, from the first hold to settlement. With metered holds,
- * it requests further holds during a streamed response, and ends the response if they are denied
- * and the existing ones are used up.
+ * Tracks one call's cost against its holds, the amounts that are reserved on its budgets.
+ *
+ * With `holds: metered`, a streamed call holds only one step of output at a time. Shortly before
+ * that is used up, the meter requests a further hold, and pauses the response if it arrives late.
+ * If a budget denies it, the meter borrows another running call's surplus. Failing that, it ends
+ * the response when the existing holds are used up.
  */
 import type { Budgets, FullBudget, Hold, HoldItem } from '#client/gateway.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -53,7 +56,7 @@ export interface MeteredCall {
 export interface Metered {
   readonly request: ModelRequest;
   progress(): Progress;
-  /** Called when `advance` would return true again. */
+  /** Called after a request for a further hold has ended, to resume the response. */
   proceed(): void;
 }
 
@@ -92,7 +95,10 @@ export class Meter {
     else if (!isOutputLimited) this.checkAtTokens = outputTokens;
   }
 
-  /** Call as the response proceeds. Returns false if it must pause until a further hold arrives. */
+  /**
+   * Requests a further hold if one is due. Call it as the response proceeds. Returns false if the
+   * response must pause until the hold arrives.
+   */
   advance(): boolean {
     if (this.checkAtTokens === Infinity || this.source === undefined) return true;
     const output = meteredOutput(this.source.request, this.source.progress());
@@ -104,7 +110,7 @@ export class Meter {
     return !(this.isRequesting && this.lacks(0));
   }
 
-  /** The charge if the call ended with this progress and `aheadTokens` more output. */
+  /** Returns the charge if the call ended with this progress and `aheadTokens` more output. */
   charge(progress: Progress, aheadTokens: number): Charge {
     const { request } = this.source as Metered;
     if (aheadTokens === 0) return finalCharge(request, progress, this.call);
@@ -112,7 +118,7 @@ export class Meter {
     return finalCharge(request, { ...progress, generatedBytes }, this.call);
   }
 
-  /** Returns the further holds, which the caller must settle. */
+  /** Stops metering, and returns the further holds, which the caller must settle. */
   close(): Hold[] {
     this.isClosed = true;
     this.checkAtTokens = Infinity;
@@ -129,7 +135,7 @@ export class Meter {
     return estimatedCharge(request, limited, progress.usage, this.call.cachedShare);
   }
 
-  /** The amounts not yet held for `aheadTokens` more output tokens; negative for a surplus. */
+  /** Returns the amounts not yet held for `aheadTokens` more output; negative for a surplus. */
   private shortfall(aheadTokens: number): Amounts {
     const { microusd, tokens } = this.runningCharge(aheadTokens);
     return { microusd: microusd - this.held.microusd, tokens: tokens - this.held.tokens };

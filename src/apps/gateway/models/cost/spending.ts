@@ -1,4 +1,7 @@
-/** What a model call holds on its budgets, and how it is settled. */
+/**
+ * Sizes the first hold of a model call, which reserves its cost on the caller's budgets, and
+ * settles all of its holds with the actual charge when it ends.
+ */
 import type { Budgets, Hold, HoldItem } from '#client/gateway.js';
 import type { BudgetAmount } from '#client/usage/usage-batch.js';
 import type { Grant, Needs } from '../../admission/admission.js';
@@ -7,7 +10,7 @@ import { LIMITS } from '../../limits.js';
 import type { ModelRequest } from '../request/model-request.js';
 import { type Charge, estimatedCharge, largestOutput, maximumCharge } from './charge.js';
 
-/** The longest call, plus time to deliver its usage. */
+/** How long a hold lasts: the longest call, plus time to deliver its usage. */
 export const HOLD_TTL_SECONDS = LIMITS.callMs / 1000 + 300;
 /** Output tokens per metered hold. Fixed, as growing steps would let runaway calls overspend. */
 export const STEP_TOKENS = 4_096;
@@ -15,7 +18,10 @@ export const STEP_TOKENS = 4_096;
 /** The output that is assumed for an unstreamed call: a page or two of text. */
 const LIKELY_OUTPUT_TOKENS = 1_024;
 
-/** Uses the price of the most expensive attempt. `hold` is undefined for a free endpoint. */
+/**
+ * Returns the hold to request, and the charge that it covers, at the price of the most expensive
+ * attempt. `hold` is undefined for a free endpoint.
+ */
 export function firstHold(
   request: ModelRequest,
   candidates: readonly Model[] | undefined,
@@ -65,7 +71,10 @@ interface Settlement {
   readonly usage: readonly BudgetAmount[];
 }
 
-/** Saves the usage before returning or, inside `Admissions.record`, with the call's record. */
+/**
+ * Settles the call's holds. The usage is saved before this returns or, inside `Admissions.record`,
+ * with the call's record.
+ */
 export function settle(
   budgets: Budgets,
   grant: Grant,

@@ -1,4 +1,8 @@
-/** How far one provider has got with a call: whether it has stalled, and what it would bill. */
+/**
+ * Tracks how far one provider has got with a call: whether the request was sent and uploaded, and
+ * when output last arrived. From that it decides whether the provider has stalled, and what the
+ * provider would bill if the call ended now. `Relay` feeds it the connection's events.
+ */
 import type { Clock } from '#runtime/time/clock.js';
 import { type Charge, continuedUsage, NO_CHARGE, type Progress } from '../cost/charge.js';
 import type { Meter } from '../cost/meter.js';
@@ -6,7 +10,7 @@ import type { ModelRequest } from '../request/model-request.js';
 import { ResponseReader } from '../response/response-reader.js';
 import { areHeadersOverdue, isStall } from './stall.js';
 
-/** An intermediate proxy gave up on the provider, which may still have billed a response. */
+/** Statuses with which a proxy gives up on a provider, which may still have billed a response. */
 const MAYBE_BILLED = new Set([502, 504, 524]);
 /** Within this time, such a status or a closed connection means that no provider was reached. */
 const MAYBE_BILLED_AFTER_MS = 5_000;
@@ -15,13 +19,13 @@ export class AttemptProgress {
   readonly reader: ResponseReader;
   /** The provider's HTTP status; 0 until it responds. */
   status = 0;
-  /** From sending the request until the provider's headers. */
+  /** The time from sending the request until the provider's headers. */
   firstByteMs: number | undefined;
   /** The provider failed after its first output. */
   isBroken = false;
-  /** Undefined until the request has a connection. Timeouts count from then. */
+  /** When the request got a connection. Timeouts count from then. */
   private sentAtMs: number | undefined;
-  /** Undefined until the request's last byte has left. Charges count from then. */
+  /** When the request's last byte left. Charges count from then. */
   private uploadedAtMs: number | undefined;
   /** When the provider last sent anything. */
   private heardAtMs: number | undefined;
@@ -65,7 +69,7 @@ export class AttemptProgress {
     return this.status === 0 && areHeadersOverdue(this.request, this.elapsedMs);
   }
 
-  /** Since the provider's headers; 0 until then. */
+  /** The time since the provider's headers; 0 until then. */
   get respondingMs(): number {
     return this.firstByteMs === undefined ? 0 : this.elapsedMs - this.firstByteMs;
   }
@@ -80,7 +84,7 @@ export class AttemptProgress {
     this.uploadedAtMs = this.clock.monotonicMs();
   }
 
-  /** The connection was stale, so the request waits for a new one. */
+  /** Resets the times after a stale connection, while the request waits for a new one. */
   onRetry(): void {
     this.sentAtMs = undefined;
     this.uploadedAtMs = undefined;
@@ -95,7 +99,7 @@ export class AttemptProgress {
     this.firstByteMs = this.elapsedMs;
   }
 
-  /** `isUploadLost`: part of the request never left, even if all of it was written. */
+  /** Notes a lost connection. With `isUploadLost`, part of the request never left the machine. */
   onConnectionLost(isUploadLost: boolean): void {
     if (isUploadLost) this.uploadedAtMs = undefined;
     this.isDropped = this.status === 0 && !this.hasFirstByte;
@@ -105,7 +109,7 @@ export class AttemptProgress {
     this.heardAtMs = this.clock.monotonicMs();
   }
 
-  /** Call after the reader has taken events. Keep-alives are not output. */
+  /** Restarts the wait if the reader's new events had output, which keep-alives do not. */
   onEvents(): void {
     const { generatedBytes } = this.reader;
     if (generatedBytes > this.generatedBytes) this.waitingSinceMs = this.heardAtMs;
@@ -113,8 +117,9 @@ export class AttemptProgress {
   }
 
   /**
-   * Call about once a second. Time in which the gateway is not reading is not the provider's
-   * silence. It does not restart the count, because a silent call also waits for further holds.
+   * Discounts the time in which the gateway is not reading from the provider's silence; call it
+   * about once a second. It does not restart the count, because a silent call also waits for
+   * further holds.
    */
   onSweep(isBlocked: boolean): void {
     const nowMs = this.clock.monotonicMs();
@@ -124,7 +129,7 @@ export class AttemptProgress {
     this.sweptAtMs = nowMs;
   }
 
-  /** Call when the client or a time limit ends the wait. Returns true for a new stall. */
+  /** Notes that the client or a time limit has ended the wait. Returns true for a new stall. */
   giveUp(): boolean {
     const { waitingSinceMs } = this;
     if (this.isStalled || waitingSinceMs === undefined || this.reader.isComplete) return false;
@@ -140,8 +145,9 @@ export class AttemptProgress {
   }
 
   /**
-   * What the call costs if it ends now, with up to `aheadTokens` more output. A call that a budget
-   * has ended is charged as it was metered even if it is idle, or its retry would find room again.
+   * Returns what the call costs if it ends now, with up to `aheadTokens` more output. A call that a
+   * budget has ended is charged as it was metered even if it is idle, or its retry would find
+   * capacity again.
    */
   cost(aheadTokens: number, isEndedByBudget: boolean): Charge {
     const isIdle = !isEndedByBudget && this.isIdle;
@@ -154,7 +160,10 @@ export class AttemptProgress {
     return meter.charge({ ...progress, usage: progress.usage ?? assumed, elapsedMs }, aheadTokens);
   }
 
-  /** An unstreamed call shows nothing while its model works, so only a stream counts as idle. */
+  /**
+   * Whether the stream has stalled. An unstreamed call is silent while it works, so it is never
+   * idle.
+   */
   private get isIdle(): boolean {
     return this.isStalled && this.request.isStream && !this.reader.isComplete;
   }

@@ -1,4 +1,8 @@
-/** Reports one attempt's output and end to its `Failover`, each at most once. */
+/**
+ * Translates what the relay sees of one provider's attempt into calls of `Failover`, which updates
+ * the provider's health and decides whether the call moves. The attempt's first output and its end
+ * are each reported at most once.
+ */
 import type { Failover, NextStep } from './failover.js';
 import { type ProviderFailure, STALLED, STREAM_BROKEN } from './provider-errors.js';
 
@@ -33,25 +37,29 @@ export class AttemptReport {
     this.reported = 'end';
   }
 
-  /** The provider found the request invalid. */
+  /** Reports that the provider found the request invalid. */
   rejected(): void {
     this.failover.responded(false);
     this.reported = 'end';
   }
 
-  /** The provider refused the request on purpose. */
+  /** Reports that the provider refused the request on purpose. */
   refused(): void {
     this.failover.refused();
     this.reported = 'end';
   }
 
-  /** A stalled provider that keeps the call can still complete it. */
+  /**
+   * Reports a stall. It does not end the attempt: a provider that keeps the call can complete it.
+   */
   stalled(canMove: boolean): NextStep {
     this.reported = 'output';
     return this.failover.failed(STALLED, canMove);
   }
 
-  /** Once the client has output, a failure costs it a retry. */
+  /**
+   * Reports a failure. After output, it counts as a broken stream, which costs the client a retry.
+   */
   failed(failure: ProviderFailure, { hasOutput, canMove, isUnanswered }: Delivery): NextStep {
     const { scope } = failure;
     this.reported = 'end';

@@ -1,11 +1,16 @@
-/** Keeps a call away from the fallbacks that lack a feature which it needs. */
+/**
+ * Keeps a call away from fallback providers that lack a feature which it needs, such as web search.
+ */
 import { type Feature, lackedFeatures, supports } from '../../clouds/features.js';
 import type { Model, Provider } from '../../config/config.js';
 import type { JsonObject } from '../../http/json-object.js';
 import type { Endpoint } from '../endpoints.js';
 import { inspectContent } from '../request/request-content.js';
 
-/** No cloud has OpenAI's search route, and Codex must not offer a tool that always fails. */
+/**
+ * Returns whether any provider has OpenAI's search route. No cloud does, and Codex must not offer a
+ * tool that always fails.
+ */
 export function servesSearchRoute(models: readonly Model[]): boolean {
   return models.some(
     ({ provider }) => provider.dialect === 'openai' && supports(provider, 'search_route'),
@@ -13,8 +18,9 @@ export function servesSearchRoute(models: readonly Model[]): boolean {
 }
 
 /**
- * The model with only the providers that this request may go to. The first provider always stays,
- * because skipping it would send calls elsewhere, perhaps to another geography, without a failure.
+ * Returns the model with only the providers that this request may go to. The first provider always
+ * stays, because skipping it would send calls elsewhere, perhaps to another geography, without a
+ * failure.
  */
 export function withCapableProviders(model: Model, endpoint: Endpoint, body: JsonObject): Model {
   const { candidates } = model;

@@ -1,17 +1,19 @@
 /**
- * Codex repeats its model's encrypted reasoning in every call, and only the account that created it
- * can read it. A session that moves to another provider therefore continues without that reasoning.
+ * Lets a Codex session continue after a failover. Codex repeats its model's encrypted reasoning in
+ * every call, and only the account that created it can read it. When a provider rejects that
+ * reasoning, `Failover` marks its last item. From then on, calls to that provider leave out all
+ * reasoning up to the mark.
  */
 import { hash } from 'node:crypto';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import { isRecord } from '#runtime/json.js';
 import type { JsonObject } from '../../http/json-object.js';
 
-/** One per conversation that has moved: about 1 MB. */
+/** The most marks kept, one for each conversation that has moved: about 1 MB. */
 const MARKS_MAX = 10_000;
 /** The end of encrypted content is its authentication tag, which identifies it. */
 const TAG_LENGTH = 64;
-/** A provider rejects the ID of such an item without the reasoning that preceded it. */
+/** The item types that lose their IDs, which a provider rejects without the preceding reasoning. */
 const FOLLOWS_REASONING = /^(?:message|\w+_call)$/;
 
 export class ForeignReasoning {
@@ -24,8 +26,9 @@ export class ForeignReasoning {
   }
 
   /**
-   * Removes the same items from every call, so that the prompt cache keeps working. `reader` names
-   * the caller and the provider. Returns the mark of the last reasoning that remains, if any does.
+   * Removes the reasoning up to a known mark: the same items in every call, so that the prompt
+   * cache keeps working. `reader` names the caller and the provider. Returns the mark of the last
+   * reasoning that remains, if any does.
    */
   omit(body: JsonObject, reader: string): string | undefined {
     const input = body.get('input');

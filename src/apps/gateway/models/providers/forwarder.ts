@@ -1,4 +1,8 @@
-/** Sends an admitted call to one provider after another, until one serves it, and settles it. */
+/**
+ * Sends an admitted model call to one provider after another, until one serves it, and settles its
+ * cost. `Failover` chooses the providers. Each attempt has a `Relay` for the response, and a
+ * `Checkpoint` that keeps its cost on disk in case of a crash.
+ */
 
 import { GATEWAY_AUDIENCE } from '../../admission/credentials.js';
 import { draftModelCall } from '../../calls/model-call.js';
@@ -29,7 +33,9 @@ export class Forwarder {
     await Promise.all([...this.upstreams.values()].map((upstream) => upstream.close()));
   }
 
-  /** Adds to `recipients` each provider to which the request is written. */
+  /**
+   * Runs the call to its end. Adds to `recipients` each provider to which the request is written.
+   */
   async forward(call: AdmittedCall, source: CallBody, recipients: string[]): Promise<SettledCall> {
     const { shadow, metrics, log, clock } = this.options;
     const { failover } = call;
@@ -53,7 +59,7 @@ export class Forwarder {
     }
   }
 
-  /** Resolves with undefined if the call moves to another provider. */
+  /** Runs one attempt. Resolves with undefined if the call moves to another provider. */
   private attempt(
     call: AdmittedCall,
     source: CallBody,

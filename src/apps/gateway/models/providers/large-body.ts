@@ -1,10 +1,14 @@
+/**
+ * An unstreamed response that is too large to buffer, which `BodyRelay` passes on as it arrives.
+ * Keys are masked across chunks, and an outline is kept, from which the usage is read.
+ */
 import { JsonOutline } from '../../http/json-outline.js';
 import type { KeyMask } from '../../http/key-mask.js';
 
-/** Covers the closing brace and the white space after it. */
+/** The fewest bytes withheld, which cover the closing brace and the white space after it. */
 const WITHHELD_MIN = 64;
 
-/** An unstreamed response that is passed on as it arrives. All text is Latin-1. */
+/** Takes the body chunk by chunk. All text is Latin-1. */
 export class LargeBody {
   readonly outline = new JsonOutline();
   /**
@@ -15,7 +19,7 @@ export class LargeBody {
 
   constructor(private readonly mask: KeyMask) {}
 
-  /** Returns the text to send now. */
+  /** Takes a chunk, and returns the text to send now. */
   push(chunk: Buffer): string {
     this.outline.push(chunk);
     const text = this.mask.text(this.withheld + chunk.toString('latin1'));

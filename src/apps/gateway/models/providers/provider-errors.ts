@@ -1,4 +1,9 @@
-/** Classifies a provider's failures: whether a call can move, and whom they affect. Pure. */
+/**
+ * Classifies a provider's error, from its status, code and message, as a `ProviderFailure`: why the
+ * attempt failed, and whose calls would fail too. `Failover` and `ProviderHealth` act on the
+ * result. An error that every provider would return, such as for an invalid request, is no failure.
+ * Pure.
+ */
 import { isRecord } from '#runtime/json.js';
 import { Rejection } from '../../errors.js';
 
@@ -6,13 +11,16 @@ export interface ProviderFailure {
   /** A gateway error code, a status such as `529`, or a name from this file. */
   readonly cause: string;
   /**
-   * Whose calls would fail too. `request`: no others. `caller`: unknown, because a request can
-   * provoke this failure. `model`: all calls to this model. `account`: all calls to this provider.
+   * Whose calls would fail too:
+   * - `request`: no others;
+   * - `caller`: unknown, because a request can provoke this failure;
+   * - `model`: all calls to this model;
+   * - `account`: all calls to this provider.
    */
   readonly scope: 'request' | 'caller' | 'model' | 'account';
-  /** A call that meets it loses a minute or its partial response, so probes must be rare. */
+  /** The failure costs a call a minute or its partial response, so probes must be rare. */
   readonly isCostly?: boolean;
-  /** It will not pass soon, so clients do not retry after it. */
+  /** The failure will not pass soon, so clients do not retry after it. */
   readonly isLasting?: boolean;
   readonly retryAfterMs?: number | undefined;
 }
@@ -23,15 +31,17 @@ export const CONTEXT_UNKNOWN: ProviderFailure = {
   scope: 'request',
   isLasting: true,
 };
-/** A cloud often gets a model later than its vendor, or needs a deployment for it. */
+/** The provider lacks the model. A cloud often gets one late, or needs a deployment for it. */
 export const MODEL_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'model_unknown' };
-/** A file, a vector store or a container exists only in the account that created it. */
+/** The provider lacks a file, vector store or container, which exists only in its own account. */
 export const FILE_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'file_unknown' };
-/** A cloud also gets fields, flags and tools later than their vendor. */
+/** The provider lacks a field, flag or tool. A cloud gets those later than their vendor. */
 export const FEATURE_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'feature_unknown' };
-/** The provider could serve the conversation if the client sent all of it. */
+/** The provider lacks the thread, but could serve the conversation if the client sent all of it. */
 export const THREAD_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'thread_unknown' };
-/** The silence may also be one request's large input or hidden reasoning. */
+/**
+ * The provider stayed silent, which one request's large input or hidden reasoning can cause too.
+ */
 export const STALLED: ProviderFailure = { cause: 'stalled', scope: 'caller', isCostly: true };
 export const STREAM_BROKEN: ProviderFailure = {
   cause: 'stream_broken',
@@ -44,13 +54,15 @@ const OUT_OF_CREDIT: ProviderFailure = {
   isLasting: true,
 };
 
-/** Azure, and proxies in between, can send the message without its code. */
+/**
+ * Errors for unknown context. Azure, and proxies in between, can send the message without its code.
+ */
 const CONTEXT_ERRORS = [
   /previous_response_not_found|invalid_encrypted_content/,
   /(?:Item|Conversation|Previous response) with id .{1,200} not found/,
   /encrypted content .{0,200}could not be (?:verified|decrypted)/i,
 ];
-/** Bedrock and Azure can also report this with status 400. */
+/** Errors for an unknown model, which Bedrock and Azure can also report with status 400. */
 const MODEL_ERRORS = [
   /^(?:model_not_found|DeploymentNotFound|unknown_model|unavailable_model) /,
   /The provided model identifier is invalid|with on-demand throughput isn.t supported/,
@@ -70,7 +82,7 @@ const FEATURE_ERRORS = [
 ];
 const CREDIT_CODE =
   /^(?:billing_|insufficient_quota$|credit_balance_)|(?:spend|usage)_limit_(?:exceeded|reached)$/;
-/** Anthropic sends these as an ordinary `invalid_request_error`. */
+/** Messages for exhausted credit, which Anthropic sends as an ordinary `invalid_request_error`. */
 const CREDIT_MESSAGES = [
   /^Your credit balance is too low/,
   /^You have reached your (?:specified )?(?:workspace )?API usage limits/,
@@ -94,7 +106,7 @@ export interface ProviderError {
   readonly message: string;
 }
 
-/** Takes a parsed body or event. Vertex AI wraps its errors in a list. */
+/** Extracts the error from a parsed body or event. Vertex AI wraps its errors in a list. */
 export function errorIn(value: unknown): ProviderError {
   const whole = Array.isArray(value) ? value[0] : value;
   const outer = isRecord(whole) ? whole : {};
@@ -114,8 +126,8 @@ export function isOutOfCredit(status: number, { type, code, message }: ProviderE
 }
 
 /**
- * Undefined if the request is at fault, so that every provider would reject it. `status` is below
- * 300 for an error within a successful response.
+ * Classifies an error. Returns undefined if the request is at fault, so that every provider would
+ * reject it. `status` is below 300 for an error within a successful response.
  */
 export function failureOf(
   status: number,
@@ -149,12 +161,15 @@ export function failureOf(
   return { cause: String(status), scope, isLasting, retryAfterMs: retryAfterMs(headers, nowMs) };
 }
 
-/** For a failure that the gateway found itself, such as a broken connection. */
+/** Classifies a failure that the gateway found itself, such as a broken connection. */
 export function failureAfter({ code, isTransient }: Rejection): ProviderFailure {
   return { cause: code, scope: 'model', isLasting: !isTransient };
 }
 
-/** Names only the error's code, because its message could have an internal address. */
+/**
+ * Returns the rejection for a failed connection. It has only the error's code, because the message
+ * could have an internal address.
+ */
 export function connectionError(error: NodeJS.ErrnoException, wasSent: boolean): Rejection {
   const cause = error.code ?? error.name;
   if (cause === 'HALO_CREDENTIAL') return new Rejection('provider_key_refused', error.message);

@@ -1,6 +1,10 @@
 /**
- * Which providers are failing for which models. One that fails is paused, and then probed once.
- * The more callers it has failed, the more calls the pause applies to.
+ * A circuit breaker for each provider and model, which `Failover` consults.
+ *
+ * A failure starts a pause, which grows with each further failure. When the pause ends, one call
+ * probes the provider, and a good response removes the pause. One caller can provoke a failure, so
+ * the more callers have failed, the more calls a pause applies to (`applies`). A problem with the
+ * account pauses all of the provider's models.
  */
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { backoffMs } from '#runtime/time/backoff.js';
@@ -11,16 +15,21 @@ import { type ProviderFailure, STALLED, STREAM_BROKEN } from './provider-errors.
 
 const PAUSE = { backoffMinMs: 2_000, backoffMaxMs: 60_000 };
 const COSTLY_PAUSE = { backoffMinMs: 60_000, backoffMaxMs: 300_000 };
-/** A person has to add credit, which takes a while. */
+/** The pause for an account without credit. A user has to add some, which takes a while. */
 const ACCOUNT_PAUSE_MS = 60_000;
 const RETRY_AFTER_MAX_MS = 300_000;
 /** A probe without a result by then, such as one whose client left, is replaced by another. */
 const PROBE_MS = 30_000;
 /** A provider and model are no longer reported as failing this long after their pause has ended. */
 const REPORTED_MS = 120_000;
-/** An account does not recover without help, and only a new session probes it. */
+/**
+ * How long a failing account is still reported after its pause. It does not recover without help,
+ * and only a new session probes it.
+ */
 const ACCOUNT_REPORTED_MS = HOUR_MS;
-/** With a model pattern such as `claude-*`, clients can send any number of names. */
+/**
+ * The most pauses kept. With a pattern such as `claude-*`, clients can send any number of names.
+ */
 const PAIRS_MAX = 1_000;
 /** Sessions leave their prompt caches once this many callers have failed in a row. */
 const OUTAGE_CALLERS = 3;
@@ -55,14 +64,20 @@ export class ProviderHealth {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Zero if this call can try the provider now. `isCached`: its session's cache is there. */
+  /**
+   * Returns the rest of the pause, or zero if this call can try the provider now. `isCached`: its
+   * session's prompt cache is there.
+   */
   pausedForMs(model: Model, caller: string, isCached: boolean): number {
     const pause = this.pauseOf(model);
     if (pause === undefined || !applies(pause, caller, isCached)) return 0;
     return Math.max(0, pause.untilMs - this.clock.monotonicMs());
   }
 
-  /** After a pause, this attempt is the only probe. */
+  /**
+   * Begins an attempt. If a pause has just ended, this is its only probe, so other calls still
+   * wait.
+   */
   begin(model: Model, caller: string): Attempt {
     const startMs = this.clock.monotonicMs();
     const pause = this.pauseOf(model);
@@ -115,12 +130,19 @@ export class ProviderHealth {
   }
 }
 
+/**
+ * Returns whether a pause applies to a call. Short of an outage or a problem with the account, a
+ * session stays with its prompt cache, and a failure that one caller provoked affects no other.
+ */
 function applies({ scope, callers }: Pause, caller: string, isCached: boolean): boolean {
   if (scope === 'account' || callers.size >= OUTAGE_CALLERS) return true;
   return !isCached && (scope === 'model' || callers.size > 1 || callers.has(caller));
 }
 
-/** A provider that stalls or has no credit can still reject an invalid request. */
+/**
+ * Returns whether a response ends the pause. A provider that stalls or has no credit can still
+ * reject an invalid request.
+ */
 function disproves(evidence: Evidence, { cause, scope }: Pause): boolean {
   if (cause === STREAM_BROKEN.cause) return evidence === 'completion';
   return evidence !== 'rejection' || (scope !== 'account' && cause !== STALLED.cause);

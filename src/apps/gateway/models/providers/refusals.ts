@@ -14,7 +14,7 @@ export interface Refusal {
 
 /** OpenAI's monitors stop a conversation with these codes. */
 const STOP_CODE = /^(?:misalignment_policy_violation|cyber_policy|bio_policy)$/;
-/** These also match a future code that is named like today's. */
+/** Other refusal codes. The patterns also match a future code that is named like today's. */
 const REFUSAL_CODES = [
   /policy(?:_?violation)?$/i,
   /^organization_\w+_disabled$/,
@@ -29,7 +29,7 @@ const REFUSAL_MESSAGES = [
   /^\S+ requires moderation on .{1,100} Your input was flagged/,
 ];
 
-/** Undefined for any other error. The status plays no part, because a stream's error has none. */
+/** Returns the refusal, if the error is one. It ignores the status: a stream's error has none. */
 export function refusalOf({ type, code, message }: ProviderError): Refusal | undefined {
   if (STOP_CODE.test(code)) return { outcome: SAFETY_STOP, code };
   const isRefusal =

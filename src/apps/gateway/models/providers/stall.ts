@@ -1,6 +1,7 @@
 /**
- * When a provider counts as stalled. A working model can be silent for minutes, and nothing in its
- * stream shows that it is working, so after the response headers the client decides. Pure.
+ * Decides when a provider counts as stalled. Before its response headers, `stallTimeout` decides.
+ * After them, a working model can be silent for minutes, and nothing in its stream shows that it is
+ * working, so only a client that gives up after a long wait shows a stall. Pure.
  */
 import { isQueued, type ModelRequest } from '../request/model-request.js';
 

@@ -1,4 +1,8 @@
-/** Chooses the model for a call under a release, and reports what the caller experienced. */
+/**
+ * Applies a release to a model call. A release splits the calls for one model name between a
+ * current and a candidate model, in an experiment or a rollout. `ReleaseCall` chooses the caller's
+ * variant, and reports the errors, latency and cost that the caller experienced.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Caller, Releases, Variant } from '#client/gateway.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -29,7 +33,7 @@ type OnText = (text: string) => void;
 
 /** One call to a model that has a `release`. At most one outcome is reported. */
 export class ReleaseCall {
-  /** Undefined until the release is known, and once the outcome is reported. */
+  /** The variant whose outcome counts. Undefined before it is chosen, and once it is reported. */
   private variant: Variant | undefined;
   private hasResponded = false;
   private leftAtMs: number | undefined;
@@ -65,7 +69,9 @@ export class ReleaseCall {
     return variant && find(variant.value);
   }
 
-  /** Call this when the request goes to the provider. Returns the relay's `onText`. */
+  /**
+   * Watches for a client that leaves. Call it when forwarding begins. Returns the relay's `onText`.
+   */
   watch(next: OnText | undefined): OnText {
     const { clock } = this.host;
     const sentAtMs = clock.monotonicMs();
@@ -82,7 +88,10 @@ export class ReleaseCall {
     };
   }
 
-  /** `result` is undefined if the call never reached the provider, which is not counted. */
+  /**
+   * Reports the outcome. A call that never reached the provider has no `result`, and is not
+   * counted.
+   */
   end(result: RelayResult | undefined, microusd: number): void {
     if (result === undefined) return;
     const { rejection, hasFailed, isClientGone } = result;
@@ -102,7 +111,10 @@ export class ReleaseCall {
   }
 }
 
-/** The unit to assign. Never a token's ID, which changes with each renewal. */
+/**
+ * Returns the unit, whose hash selects the variant. It is never a token's ID, which renewal
+ * changes.
+ */
 function unitOf(request: IncomingMessage, { device, user, workload, agent }: Caller): string {
   const given = request.headers['x-halo-unit'] as string | undefined;
   // Node decodes header bytes as Latin-1, but units are hashed as UTF-8.

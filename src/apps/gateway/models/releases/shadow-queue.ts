@@ -1,4 +1,7 @@
-/** Sends sampled chat completions to `halo-shadow` after they end. It never delays a call. */
+/**
+ * Sends a sample of chat completions, with their responses, to `halo-shadow` after they end. The
+ * queue is bounded, and never delays a call.
+ */
 
 import { Pool } from 'undici';
 import { findCredentials } from '#audit/masking/credentials.js';
@@ -20,7 +23,7 @@ type Settings = NonNullable<GatewayConfig['shadow']> & { readonly skipsSecrets?:
 /** Collects one call's response. */
 export interface Sample {
   readonly add: (latin1: string) => void;
-  /** Call this only if the call succeeded. */
+  /** Queues the job. Call it only if the call succeeded. */
   readonly submit: (latencyMs: number) => void;
 }
 
@@ -105,7 +108,7 @@ export class ShadowQueue {
   }
 }
 
-/** The first choice of a streamed response, in the form of an unstreamed completion. */
+/** Assembles the first choice of a streamed response into an unstreamed completion. */
 function assembled(events: string): { readonly choices: object[]; readonly usage?: unknown } {
   let content: string = '';
   let usage: unknown;

@@ -1,21 +1,24 @@
+/**
+ * Holds a model call's request body for as long as another provider may need it. The parsed form is
+ * large, so it is built on demand, and is not kept while the call runs.
+ */
 import { JsonObject } from '../../http/json-object.js';
 import type { ModelRequest } from './model-request.js';
 
 const RELEASED = Buffer.alloc(0);
 
-/** A call's request body. Its parsed form is large, so it is not kept while the call runs. */
 export class CallBody {
   private cached: JsonObject | undefined;
 
   constructor(private bytes: Buffer) {}
 
-  /** Throws a `Rejection` for invalid JSON. */
+  /** The parsed body. Throws a `Rejection` for invalid JSON. */
   get parsed(): JsonObject {
     this.cached ??= new JsonObject(this.bytes);
     return this.cached;
   }
 
-  /** Every provider gets these bytes instead of the client's. */
+  /** Replaces the client's bytes for every provider, as after hiding secrets. */
   replace(bytes: Buffer): void {
     this.bytes = bytes;
     this.cached = undefined;
@@ -28,7 +31,7 @@ export class CallBody {
     return parsed;
   }
 
-  /** Call once no other attempt can follow `last`, whose response may run for minutes. */
+  /** Frees the body once no attempt can follow `last`, whose response may run for minutes. */
   release(last: ModelRequest): void {
     this.bytes = RELEASED;
     last.body = RELEASED;

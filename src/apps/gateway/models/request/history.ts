@@ -1,7 +1,8 @@
 /**
- * Requests whose earlier messages are stored at a provider. The first turn of an Anthropic thread
- * has the whole conversation, so any provider can serve it. A later turn has only new messages, and
- * `thread_not_found` makes its client send all of them again.
+ * Checks requests that rely on earlier messages which a provider has stored, because another
+ * provider cannot serve them. The first turn of an Anthropic thread has the whole conversation, so
+ * any provider can serve it. A later turn has only new messages, and `thread_not_found` makes its
+ * client send all of them again.
  */
 import { isRecord } from '#runtime/json.js';
 import { FEATURE_NAMES, FEATURES, supports } from '../../clouds/features.js';
@@ -12,7 +13,7 @@ import type { Content } from './request-content.js';
 import type { StoredContext, ThreadTools } from './stored-context.js';
 
 const HISTORY_FIELDS = FEATURE_NAMES.filter((name) => FEATURES[name].carriesHistory);
-/** These show where a message came from, even if another gateway forwarded it. */
+/** The prefixes of each cloud's message IDs, which show the origin even behind another gateway. */
 const ID_PREFIXES: Readonly<Record<string, string>> = { bedrock: 'msg_bdrk_', vertex: 'msg_vrtx_' };
 /** Most threads have no provider-run tools, and share this value to save memory. */
 const NO_TOOLS: ThreadTools = { providerTools: new Set(), otherModels: new Map() };

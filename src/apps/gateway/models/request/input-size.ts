@@ -1,4 +1,7 @@
-/** How many input tokens a request is likely to have, and how many it can have. Pure. */
+/**
+ * Estimates a request's input tokens without a tokenizer, from its bytes, images, documents and
+ * stored context. The likely size and the upper bound determine what the call holds. Pure.
+ */
 import type { Dialect } from '#pricing/usage.js';
 import type { Content } from './request-content.js';
 import type { StoredContext } from './stored-context.js';
@@ -7,8 +10,9 @@ import { wideCharacters } from './wide-characters.js';
 /** Source code takes about three bytes per token, and prose four. */
 export const BYTES_PER_TOKEN = 3;
 /**
- * Providers scale images down to a documented size. OpenAI's is 1,536 patches at up to 2.46 tokens,
- * or 10,000 at 1.2 with `detail: original`; its tiled `gpt-4o-mini` counts up to 48,169 tokens.
+ * The tokens of one image, which providers scale down to a documented size. OpenAI's is 1,536
+ * patches at up to 2.46 tokens, or 10,000 at 1.2 with `detail: original`; its tiled `gpt-4o-mini`
+ * counts up to 48,169 tokens.
  */
 const IMAGE_TOKENS = {
   anthropic: { usual: 4_784, original: 4_784, most: 4_784 },
@@ -21,7 +25,7 @@ const UNSEEN_TOKENS = { whole: 20_000, item: 1_000 };
 
 export interface InputSize {
   readonly likely: number;
-  /** Infinite if nothing in the request bounds it. */
+  /** The upper bound; infinite if nothing in the request bounds it. */
   readonly most: number;
 }
 

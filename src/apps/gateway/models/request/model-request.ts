@@ -1,4 +1,8 @@
-/** Validates a model request, makes the gateway's few edits, and bounds what it can cost. Pure. */
+/**
+ * Prepares a client's model request for one provider. `prepareRequest` rejects what the gateway
+ * cannot price, kill or bound, makes a few edits, such as the provider's model name and the output
+ * cap, and computes the most that the call can use. Pure.
+ */
 
 import type { CallBounds, Price } from '#pricing/price.js';
 import type { Usage } from '#pricing/usage.js';
@@ -16,17 +20,17 @@ import { type FallbackAttempt, NO_FALLBACKS, prepareFallbacks } from './refusal-
 import { type Content, inspectContent, toolName } from './request-content.js';
 import type { StoredContext, ThreadTools } from './stored-context.js';
 
-/** OpenAI's own limit. */
+/** The most choices (`n`) in a request, which is OpenAI's own limit. */
 const CHOICES_MAX = 128;
-/** Beyond any model, and small enough to keep costs exact. */
+/** The highest output limit that counts: beyond any model, and small enough to keep costs exact. */
 const OUTPUT_TOKENS_MAX = 10_000_000;
-/** With these, a provider may run another model, whose kills, policy and price were not checked. */
+/** Rejected fields. They can run another model, whose kills, policy and price were not checked. */
 const FALLBACK_FIELDS = { openai: ['fallbacks', 'models'], anthropic: ['models'] };
 /** A route that only runs a tool is billed per call. Its result is input to the next call. */
 const NO_INPUT = { likely: 0, most: 0 };
-/** Each other model needs its own policy decision. */
+/** The most further models that a request may name. Each needs its own policy decision. */
 const OTHER_MODELS_MAX = 8;
-/** These search on every chat completion, also without `web_search_options`. */
+/** Models that search on every chat completion, also without `web_search_options`. */
 const SEARCH_MODEL = /-search-(preview|api)/;
 const SPELLING_ADVICE =
   'matches only lowercase letters, digits, dots, hyphens and underscores. Any other name needs ' +
@@ -55,20 +59,20 @@ export interface ModelRequest {
   readonly isStored: boolean;
   /** The provider that has the stored context to which the request refers. */
   readonly storedAt: string | undefined;
-  /** It has only the new messages of a thread. */
+  /** The request has only the new messages of a thread. */
   readonly continuesThread: boolean;
   /** The tools of its thread. Undefined without a thread, or if an earlier turn is unknown. */
   readonly threadTools: ThreadTools | undefined;
-  /** The IDs that it names, which the provider may have stored. */
+  /** The IDs in the request, which the provider may have stored. */
   readonly namedIds: readonly string[];
-  /** Set if it has encrypted reasoning that `ForeignReasoning` could omit. */
+  /** Set if the request has encrypted reasoning that `ForeignReasoning` could omit. */
   readonly reasoningMark?: string | undefined;
   readonly providerTools: ReadonlySet<string>;
   /** Fees that the response does not report. */
   readonly impliedTools: Usage['tools'];
   /** Other models that the provider may run. `otherPrices` has those of advisors and fallbacks. */
   readonly otherModels: readonly string[];
-  /** Those of them that reach the provider under the name that the client wrote. */
+  /** Those of `otherModels` that reach the provider under the name that the client wrote. */
   readonly toolModels: readonly string[];
   readonly otherPrices: ReadonlyMap<string, Price>;
   /** The price of the model that the image tool names, if the gateway has one. */
@@ -183,7 +187,9 @@ export function prepareRequest(
   };
 }
 
-/** An advisor's tokens are billed at its own model's prices. */
+/**
+ * Returns the price of each advisor, a model that a tool consults and that bills its own tokens.
+ */
 function advisorPrices(
   otherModels: Content['otherModels'],
   modelNamed: RequestContext['modelNamed'],
@@ -203,7 +209,7 @@ function advisorPrices(
   return prices;
 }
 
-/** Unlike an advisor, an image model need not be configured. */
+/** Returns the price of the image tool's model. Unlike an advisor, it need not be configured. */
 function imagePriceOf(
   otherModels: Content['otherModels'],
   modelNamed: RequestContext['modelNamed'],
@@ -231,7 +237,7 @@ function requestUsage(body: JsonObject): boolean {
   return true;
 }
 
-/** `maxInputTokens` applies to each input of a batch of embeddings. */
+/** Returns the number of inputs in a batch of embeddings. `maxInputTokens` applies to each. */
 function inputCount(body: JsonObject): number {
   const input = body.get('input');
   return Array.isArray(input) && typeof input[0] !== 'number' ? Math.max(1, input.length) : 1;
@@ -263,7 +269,10 @@ function hasOutputLimit(body: JsonObject, endpoint: Endpoint, { outputCap }: Mod
   return keys.some((key) => isLimit(integerIn(body, key) ?? -1, endpoint));
 }
 
-/** Some servers take zero or less as no limit. To Anthropic, zero means only warming the cache. */
+/**
+ * Returns whether the value limits the output. Some servers take zero or less as no limit. To
+ * Anthropic, zero means only warming the cache.
+ */
 function isLimit(tokens: number, { dialect }: Endpoint): boolean {
   return tokens >= (dialect === 'anthropic' ? 0 : 1);
 }
@@ -274,7 +283,7 @@ function choicesOf(body: JsonObject): number {
   return choices;
 }
 
-/** Rejects a string: some servers would convert it to a number that the hold does not cover. */
+/** Reads an integer. It rejects a string, which a server might read as a number beyond the hold. */
 function integerIn(body: JsonObject, key: string): number | undefined {
   const value = body.get(key);
   if (value === undefined || Number.isInteger(value)) return value as number | undefined;
@@ -294,7 +303,10 @@ function tierOf(body: JsonObject, price: Price, { provider }: Model): string | u
   throw unpriced(`The service tier ${quoted(tier ?? '')}`).forFeature('tier', tier ?? '');
 }
 
-/** The request asks for spare capacity, so it can wait or be rejected at a healthy provider. */
+/**
+ * Returns whether the request asks for spare capacity, so that even a healthy provider may delay or
+ * reject it.
+ */
 export function isQueued({ bounds }: ModelRequest): boolean {
   return bounds.tier === 'flex';
 }

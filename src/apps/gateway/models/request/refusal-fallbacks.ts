@@ -11,9 +11,9 @@ import { invalid, type JsonObject } from '../../http/json-object.js';
 import { unpriced } from '../cost/unpriced.js';
 
 const FIELD = 'fallbacks';
-/** Anthropic's own limit. */
+/** The most fallbacks in a request, which is Anthropic's own limit. */
 const ENTRIES_MAX = 3;
-/** Any other key might change what an attempt can cost. */
+/** The keys that a fallback may have. Any other might change what an attempt can cost. */
 const ENTRY_KEYS = ['model', 'max_tokens', 'thinking', 'output_config', 'speed'];
 
 type Entry = Readonly<Record<string, unknown>> & { readonly model: string };

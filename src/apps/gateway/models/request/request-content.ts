@@ -64,7 +64,7 @@ const CLIENT_TOOLS = new Set([
   'memory',
   'wait',
 ]);
-/** Tools whose `execution` says who runs them. */
+/** Tools whose `execution` field specifies whether the client or the provider runs them. */
 const EITHER_SIDE_TOOLS = new Set(['tool_search', 'video_read']);
 /** Request fields that refer to input stored at the provider. */
 const STORED_CONTEXT = ['previous_response_id', 'conversation', 'prompt', 'container', 'thread'];
@@ -99,7 +99,7 @@ export interface Content {
   readonly otherModels: Map<string, string>;
 }
 
-/** Linear in the number of messages and parts. */
+/** Walks the request, in time that is linear in the number of messages and parts. */
 export function inspectContent(body: JsonObject): Content {
   const modalities = body.get('modalities');
   const content: Content = {
@@ -134,18 +134,22 @@ export function inspectContent(body: JsonObject): Content {
   return content;
 }
 
-/** The name under which `providerTools` lists a tool type. */
+/** Returns the name under which `providerTools` lists a tool type. */
 export function toolName(type: string): string {
   const name = type.replace(VERSION_SUFFIX, '');
   return name === 'mcp_toolset' ? 'mcp_servers' : name;
 }
 
-/** The container in which an item of the Responses API ran, or in which a tool is to run. */
+/**
+ * Returns the container in which an item of the Responses API ran, or in which a tool is to run.
+ */
 export function containerOf({ container_id: id, environment }: Json): unknown {
   return isRecord(environment) ? environment['container_id'] : id;
 }
 
-/** A provider can replace an item that has an ID with its stored copy. */
+/**
+ * Collects an input item's IDs. A provider can replace an item that has one with its stored copy.
+ */
 function addIdsOfItem(item: Json, content: Content): void {
   addId(item['id'], content);
   addId(item['approval_request_id'], content);
@@ -222,7 +226,10 @@ function visitTools(tools: unknown, content: Content): void {
   }
 }
 
-/** An operation or an entry of an unknown form counts as a provider-run tool of that name. */
+/**
+ * Collects the tools that a `configuration_update` adds. An operation or an entry of an unknown
+ * form counts as a provider-run tool of that name.
+ */
 function visitToolUpdate(update: Json, content: Content): void {
   for (const [operation, entries] of Object.entries(update)) {
     if (operation === 'remove') continue;
@@ -238,7 +245,10 @@ function visitToolUpdate(update: Json, content: Content): void {
   }
 }
 
-/** A choice can force a hosted tool. It names other tools only by type, without their settings. */
+/**
+ * Collects the provider-run tools that `tool_choice` can force. It names other tools only by type,
+ * without their settings.
+ */
 function visitToolChoice(choice: unknown, content: Content): void {
   if (!isRecord(choice)) return;
   for (const one of [choice, ...listOf(choice['tools'])]) {

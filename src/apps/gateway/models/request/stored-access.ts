@@ -1,6 +1,7 @@
 /**
- * Who may refer to what a provider stores. All callers share the provider's account, so the
- * provider itself would serve any ID to any of them.
+ * Keeps callers from using each other's stored responses, threads and containers (`requireOwner`).
+ * All callers share the provider's account, so the provider itself would serve any ID to any of
+ * them.
  */
 import type { KillList } from '#client/gateway.js';
 import type { Pass } from '../../admission/pass.js';
@@ -14,7 +15,7 @@ export interface StoredAccess {
   readonly requireOwner: boolean;
 }
 
-/** The user, or else the first agent, so that all replicas and runs of a workload are one owner. */
+/** Returns the owner: the user, or else the first agent, so that a workload's runs share one. */
 export function ownerOf({ caller, owner }: Pick<Pass, 'caller' | 'owner'>): string {
   if (caller.user !== undefined) return `user ${caller.user}`;
   return `agent ${caller.chain?.[0] ?? owner}`;

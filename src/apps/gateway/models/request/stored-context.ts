@@ -4,10 +4,10 @@
  */
 import { RecentMap } from '#runtime/collections/recent-map.js';
 
-/** About an hour of calls at 10 per second, in about 30 MB. */
+/** The number of IDs kept: about an hour of calls at 10 per second, in about 30 MB. */
 const IDS_KEPT = 100_000;
 const ID_LENGTH_MAX = 128;
-/** Some self-hosted servers use short IDs that repeat, so such an ID has no owner. */
+/** The shortest ID that gets an owner. Some self-hosted servers use short IDs that repeat. */
 const OWNED_LENGTH_MIN = 20;
 
 /** What a provider runs in each turn of a thread, although only one turn declares it. */
@@ -24,16 +24,16 @@ export interface StoredItem {
   readonly tokensMax: number | undefined;
   /** The name of the provider that has it. */
   readonly provider: string;
-  /** Undefined unless this process saw it created. */
+  /** The caller that created the item; undefined unless this process saw it created. */
   readonly owner: string | undefined;
-  /** Undefined unless this process saw every turn of its thread. */
+  /** The tools of the item's thread; undefined unless this process saw every turn of it. */
   readonly thread?: ThreadTools | undefined;
 }
 
 /** The IDs in one response. */
 export interface StoredIds {
   readonly response?: unknown;
-  /** The request named it, so the response did not create it. */
+  /** The conversation that the request named, which the response therefore did not create. */
   readonly conversation?: unknown;
   /** What the model generated. */
   readonly items: readonly unknown[];
@@ -60,7 +60,7 @@ export class StoredContext {
     return typeof id === 'string' ? this.items.get(id) : undefined;
   }
 
-  /** `size` is undefined if the provider reported no usage. */
+  /** Records the IDs in a response. `size` is undefined if the provider reported no usage. */
   add(ids: StoredIds, { provider, owner, thread }: Creator, size: CallSize | undefined): void {
     const tokens = size && size.inputTokens + size.outputTokens;
     const share = size && Math.ceil(size.outputTokens / ids.items.length);
@@ -73,8 +73,9 @@ export class StoredContext {
   }
 
   /**
-   * A response also names the containers that its call only used. So it claims an unknown one only
-   * if its request named no stored ID without an owner, which could have led to that container.
+   * Records the owner of a response's containers. A response also names those that its call only
+   * used. So the call claims an unknown one only if its request named no stored ID without an
+   * owner, which could have led to that container.
    */
   addContainers(ids: readonly unknown[], creator: Creator, named: readonly string[]): void {
     if (ids.length === 0) return;

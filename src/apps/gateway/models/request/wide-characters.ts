@@ -1,10 +1,13 @@
-/** Counts the characters beyond ASCII in UTF-8, four bytes at a time. */
+/**
+ * Counts the characters beyond ASCII in UTF-8 text, and their bytes, for the estimate of a
+ * request's tokens. It tests four bytes at a time, for speed.
+ */
 import { isAscii } from 'node:buffer';
 
 /** Blocks of ASCII, such as images, are skipped natively. */
 const BLOCK_BYTES = 16_384;
 const WORD_BYTES = 4;
-/** As a signed integer. Otherwise each use would convert it from a floating-point number. */
+/** The top bit of each byte, as a signed integer, so that no use converts it from a float. */
 const TOP_BITS = 0x80808080 | 0;
 
 export interface WideCharacters {
@@ -27,7 +30,10 @@ export function wideCharacters(text: Buffer): WideCharacters {
   return found;
 }
 
-/** Every byte of such a character has its top bit set, and the first one also the next bit. */
+/**
+ * Counts the wide characters in `words`. Every byte of one has its top bit set, and its first byte
+ * also the next bit.
+ */
 function addWords(found: WideCharacters, count: number): void {
   for (let at = 0; at < count; at += 1) {
     const word = words[at] as number;
@@ -38,7 +44,7 @@ function addWords(found: WideCharacters, count: number): void {
   }
 }
 
-/** The multiplication sums the four bytes into the highest. */
+/** Counts the set top bits of four bytes. The multiplication sums the bytes into the highest. */
 function countTopBits(topBits: number): number {
   return Math.imul(topBits >>> 7, 0x01010101) >>> 24;
 }

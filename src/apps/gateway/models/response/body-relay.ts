@@ -11,7 +11,7 @@ import type { RelayEnd, RelayParts } from './relay-end.js';
 import { keepBodyAlive, SLOW_BODY_MS } from './slow-body.js';
 
 export class BodyRelay {
-  /** Defined once the transfer is `passed`. */
+  /** Set once the body is too large to buffer, and passes as it arrives. */
   private large: LargeBody | undefined;
   private chunks: Buffer[] = [];
   private bytes = 0;
@@ -42,7 +42,7 @@ export class BodyRelay {
     else this.completePassed(this.large);
   }
 
-  /** Call about once a second. */
+  /** Keeps the client's connection alive during a slow response. Call it about once a second. */
   keepAlive(): void {
     const { attempt, call, state } = this.parts;
     if (attempt.status >= 300 || attempt.respondingMs < SLOW_BODY_MS) return;

@@ -1,6 +1,8 @@
 /**
- * The start of a streamed response to the client. While another provider could take over, this
- * one's events are withheld, and the client receives only enough to keep its connection alive.
+ * Controls when a streamed response starts to reach the client. A call can fail over only while the
+ * client has none of a provider's events. So while another provider could take over, the headers
+ * and events are withheld, until there is output, the stream ends, or a limit is reached. Meanwhile
+ * the client receives only enough to keep its connection alive.
  */
 import type { ServerResponse } from 'node:http';
 import { adapterOf } from '../../http/coding-agents.js';
@@ -9,9 +11,14 @@ import type { ModelRequest } from '../request/model-request.js';
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
-/** Below the minute after which proxies and load balancers end a silent request by default. */
+/**
+ * How long a thread's headers are withheld: below the minute after which proxies and load balancers
+ * end a silent request by default.
+ */
 const THREAD_SILENCE_MS = 45_000;
-/** Keep-alives of the gateway's own hide a stall from the client's timeout, so they must end. */
+/**
+ * How long events are withheld. The gateway's keep-alives hide a stall from the client's timeout.
+ */
 const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
 const PING = 'event: ping\ndata: {"type":"ping"}\n\n';
@@ -20,7 +27,7 @@ const COMMENT = ': waiting\n\n';
 export class ClientStream {
   /** The events as they arrived, and as the client is to receive them. */
   private withheld: { text: string; shown: string } | undefined;
-  /** Defined once the provider has begun a streamed response. */
+  /** The status and headers, once the provider has begun a streamed response. */
   private head: readonly [status: number, headers: string[]] | undefined;
 
   constructor(
@@ -32,7 +39,7 @@ export class ClientStream {
     if (isWithheld) this.withheld = { text: '', shown: '' };
   }
 
-  /** False once the client may have received one of this provider's events. */
+  /** Whether the call can still fail over: false once the client may have one of the events. */
   get canMove(): boolean {
     return this.withheld !== undefined;
   }
@@ -42,7 +49,9 @@ export class ClientStream {
     if (!this.canMove) this.writeHead();
   }
 
-  /** Returns what is to be written now. `isDecided`: the call stays with this provider. */
+  /**
+   * Takes events, and returns what to write now. `isDecided`: the call stays with this provider.
+   */
   pass(text: string, shown: string, isDecided: boolean): string {
     const { withheld } = this;
     if (withheld === undefined) {
@@ -57,7 +66,7 @@ export class ClientStream {
     return this.pass(withheld.text, withheld.shown, true);
   }
 
-  /** Call this about once a second, with the time since the request was sent. */
+  /** Sends a keep-alive if one is due. Call it about once a second, with the time since sending. */
   keepAlive(elapsedMs: number): void {
     const { response, head } = this;
     if (elapsedMs >= WITHHELD_MAX_MS) {
@@ -80,7 +89,7 @@ export class ClientStream {
     else this.response.flushHeaders();
   }
 
-  /** An earlier provider's attempt may already have written the headers. */
+  /** Writes the headers, unless an earlier provider's attempt has already written its own. */
   private writeHead(): void {
     if (this.head && !this.response.headersSent) this.response.writeHead(...this.head);
   }

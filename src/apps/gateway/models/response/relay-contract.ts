@@ -33,7 +33,9 @@ export interface RelayOptions {
   /** Called when the call's cost may have changed, before the client receives more. */
   readonly onProgress: () => void;
   readonly onCharge: (charge: Charge, reader: ResponseReader) => void;
-  /** Undefined if the call moves to another provider. It has then not been charged. */
+  /**
+   * Called when the attempt ends. Without a result, the call fails over, and has not been charged.
+   */
   readonly onEnd: (result: RelayResult | undefined) => void;
 }
 
@@ -47,6 +49,6 @@ export interface RelayResult {
   /** The provider sent an error status, an error event, or a body that is not a JSON object. */
   readonly hasFailed: boolean;
   readonly isClientGone: boolean;
-  /** From sending the request until the provider's headers. */
+  /** The time from sending the request until the provider's headers. */
   readonly firstByteMs: number | undefined;
 }

@@ -1,6 +1,10 @@
 /**
- * Ends one provider's attempt: it completes, is cut off, or fails over. The call is charged once,
- * before the client learns that it has ended. An attempt that fails over is free.
+ * Ends one provider's attempt at a model call, for `Relay`. There are three ways:
+ * - The response completes.
+ * - The call is cut off: by a kill, a budget, a timeout, a departed client or a failure.
+ * - The call fails over to another provider. That attempt is free.
+ *
+ * The call is charged once, before the client learns that it has ended.
  */
 
 import type { Timer } from '#runtime/time/clock.js';
@@ -62,7 +66,7 @@ export class RelayEnd {
     return this.parts.call.response.headersSent && !this.isUnstreamed;
   }
 
-  /** Complete as soon as the call is charged. */
+  /** The attempt's result, which is complete as soon as the call is charged. */
   get result(): RelayResult {
     const { rejection, refusal, isClientGone } = this;
     const { status, firstByteMs, reader } = this.parts.attempt;
@@ -70,7 +74,7 @@ export class RelayEnd {
     return { status, rejection, refusal, hasFailed, isClientGone, firstByteMs };
   }
 
-  /** What the call costs if it ends now, with up to `aheadTokens` more output. */
+  /** Returns what the call costs if it ends now, with up to `aheadTokens` more output. */
   cost(aheadTokens: number): Charge {
     return this.parts.attempt.cost(aheadTokens, this.rejection?.facts.refusedBy !== undefined);
   }
@@ -102,7 +106,7 @@ export class RelayEnd {
     this.takeStep(this.report.stalled(true));
   }
 
-  /** The provider failed. The call fails over if it can, and is otherwise cut off. */
+  /** Handles a failure of the provider: the call fails over if it can, and is otherwise cut off. */
   fail(reason: Rejection): void {
     const { report } = this;
     if (this.isFinished) return;
@@ -110,13 +114,16 @@ export class RelayEnd {
     this.cut(reason);
   }
 
-  /** A kill, a budget or a time limit has ended the call. */
+  /** Cuts off the call, because a kill, a budget or a time limit has ended its pass. */
   onPassEnded(reason: Rejection): void {
     if (reason.code === 'call_timeout' && !this.isFinished) this.giveUp();
     this.cut(reason);
   }
 
-  /** A provider that has the request bills it anyway, so it may finish and report its usage. */
+  /**
+   * Handles a client that has left. A provider that has the request bills it anyway, so it may
+   * finish and report its usage. A stream gets `drainMs` for that.
+   */
   onClientClosed(): void {
     const { attempt, call, host } = this.parts;
     if (this.isFinished) return;
@@ -141,7 +148,9 @@ export class RelayEnd {
     call.onCharge(this.cost(0), attempt.reader);
   }
 
-  /** Call once the call is charged, and the client has the whole response. */
+  /**
+   * Finishes the attempt. Call it once the call is charged, and the client has the whole response.
+   */
   complete(): void {
     this.finish();
     this.parts.call.onEnd({ ...this.result, rejection: undefined });
@@ -168,7 +177,7 @@ export class RelayEnd {
     this.resources.abort();
   }
 
-  /** Nothing more of the provider's response is forwarded. */
+  /** Charges and ends the call. Nothing more of the provider's response is forwarded. */
   private cutWith(rejection: Rejection | undefined): void {
     if (this.isFinished) return;
     const { call, attempt } = this.parts;
@@ -184,7 +193,7 @@ export class RelayEnd {
     this.resources.abort();
   }
 
-  /** After a long wait for output, the client's retry is to go to another provider. */
+  /** Reports a stall if the wait for output was long, so that the client's retry goes elsewhere. */
   private giveUp(): void {
     if (!this.report.hasEnded && this.parts.attempt.giveUp()) this.report.stalled(false);
   }

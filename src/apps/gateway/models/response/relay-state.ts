@@ -18,7 +18,7 @@ export type Phase = 'open' | 'charged' | 'finished';
 export type Transfer = 'buffered' | 'undecided' | 'streamed' | 'passed';
 
 export interface RelayState {
-  /** Only `RelayEnd` changes it. */
+  /** The phase, which only `RelayEnd` changes. */
   phase: Phase;
   transfer: Transfer;
   /** The provider's headers for the client: alternating names and values. */

@@ -26,7 +26,7 @@ export class Relay implements UpstreamHandlers, Metered, RelayResources {
   private readonly parts: RelayParts;
   private readonly end: RelayEnd;
   private readonly body: BodyRelay;
-  /** Defined once the transfer is `streamed`. */
+  /** Set once the response turns out to be a stream. */
   private stream: StreamRelay | undefined;
   private abortRequest: (() => void) | undefined;
   private resume: (() => void) | undefined;
@@ -56,7 +56,7 @@ export class Relay implements UpstreamHandlers, Metered, RelayResources {
     return this.parts.call.request;
   }
 
-  /** Complete as soon as the call is charged. */
+  /** The attempt's result, which is complete as soon as the call is charged. */
   get result(): RelayResult {
     return this.end.result;
   }
@@ -74,7 +74,7 @@ export class Relay implements UpstreamHandlers, Metered, RelayResources {
     return this.parts.attempt.current();
   }
 
-  /** What the call costs if it ends now, with up to `aheadTokens` more output. */
+  /** Returns what the call costs if it ends now, with up to `aheadTokens` more output. */
   cost(aheadTokens: number): Charge {
     return this.end.cost(aheadTokens);
   }

@@ -16,7 +16,9 @@ import type { StoredIds } from '../request/stored-context.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Group 1 is the key of generated text. Any other match marks an event to parse. */
+/**
+ * Builds that expression. Group 1 is the key of generated text; other matches mark events to parse.
+ */
 function marks(generated: string, parsed: string): RegExp {
   return new RegExp(`"(?:(${generated})"\\s*:\\s*"|${parsed})`, 'g');
 }
@@ -135,7 +137,7 @@ export class ResponseReader {
     return shownUntil === 0 ? text : shown + text.slice(shownUntil);
   }
 
-  /** The events that end a stream which the provider did not finish. */
+  /** Returns the error events that end a stream which the provider did not finish. */
   errorEvents(reason: ErrorFields): string {
     const { name, dialect } = this.endpoint;
     const body = errorBody(dialect, reason);
@@ -159,7 +161,7 @@ export class ResponseReader {
     );
   }
 
-  /** Returns whether the client is to receive the event. */
+  /** Parses one event, and returns whether the client is to receive it. */
   private takeEvent(text: string): boolean {
     const [data] = eventData(text);
     if (data === undefined) return true;

@@ -1,10 +1,11 @@
 /**
- * Some providers send the headers of an unstreamed response early, and then blank lines while the
- * model works. A client with an idle timeout needs both, although the body itself is buffered.
+ * Keeps the client's connection alive during a slow unstreamed response. Some providers send its
+ * headers early, and then blank lines while the model works. A client with an idle timeout needs
+ * both, although the body itself is buffered.
  */
 import type { ServerResponse } from 'node:http';
 
-/** A body that follows its headers sooner can still be replaced with an error status. */
+/** How long headers are withheld. A body that follows sooner can still become an error status. */
 export const SLOW_BODY_MS = 10_000;
 const BLANK = /^[ \t\r\n]*$/;
 

@@ -1,4 +1,7 @@
-/** Passes a streamed response to the client, event by event. */
+/**
+ * Passes a provider's streamed response to the client, for `Relay`. The chunks of one read are cut
+ * into complete events, masked, read for usage and errors, and sent in one write.
+ */
 import { Rejection } from '../../errors.js';
 import { EventSplitter } from '../../http/event-splitter.js';
 import { joined } from '../../http/request-body.js';
