@@ -85,7 +85,7 @@ export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
 type Send = (request: AdmissionRequest) => Promise<Admitted | NotAdmitted>;
 
 /** The caller that an admission request is for: a `Pass`, or a caller that has none yet. */
-interface Asker extends Pick<Pass, 'presented' | 'key'>, Partial<Pick<Pass, 'claims'>> {
+interface Requester extends Pick<Pass, 'presented' | 'key'>, Partial<Pick<Pass, 'claims'>> {
   readonly identified: Identified | undefined;
 }
 
@@ -292,12 +292,12 @@ export class Admission {
    * `duringOutage` if no server can decide. Throws `Rejection`.
    */
   private async request(
-    asker: Asker,
+    requester: Requester,
     needs: Needs,
-    send: Send = (request) => this.options.client.admit(request, asker.identified),
+    send: Send = (request) => this.options.client.admit(request, requester.identified),
   ): Promise<Grant> {
     const { client, config, clock } = this.options;
-    const { presented, key, identified: last } = asker;
+    const { presented, key, identified: last } = requester;
     const checks = { budgets: config.budgets, ...this.credentialChecks(presented) };
     const { isUp, isDiskFull } = this.outage;
     const sentBefore = this.balances.sent;
@@ -307,10 +307,10 @@ export class Admission {
     else if (isDiskFull) result = await client.admit(checks);
     if (result?.admitted) {
       this.accepted.add(key, result);
-      if (!isUp) return this.duringOutage(asker, needs, undefined);
+      if (!isUp) return this.duringOutage(requester, needs, undefined);
       if (result.hold !== undefined && needsBalances(config.onOutage, result)) {
         this.balances.learn(result.hold.items, result.usage ?? [], sentBefore);
-        asker.claims?.push(this.balances.claim(result.hold.items));
+        requester.claims?.push(this.balances.claim(result.hold.items));
       }
       // An approval or a mandate covers only a counted number of calls.
       const { approval, mandate } = result.decision ?? {};
@@ -319,7 +319,7 @@ export class Admission {
     }
     if (result === undefined || (result.retryable && result.code !== 'server_outdated')) {
       if (result !== undefined) this.outage.suspect();
-      return this.duringOutage(asker, needs, result);
+      return this.duringOutage(requester, needs, result);
     }
     this.balances.learnDenial(result.refusedBy ?? [], sentBefore, result.caller?.key);
     if (rejectsCredential(result)) this.accepted.delete(key);
@@ -343,7 +343,7 @@ export class Admission {
 
   /** Applies `onOutage`, and counts an allowed call toward the outage's allowance. */
   private duringOutage(
-    { presented: { audience }, key, claims }: Asker,
+    { presented: { audience }, key, claims }: Requester,
     needs: Needs,
     result: NotAdmitted | undefined,
   ): Grant {

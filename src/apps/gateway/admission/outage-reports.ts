@@ -39,7 +39,7 @@ export interface OutageReportsOptions {
   readonly log: Log;
 }
 
-interface Pending {
+interface PendingReport {
   readonly report: OutageReport;
   /** The number of the report's calls that have not ended. It is sent only when none is left. */
   running: number;
@@ -47,10 +47,10 @@ interface Pending {
 }
 
 export class OutageReports {
-  private readonly pending = new Set<Pending>();
+  private readonly pending = new Set<PendingReport>();
   /** The reports of the current outage, with each caller's entry. */
-  private readonly entries = new Map<string, readonly [Pending, OutageCaller]>();
-  private newest: Pending | undefined;
+  private readonly entries = new Map<string, readonly [PendingReport, OutageCaller]>();
+  private newest: PendingReport | undefined;
   private lastCallMs = 0;
   private sendAtMs = 0;
   private takeOverAtMs = 0;
@@ -124,7 +124,7 @@ export class OutageReports {
     return entry;
   }
 
-  private keep(pending: Pending): void {
+  private keep(pending: PendingReport): void {
     this.pending.add(pending);
     const [oldest] = this.pending;
     if (oldest === undefined || this.pending.size <= REPORTS_MAX) return;
@@ -132,7 +132,7 @@ export class OutageReports {
     this.forget(oldest);
   }
 
-  private changed(pending: Pending): void {
+  private changed(pending: PendingReport): void {
     if (this.isClosed || !this.pending.has(pending)) return;
     pending.report.to = new Date(this.options.clock.wallMs()).toISOString();
     pending.isSaved = this.files.save(pending.report);
@@ -163,7 +163,7 @@ export class OutageReports {
   }
 
   /** Sends one report. Returns false if it must be sent again. */
-  private async send(pending: Pending, withinMs: number): Promise<boolean> {
+  private async send(pending: PendingReport, withinMs: number): Promise<boolean> {
     const result = await this.calls.post('/api/v1/outage-reports', {
       body: JSON.stringify(pending.report),
       withinMs,
@@ -179,7 +179,7 @@ export class OutageReports {
     return true;
   }
 
-  private forget(pending: Pending): void {
+  private forget(pending: PendingReport): void {
     this.pending.delete(pending);
     this.files.remove(pending.report);
   }

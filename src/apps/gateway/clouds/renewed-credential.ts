@@ -32,7 +32,7 @@ const PAUSE_MS = 2_000;
 const AWS_REJECTION = /^(ExpiredToken|UnrecognizedClient|InvalidSignature|InvalidClientTokenId)/;
 
 /** The cached credential. Times are on the monotonic clock. */
-interface Held {
+interface CachedCredential {
   readonly credential: Credential;
   readonly renewAtMs: number;
   readonly usableUntilMs: number;
@@ -40,7 +40,7 @@ interface Held {
 }
 
 export class RenewedCredential {
-  private held: Held | undefined;
+  private held: CachedCredential | undefined;
   private renewing: Promise<void> | undefined;
   private failed: CredentialError | undefined;
   private pausedUntilMs = -Infinity;
@@ -62,7 +62,7 @@ export class RenewedCredential {
     return [[...request.headers, ...added], watching(handlers, held)];
   }
 
-  private async current(): Promise<Held> {
+  private async current(): Promise<CachedCredential> {
     const nowMs = this.clock.monotonicMs();
     const before = this.usable();
     const mustWait = before === undefined || before.isRejected;
@@ -79,7 +79,7 @@ export class RenewedCredential {
     return held;
   }
 
-  private usable(): Held | undefined {
+  private usable(): CachedCredential | undefined {
     const { held } = this;
     return held !== undefined && this.clock.monotonicMs() < held.usableUntilMs ? held : undefined;
   }
@@ -105,7 +105,7 @@ export class RenewedCredential {
     }
   }
 
-  private heldOf(credential: Credential): Held {
+  private heldOf(credential: Credential): CachedCredential {
     const { token, expiresAtMs = Infinity } = credential;
     const nowMs = this.clock.monotonicMs();
     const leftMs = expiresAtMs - this.clock.wallMs();
@@ -122,7 +122,7 @@ export class RenewedCredential {
 }
 
 /** Wraps the handlers, so that status 401 or 403 marks the credential as rejected. */
-function watching(handlers: Handlers, held: Held): Handlers {
+function watching(handlers: Handlers, held: CachedCredential): Handlers {
   return {
     onConnect: (abort) => handlers.onConnect?.(abort),
     onRequestSent: () => handlers.onRequestSent?.(),

@@ -30,7 +30,7 @@ const PASSWORDS_MAX = 32;
 /** The length of the suffix by which a secret is searched for, because private keys begin alike. */
 const PROBE_LENGTH = 40;
 
-export interface Hiding {
+export interface RedactedBody {
   /** The body with placeholders; the same buffer if nothing was found. */
   readonly bytes: Buffer;
   /** The secrets to report. A secret that `bytes` still has elsewhere is not `hidden`. */
@@ -47,7 +47,7 @@ interface Occurrence extends Credential {
   readonly source: string | undefined;
 }
 
-export function hideSecrets(body: JsonObject, tag: string): Hiding {
+export function hideSecrets(body: JsonObject, tag: string): RedactedBody {
   const edits: StringEdit[] = [];
   const occurrences = new Map<string, Occurrence>();
   const passwords = new Map<string, LocatedCredential>();

@@ -90,7 +90,7 @@ interface Call {
 }
 
 /** A message that has been read and checked. */
-interface Checked {
+interface CheckedMessage {
   readonly pass: Pass;
   readonly sessions: Sessions;
   readonly session: string | undefined;
@@ -219,7 +219,7 @@ export class McpRoutes {
   /** Sends the message once. Resolves with why its response was not relayed, or was cut. */
   private async relay(
     call: Call,
-    { pass, sessions, session, body }: Checked,
+    { pass, sessions, session, body }: CheckedMessage,
     { upstream, url, accessToken }: Target,
     callerToken?: string,
   ): Promise<Rejection | undefined> {

@@ -18,7 +18,7 @@ const REVISIONS = ['2025-11-25', '2025-06-18', '2025-03-26'];
 const METHOD_NOT_FOUND = -32601;
 const TOOLS_CHANGED = { jsonrpc: '2.0', method: 'notifications/tools/list_changed' };
 
-export interface Asked {
+export interface PlaceholderCall {
   readonly server: string;
   readonly response: ServerResponse;
   readonly sessions: Sessions;
@@ -27,8 +27,8 @@ export interface Asked {
 }
 
 /** Responds to any request but a GET. Throws `Rejection` for one that needs the real server. */
-export function respondAsPlaceholder(asked: Asked, advice: string, session: string): void {
-  const { server, response, sessions, message } = asked;
+export function respondAsPlaceholder(call: PlaceholderCall, advice: string, session: string): void {
+  const { server, response, sessions, message } = call;
   const id = message?.id;
   const respond = (result: object, headers = {}): void =>
     sendJson(response, 200, { jsonrpc: '2.0', id, result }, headers);
@@ -36,7 +36,7 @@ export function respondAsPlaceholder(asked: Asked, advice: string, session: stri
     response.writeHead(message === undefined ? 204 : 202, []).end();
   } else if (message?.method === 'initialize') {
     const result = {
-      protocolVersion: revisionFor(asked.body),
+      protocolVersion: revisionFor(call.body),
       capabilities: { tools: { listChanged: true } },
       serverInfo: { name: server, version: 'not connected' },
     };

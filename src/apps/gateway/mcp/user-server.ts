@@ -18,11 +18,11 @@ import { Rejection } from '../errors.js';
 import { Upstream } from '../http/upstream.js';
 import type { ConnectionAdmission, ConnectionClient } from './connection-client.js';
 import {
-  type Asked,
   announceTools,
   CONNECT_TOOL,
   openEvents,
   PLACEHOLDER_SESSION,
+  type PlaceholderCall,
   respondAsConnected,
   respondAsPlaceholder,
 } from './placeholder.js';
@@ -43,7 +43,7 @@ export interface Target {
   readonly accessToken?: string;
 }
 
-export interface UserCall extends Omit<Asked, 'server'> {
+export interface UserCall extends Omit<PlaceholderCall, 'server'> {
   readonly request: IncomingMessage;
   readonly pass: Pass;
   /** The MCP server's own session ID. */
