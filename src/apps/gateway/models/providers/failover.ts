@@ -9,8 +9,8 @@
  * one of those.
  *
  * After a failure, whose kind `HANDLING` describes, the first step that applies is taken:
- * 1. Fail over, if the client has none of the response and a provider is left. This includes one
- *    more try at a provider, without the encrypted reasoning that it could not read.
+ * 1. Fail over, if the kind allows it, the client has none of the response, and a provider is left.
+ *    This includes another try at a provider, without encrypted reasoning that it could not read.
  * 2. Reject the call with an error of the gateway's own, if the provider's error would keep the
  *    client from a retry that can succeed (`replacementError`).
  * 3. Stay, so that the client receives the provider's failure.
