@@ -1,7 +1,13 @@
 /**
- * The token of `halod token --agent`. A coding agent's last model token is saved, and is used while
- * the server is unavailable: the gateway then either admits the call or explains the outage,
- * whereas a client whose helper fails reports a login problem.
+ * Obtains the token that `halod token --agent` prints. A coding agent runs that command as its API
+ * key helper.
+ *
+ * A coding agent's last model token is saved, and is used while the server is unavailable: the
+ * gateway then either admits the call or explains the outage, whereas a client whose helper fails
+ * reports a login problem.
+ *
+ * If the session's hook has the guard, which denies tool calls that contain the placeholder of a
+ * hidden secret, the token declares that. The gateway can then hide secrets from the model.
  */
 
 import { guardTagIn, guardTagOf } from '#coding-agents/hooks/secret-placeholder.js';
@@ -10,10 +16,10 @@ import { parseObject } from '#runtime/json.js';
 import { isGuardedHere } from './coverage/survey.js';
 import type { Device } from './device.js';
 import { CallError, isOutage, SIGN_IN_REQUIRED } from './server-client.js';
-import type { Surroundings } from './setup/installations.js';
+import type { DeviceContext } from './setup/installations.js';
 
 const MODEL_AUDIENCE = 'halo:gateway';
-/** With a token at hand, the client is not kept waiting for retries. */
+/** The timeout of the single attempt that is made if a saved token could be used instead. */
 const ATTEMPT_MS = 2_000;
 /** A saved token must outlast the start of the client's next call. */
 const REMAINING_MS_MIN = 10_000;
@@ -28,21 +34,24 @@ function isModelToken({ agent, audiences, scope }: TokenRequest): boolean {
   return isCodingAgent(agent) && scope === undefined && audiences?.join() === MODEL_AUDIENCE;
 }
 
-/** Throws a `CallError` whose message the client shows to its user. */
+/**
+ * Returns a new token, or the saved one during an outage. Throws a `CallError` whose message the
+ * client shows to its user.
+ */
 export async function agentToken(
   request: TokenRequest,
   device: Device,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<{ readonly token: string; readonly isSaved: boolean }> {
   if (!isModelToken(request)) {
     return { token: await device.agentToken({ ...request }), isSaved: false };
   }
   const { agent } = request;
-  const { state, host } = surroundings;
+  const { state, host } = context;
   const saved = state.savedToken(agent);
   const isFresh =
     saved !== undefined && expiryMsOf(saved, device) > host.clock.wallMs() + REMAINING_MS_MIN;
-  const isGuarded = isCodingAgent(agent) && (await isGuardedHere(agent, surroundings));
+  const isGuarded = isCodingAgent(agent) && (await isGuardedHere(agent, context));
   // A session without the guard neither uses the other sessions' saved token, nor replaces it.
   const isOfOthers = isFresh && !isGuarded && guardTagIn(saved) !== undefined;
   const isUsable = isFresh && !isOfOthers;
@@ -66,7 +75,7 @@ export async function agentToken(
   }
 }
 
-/** Zero unless the text is a token of this device, rather than of an earlier enrollment. */
+/** Returns when a token expires, or zero if it is invalid or from an earlier enrollment. */
 function expiryMsOf(token: string, { identity }: Device): number {
   const claims = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
   const seconds = parseObject(claims)?.['exp'];

@@ -1,7 +1,10 @@
-/** The output of hooks on Windows, where PowerShell can convert it to the console's code page. */
+/**
+ * Keeps the output of hooks ASCII on Windows, where PowerShell can convert it to the console's code
+ * page.
+ */
 import type { Console } from '#command-line/program/console.js';
 
-/** Escapes what is not ASCII, so it is only for JSON. */
+/** Returns a console that writes other characters as `\uXXXX`, which suits only JSON output. */
 export function withAsciiOutput(console: Console, platform: NodeJS.Platform): Console {
   if (platform !== 'win32') return console;
   const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;

@@ -107,7 +107,10 @@ async function requestMore(
   );
 }
 
-/** A rate limit is often full, but a raise of it would last only a minute. */
+/**
+ * Returns the used fraction of a budget. A rate limit ranks last: it is often full, but a raise of
+ * it would last only a minute.
+ */
 function share({ budget, used, limit }: OwnBudget): number {
   if (budget.period === '1m') return -1;
   return limit === 0 ? 1 : used / limit;
@@ -130,6 +133,7 @@ async function setCap(
   return `${warningOf(text)}${result} Your other budgets still apply.`;
 }
 
+/** Returns the budget that `--budget` names, or else the first candidate. */
 function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string): OwnBudget {
   const name = given.text('budget');
   const found = candidates.find(({ budget }) => budget.name === (name ?? budget.name));
@@ -140,7 +144,7 @@ function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string):
   );
 }
 
-/** Dollars need no sign, because a shell turns an unquoted `$50` into `0`. */
+/** Parses an amount. Dollars need no sign, because a shell turns an unquoted `$50` into `0`. */
 function amountOf(text: string, unit: string): number {
   const isMoney = unit === 'microusd';
   const count = /^\d{1,15}$/.test(text) ? Number(text) : undefined;
@@ -155,7 +159,10 @@ function withSign(text: string): string {
   return text.startsWith('$') ? text : `$${text}`;
 }
 
-/** Only dollars can be ambiguous: `amountOf` rejects a count with a separator. */
+/**
+ * Returns a warning if the amount's separator is ambiguous. That can happen only with dollars,
+ * because `amountOf` rejects a count with a separator.
+ */
 function warningOf(text: string): string {
   const warning = ambiguityWarning(withSign(text));
   return warning === undefined ? '' : `Warning: ${warning.replaceAll('$', '')}.\n`;

@@ -1,4 +1,7 @@
-/** Whether the process that started this one still waits for its output. */
+/**
+ * Detects whether the process that started this one still waits for its output. A hook uses this to
+ * stop waiting for an approver once its coding agent has gone.
+ */
 import { writeSync } from 'node:fs';
 
 export const STOP_SIGNALS = ['SIGTERM', 'SIGINT'] as const;

@@ -1,3 +1,8 @@
+/**
+ * The table of `halod` commands, and the implementation of `enroll`, `service`, `run`, `status` and
+ * `token`. `program.ts` builds the command line from the table.
+ */
+
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { encodeNotice } from '#coding-agents/codex/token-notice.js';
@@ -34,7 +39,7 @@ import { refreshPosture } from './refresh-posture.js';
 import { CallError, ServerClient, serverUrl } from './server-client.js';
 import { installService, uninstallService } from './service.js';
 import { SETUP_OPTIONS, setupCommand } from './setup/command.js';
-import type { Surroundings } from './setup/installations.js';
+import type { DeviceContext } from './setup/installations.js';
 import { usageHeaders } from './setup/usage/headers.js';
 import { LockedError } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
@@ -44,13 +49,15 @@ import { workloadOf } from './workload.js';
 
 const ANY_CLIENT = `${CODING_AGENTS.slice(0, -1).join(', ')} or ${CODING_AGENTS.at(-1)}`;
 
-/** The device was revoked, so restarting the daemon is pointless. */
+/**
+ * The exit code for a revoked device, which tells a service manager that a restart is pointless.
+ */
 export const EXIT_REVOKED = 3;
 
-/** The minimum stays within the server's six reports a minute. */
+/** The bounds of `--interval`. The minimum stays within the server's six reports a minute. */
 const INTERVAL_BOUNDS = { minMs: 15_000, maxMs: DAY_MS };
 
-/** `run` returns the exit code. */
+/** One command of `halod`. `run` returns the exit code. */
 export interface DaemonCommand {
   readonly name: string;
   readonly description: string;
@@ -58,7 +65,7 @@ export interface DaemonCommand {
   readonly run: (given: Given, console: Console, host: Host, words: string[]) => Promise<number>;
 }
 
-/** In help order. */
+/** The commands, in the order in which the help lists them. */
 export const COMMANDS: readonly DaemonCommand[] = [
   {
     name: 'enroll',
@@ -244,6 +251,7 @@ async function runCommand(given: Given, console: Console, host: Host): Promise<n
   });
 }
 
+/** Runs one round of upkeep if one is due, and no other process holds the lock. */
 async function runIfDue(given: Given, console: Console, host: Host): Promise<number> {
   const state = stateOf(given, host);
   const run = async (): Promise<number> => {
@@ -268,8 +276,8 @@ async function statusCommand(given: Given, console: Console, host: Host): Promis
 
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
   if (given.on('usage')) {
-    const surroundings = { state: stateOf(given, host), environment: console.environment, host };
-    const headers = await usageHeaders(await deviceOf(given, console, host), surroundings);
+    const context = { state: stateOf(given, host), environment: console.environment, host };
+    const headers = await usageHeaders(await deviceOf(given, console, host), context);
     console.out(`${JSON.stringify(headers)}\n`);
     return EXIT_DONE;
   }
@@ -295,32 +303,35 @@ async function tokenOf(given: Given, console: Console, host: Host): Promise<stri
     throw new UsageError('--audience and --scope require --agent or --workload');
   }
   const request = agent === undefined ? undefined : { agent, audiences, scope };
-  const surroundings = { state: stateOf(given, host), environment: console.environment, host };
+  const context = { state: stateOf(given, host), environment: console.environment, host };
   const guardOf = given.text('guard-of');
   if (workload !== undefined) {
     const client =
       guardOf === undefined ? undefined : parseChoice('--guard-of', guardOf, CODING_AGENTS);
-    return workloadToken({ audiences: audiences ?? [], scope, client }, workload, surroundings);
+    return workloadToken({ audiences: audiences ?? [], scope, client }, workload, context);
   }
   if (guardOf !== undefined) throw new UsageError('--guard-of requires --workload');
-  return deviceToken(await deviceOf(given, console, host), request, surroundings);
+  return deviceToken(await deviceOf(given, console, host), request, context);
 }
 
-/** An agent token, or without `request` the device credential. */
+/**
+ * Returns an agent token, or without `request` the device credential. It also sends any report that
+ * is due, and starts the background upkeep.
+ */
 async function deviceToken(
   device: Device,
   request: TokenRequest | undefined,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<string> {
-  const { state, host } = surroundings;
+  const { state, host } = context;
   const contact = state.contact(device.identity);
   if (contact.isRevoked) throw new CallError('The device was revoked.', 403, 'device_revoked');
   const { token, isSaved } = request
-    ? await agentToken(request, device, surroundings)
+    ? await agentToken(request, device, context)
     : { token: await device.usableCredential(), isSaved: false };
   // A new agent token proves that the server is reachable again.
   if (request ? !isSaved : !isBackingOff(contact, host.clock.wallMs())) {
-    if (await refreshPosture(device, state, host)) await refreshCoverage(device, surroundings);
+    if (await refreshPosture(device, state, host)) await refreshCoverage(device, context);
   }
   startUpkeep(device, state, host);
   return token;

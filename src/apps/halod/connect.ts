@@ -66,7 +66,7 @@ function introOf({ server, status, renewalError }: Connection): string {
   return status === 'connected' ? `${server} is connected. Manage it` : `Connect ${server}`;
 }
 
-/** A failure is ignored, because the link has been printed. */
+/** Opens the URL in the user's browser. A failure is ignored, because the link has been printed. */
 function openBrowser(url: string, { environment: env }: Console, { platform }: Host): void {
   // An opener would also run a file, or another scheme's handler.
   if (!/^https?:\/\/[!-~]+$/.test(url)) return;

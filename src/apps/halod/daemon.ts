@@ -1,4 +1,10 @@
-/** `halod run`: reports the device's facts, and keeps its credential and settings current. */
+/**
+ * `halod run`: reports the device's facts, and keeps its credential and settings current.
+ *
+ * One round (`runOnce`) sends a report, rotates the credential if that is due, updates the coding
+ * agents' settings and the profile, and reports the agents. The daemon repeats rounds on a
+ * `Schedule`. Without a daemon, `upkeep.ts` starts single rounds.
+ */
 import { type Console, printable } from '#command-line/program/console.js';
 import { reportCoverage } from './coverage/report.js';
 import { surveyAgents } from './coverage/survey.js';
@@ -18,10 +24,11 @@ import { isNewVersion, PROFILE_MS, RETRY_MS_MAX } from './upkeep.js';
 /** After a failure, the calls of clients start no background attempt for this long. */
 const RETRY_MS = 60_000;
 
-/** Needs the directory's lock. Its methods throw only if the device is revoked. */
+/** Requires the state directory's lock. Its methods throw only if the device is revoked. */
 export class Daemon {
   /** The last message per topic, so that an unchanged condition is logged once. */
   private readonly logged = new Map<string, string>();
+  /** The facts of the last report, as JSON. */
   private reported = '';
   private contact: Contact;
 
@@ -35,14 +42,14 @@ export class Daemon {
     this.contact = state.contact(device.identity);
   }
 
-  /** Resolves when `stop` aborts. */
+  /** Runs rounds until `stop` aborts. */
   async run(intervalMs: number, stop: AbortSignal): Promise<void> {
     const schedule = new Schedule(intervalMs, this.host, stop);
     const haveFactsChanged = (): boolean => JSON.stringify(this.facts()) !== this.reported;
     while (!stop.aborted) await schedule.wait(await this.runOnce(), haveFactsChanged);
   }
 
-  /** Reports without rotating. */
+  /** Sends one report, without the rest of a round. Returns the failure, if any. */
   async reportOnce(timeoutMs?: number): Promise<CallError | undefined> {
     this.state.sweep();
     const failure = await this.attempt('report', async () => {
@@ -80,18 +87,18 @@ export class Daemon {
 
   private async updateSettings(hasReported: boolean): Promise<void> {
     const { device, state, console, host } = this;
-    const surroundings = { state, environment: console.environment, host };
+    const context = { state, environment: console.environment, host };
     const hasProfile = usesProfile(device, state, this.contact);
     const converge = () =>
-      convergeSettings(surroundings, hasReported && !hasProfile, hasReported ? device : undefined);
+      convergeSettings(context, hasReported && !hasProfile, hasReported ? device : undefined);
     await this.attempt('update the settings', converge);
     if (isNewVersion(this.contact, host)) this.record({ settingsCheckedBy: host.version });
     if (hasReported && hasProfile) {
-      await this.attempt('refresh the profile', () => refreshProfile(device, surroundings));
+      await this.attempt('refresh the profile', () => refreshProfile(device, context));
     }
     if (!hasReported) return;
     await this.attempt('report the coding agents', async () =>
-      reportCoverage(await surveyAgents(surroundings, 'changed'), device, surroundings),
+      reportCoverage(await surveyAgents(context, 'changed'), device, context),
     );
   }
 
@@ -112,6 +119,7 @@ export class Daemon {
     return facts;
   }
 
+  /** Runs one step, and logs and returns its failure. A revocation is saved and thrown. */
   private async attempt(what: string, work: () => Promise<void>): Promise<CallError | undefined> {
     try {
       await work();
@@ -128,7 +136,9 @@ export class Daemon {
     }
   }
 
-  /** A full disk must not stop the reports. */
+  /**
+   * Saves the outcome of a contact. A failure is only logged: a full disk must not stop reports.
+   */
   private record(changes: Partial<Contact>): void {
     this.contact = { ...this.contact, ...changes };
     try {

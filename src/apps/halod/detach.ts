@@ -1,13 +1,17 @@
+/** Starts background processes that outlive the hook or key helper that started them. */
+
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { attempt } from './attempt.js';
 import { systemHost } from './host.js';
 
-/** Shells assign descriptors below this. It applies where a sandbox hides `/proc`. */
+/**
+ * How many descriptors are assumed to be open if a sandbox hides `/proc`. Shells assign lower ones.
+ */
 const ASSUMED_DESCRIPTORS = 256;
 
 /**
- * The new process has its own session and none of the caller's descriptors. A client would
+ * Starts a process with its own session and none of the caller's descriptors. A client would
  * otherwise wait for it or kill it together with the hook, and a CI job's lock would stay taken.
  */
 export function spawnDetached(
@@ -27,6 +31,7 @@ export function spawnDetached(
   }
 }
 
+/** Builds a `stdio` list that replaces every open descriptor above 2 with `replacement`. */
 function replacingAll(replacement: number): ('ignore' | number)[] {
   const listed = attempt(() => readdirSync('/proc/self/fd').map(Number));
   const open = new Set(listed ?? Array(ASSUMED_DESCRIPTORS).keys());
@@ -35,6 +40,7 @@ function replacingAll(replacement: number): ('ignore' | number)[] {
   );
 }
 
+/** Starts another `halod` in the background. */
 export function startDetached(args: readonly string[]): void {
   spawnDetached([...systemHost.program(), ...args]);
 }

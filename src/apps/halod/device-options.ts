@@ -35,10 +35,15 @@ export const WORKLOAD_OPTIONS = [
   JOB_DIR_OPTION,
 ];
 
-/** Every starter policy keeps agents out of a directory of this name. */
+/**
+ * The state directory's default name. Every starter policy keeps agents out of such a directory.
+ */
 export const STATE_NAME = '.halod';
 
-/** An absolute path. Undefined without `--workload`, so that no variable moves a device's state. */
+/**
+ * Returns `--job-dir` as an absolute path. It is ignored without `--workload`, so that no variable
+ * moves a device's state.
+ */
 export function jobDirectoryOf(given: Given): string | undefined {
   const path = given.text('workload') === undefined ? undefined : given.text('job-dir');
   return path === undefined ? undefined : resolve(parsePath(given.origin('job-dir'), path));
@@ -62,7 +67,9 @@ export async function deviceOf(
   return new Device(identity, client, state, host, given.text('ca-file'));
 }
 
-/** Node silently ignores a `ca` that is not a certificate, so it is parsed here. */
+/**
+ * Reads `--ca-file`, and validates it, because Node silently ignores a `ca` that is no certificate.
+ */
 export async function caOf(given: Given): Promise<string | undefined> {
   const path = given.text('ca-file');
   if (path === undefined) return undefined;

@@ -28,7 +28,7 @@ const ROTATION_MS = 7 * DAY_MS;
  * output of `halod token`.
  */
 const OVERLAP_SECONDS = 3_600;
-/** Agents give their API key helper only a few seconds. */
+/** The timeout for trying the next credential. Agents give their key helper only a few seconds. */
 const PROBE_MS_MAX = 3_000;
 
 const STOPPED = ['device_killed', 'device_revoked'];
@@ -47,7 +47,10 @@ export class Device {
     readonly caFile?: string,
   ) {}
 
-  /** Whichever command learns of a kill or a revocation, an outage then no longer allows calls. */
+  /**
+   * Calls the server. If the device turns out to be killed or revoked, it also records that hooks
+   * may no longer allow calls during an outage.
+   */
   async call<T>(
     call: Omit<DeviceRequest<T>, 'credential'>,
     timeoutMs?: number,
@@ -102,7 +105,7 @@ export class Device {
     return printable(token);
   }
 
-  /** The credential for other programs. Calls the server only during a rotation. */
+  /** Returns the credential to give to other programs. Calls the server only during a rotation. */
   async usableCredential(): Promise<string> {
     const { credential, nextCredential } = this.identity;
     if (nextCredential === undefined) return credential;
@@ -111,8 +114,8 @@ export class Device {
   }
 
   /**
-   * Also true if the last rotation is dated a week or more ahead, which means that the clock was
-   * wrong.
+   * Whether a rotation is unfinished, or the last one is a week old. One that is dated a week ahead
+   * counts too, because the clock was wrong.
    */
   get isRotationDue(): boolean {
     const ageMs = this.host.clock.wallMs() - this.identity.rotatedAtMs;
@@ -122,7 +125,7 @@ export class Device {
   /** Starts or resumes a rotation. If it throws, both credentials stay saved. */
   async rotate(): Promise<void> {
     const { credential, nextCredential = mintSecret('device', this.host.random) } = this.identity;
-    // Also when resuming: the earlier process may have died before its write was flushed.
+    // Saved again when resuming, because the earlier process may have died before its flush.
     this.save({ nextCredential });
     const body = { credentialDigest: digestOf(nextCredential), overlapSeconds: OVERLAP_SECONDS };
     try {

@@ -1,4 +1,7 @@
-/** `halod enroll`. Repeating it with the same token resumes it, wherever it was interrupted. */
+/**
+ * `halod enroll`: exchanges an enrollment token for a device credential, and saves the device's
+ * identity. Repeating the command with the same token resumes it, wherever it was interrupted.
+ */
 
 import { createPublicKey, sign } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -35,7 +38,10 @@ interface Issued {
   readonly credential: string;
 }
 
-/** Needs the directory's lock. An earlier identity is replaced only once the new one exists. */
+/**
+ * Enrolls the device. Requires the state directory's lock. An earlier identity is replaced only
+ * once the new one exists.
+ */
 export async function enroll(
   enrollment: Enrollment,
   client: ServerClient,
@@ -72,7 +78,7 @@ export async function enroll(
   throw new Error('a delayed request replaced the new credential: run the same command again');
 }
 
-/** Revoked, or lost when the server was restored from a backup. */
+/** Whether the device was revoked, or lost when the server was restored from a backup. */
 function isGone(device: Device): Promise<boolean> {
   return device.call(AUTHENTICATE).then(
     () => false,
@@ -80,7 +86,7 @@ function isGone(device: Device): Promise<boolean> {
   );
 }
 
-/** A damaged file must not prevent its own replacement. */
+/** Returns the saved identity, or undefined if its file is damaged, so that it can be replaced. */
 export function readable(state: StateDirectory): Identity | undefined {
   try {
     return state.identity();
@@ -111,7 +117,7 @@ async function obtainCredential(
   return client.retrying(() => client.call(call));
 }
 
-/** Accepts the bare token, and the text or JSON output of `halo enroll-token`. */
+/** Reads the enrollment token, which can be bare, or in the output of `halo enroll-token`. */
 export async function readToken(
   file: string | undefined,
   console: Console,

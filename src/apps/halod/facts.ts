@@ -1,4 +1,7 @@
-/** Collects the built-in facts and those that other tools put into `facts.d`. */
+/**
+ * Collects the facts that a device reports, from which the server evaluates its posture. Some are
+ * built in, such as the OS version. Other tools add theirs as JSON files in `facts.d`.
+ */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
@@ -19,11 +22,11 @@ const FACTS_MAX = 64;
 const REPORT_BYTES_MAX = 4_096;
 /** Reserved for the report's `kind` and `at` fields. */
 const ENVELOPE_BYTES = 64;
-/** Far above the report limit, to allow for UTF-16 and indentation. */
+/** The largest fact file. It is far above the report limit, to allow for UTF-16 and indentation. */
 const FILE_BYTES_MAX = 65_536;
 const FACT_NAME = /^(?! )[^\p{C}\p{Zl}\p{Zp}]{1,64}(?<! )$/u;
 
-/** Files apply in the order of their names, and a later one overrides an earlier one. */
+/** Merges the files in the order of their names, so that a later one overrides an earlier one. */
 export function collectFacts(
   directory: string,
   version: string,
@@ -60,7 +63,9 @@ function withoutNamedIn(bytes: Buffer, facts: Facts): Facts {
   return Object.fromEntries(Object.entries(facts).filter(([name]) => !isNamed(name)));
 }
 
-/** Ignores hidden files and other extensions, which editors and atomic writers leave behind. */
+/**
+ * Lists the JSON files. Editors and atomic writers leave hidden files and other extensions behind.
+ */
 function factFiles(directory: string, warnings: string[]): string[] {
   try {
     const names = readdirSync(directory).filter((name) => !name.startsWith('.'));
@@ -121,7 +126,9 @@ function withinLimits(facts: Facts): Facts {
   return facts;
 }
 
-/** The version that users know, such as 24.04 or 15.2. On Windows, that is the kernel's. */
+/**
+ * Returns the OS version that users know, such as 24.04 or 15.2. On Windows, it is the kernel's.
+ */
 function systemVersion(): Facts {
   if (PLATFORM === 'macos') {
     const list = textOf('/System/Library/CoreServices/SystemVersion.plist');

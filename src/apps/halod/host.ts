@@ -31,9 +31,11 @@ export interface Host {
   readonly exit: (code: number) => void;
   /** Called for each request of which no attempt gets a response. */
   readonly onUnreachable?: () => void;
-  /** Set in a resident process. Ends it, and lets the hook decide a call that was not sent. */
+  /**
+   * Ends a resident process, and lets the hook decide the unsent call. Only such a process has it.
+   */
   readonly handBack?: () => void;
-  /** Set if a resident process began this hook's call so long ago, and failed. */
+  /** How long ago a resident process began this hook's call, if one did and then failed. */
   readonly begunAgoMs?: number;
 }
 

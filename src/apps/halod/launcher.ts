@@ -1,6 +1,7 @@
 /**
- * The script that clients and services run instead of Node, whose path changes with every upgrade.
- * It uses two links next to it, to Node and to `halod`, and recovers if either target is gone.
+ * Installs the launcher: the shell script that coding agents and services run to start `halod`.
+ * Their settings cannot name Node itself, whose path changes with every upgrade. The script uses
+ * two links next to it, to Node and to `halod`, and recovers if either target is gone.
  */
 
 import {
@@ -24,7 +25,9 @@ import type { StateDirectory } from './state.js';
 
 const NODE_LINK = 'halod-node';
 const SYSTEM_NODES = ['/opt/homebrew/bin/node', '/usr/local/bin/node', '/usr/bin/node'];
-/** Relative to the home directory. An editor's `PATH` often lacks the user's version manager. */
+/**
+ * Where version managers put Node, below the home directory. An editor's `PATH` often lacks them.
+ */
 const MANAGED_NODES = [
   '.nvm/versions/node/*/bin/node',
   '.volta/bin/node',
@@ -32,7 +35,10 @@ const MANAGED_NODES = [
   '.local/share/mise/installs/node/*/bin/node',
   '.asdf/installs/nodejs/*/bin/node',
 ];
-/** By its real path in the package, the program would be an ES module, which starts more slowly. */
+/**
+ * Makes Node load the program as CommonJS. By its real path in the package, it would be an ES
+ * module, which starts more slowly.
+ */
 const AS_COMMONJS = '--preserve-symlinks-main';
 const PACKAGE = '{ "type": "commonjs" }\n';
 /** Prints the real path, also behind a shim, unless this Node is older than 20.15. */
@@ -47,7 +53,7 @@ export function launcherCommand(state: StateDirectory, host: Host): readonly str
   return host.platform === 'win32' ? host.program() : [launcherPath(state)];
 }
 
-/** Returns `launcherCommand`. */
+/** Writes the launcher, its links and a copy of `halod`. Returns `launcherCommand`. */
 export async function installLauncher(
   state: StateDirectory,
   environment: Console['environment'],
@@ -86,6 +92,7 @@ export function missingProgram(state: StateDirectory): string | undefined {
   }
 }
 
+/** Returns the launcher's text. `otherVersions` is Node's path with `*` for each version number. */
 function script(
   bin: string,
   node: string,

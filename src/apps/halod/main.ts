@@ -1,4 +1,8 @@
-/** The entry of the `halod` bundle. */
+/**
+ * The entry of the `halod` bundle, which `cli/halod.ts` loads. Coding agents wait for `hook` and
+ * `policy-helper`, so those run without loading the command line parser. Every other command goes
+ * to `program.ts`.
+ */
 import { resolve } from 'node:path';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { printable, processConsole } from '#command-line/program/console.js';
@@ -16,12 +20,16 @@ import { TRIAL_OPTIONS, trialOutput } from './setup/trial-output.js';
 /** Set by the bundler, because the bundle runs without its package. */
 declare const HALOD_VERSION: string;
 
+/** A command that uses most of the shell parser, for `compileHook`. */
 const SAMPLE = `b=c; cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(cat <<'E'\nf\nE\n)"`;
 
-/** A hook has ended without any output, as it does when it allows a call. */
+/** Whether the hook has ended without any output, as it does when it allows a call. */
 let isSilent = false;
 
-/** Returns the exit code. `unfinished` is set if a resident process could have had this call. */
+/**
+ * Runs a command, and returns its exit code. `unfinished` is set if the call was first offered to a
+ * resident process.
+ */
 export async function run(args: readonly string[], unfinished?: Unfinished): Promise<number> {
   const version = HALOD_VERSION;
   if (args.join(' ') === 'policy-helper')
@@ -80,6 +88,9 @@ export async function run(args: readonly string[], unfinished?: Unfinished): Pro
   }
 }
 
+/**
+ * Returns the host overrides with which a hook continues a call that a resident process gave up.
+ */
 function takenBack({ input, wasBegun, isCanceled }: Unfinished = {}): Partial<Host> {
   return {
     ...(input && { input: () => input }),
@@ -88,6 +99,7 @@ function takenBack({ input, wasBegun, isCanceled }: Unfinished = {}): Partial<Ho
   };
 }
 
+/** Runs `halod hook-resident`, which keeps the hook's code loaded and serves other hooks' calls. */
 export async function runResident(statePath: string, digest: string): Promise<void> {
   const { Resident } = await import('./resident/resident.js');
   await Promise.all([import('./hook/hook.js'), compileHook()]);
@@ -96,12 +108,17 @@ export async function runResident(statePath: string, digest: string): Promise<vo
   await new Resident(statePath, digest, host).run().finally(keepProcessAlive());
 }
 
-/** Skips Node's orderly shutdown, for which the client would wait. Output could be cut off. */
+/**
+ * Exits immediately, because the client would wait for Node's orderly shutdown. It does so only if
+ * nothing was printed, since output could be cut off.
+ */
 export function exitIfSilent(): void {
   if (isSilent) process.exit();
 }
 
-/** Claude Code waits for this when it starts, so the parser of the command line is not loaded. */
+/**
+ * Runs `halod policy-helper` without the parser, because Claude Code waits for it when it starts.
+ */
 async function runManagedOutput(host: Host): Promise<number> {
   const { printManagedOutput } = await import('./profile/managed-output.js');
   const given = {

@@ -1,4 +1,7 @@
-/** The server's verdict on this device, and how it is shown. */
+/**
+ * The device's posture, which is the server's verdict on whether its facts meet the policy's rules,
+ * and how `halod` prints it.
+ */
 import type { ResponseOf } from '#client/api/operations.js';
 
 type Verdict = ResponseOf<'GET /api/v1/devices/{id}/posture'>;
@@ -21,7 +24,9 @@ export function postureIn({
   return { posture, release: release ?? 'unknown', reasons };
 }
 
-/** The server's verdict is then `unknown`, which is normal and needs no action. */
+/**
+ * Whether the policy has no posture rules. The verdict is then `unknown`, which needs no action.
+ */
 function hasNoRules({ reasons }: Posture): boolean {
   return reasons.length > 0 && reasons.every(({ code }) => code === 'no_policy');
 }

@@ -1,3 +1,9 @@
+/**
+ * The `halod` command line: builds it from the table in `commands.ts`, runs one command, and turns
+ * its errors into exit codes. `halod` is the program on each user's device that connects coding
+ * agents to Halos.
+ */
+
 import { Command, CommanderError } from 'commander';
 import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
 import { applyConsole, type Console, printable } from '#command-line/program/console.js';

@@ -17,7 +17,7 @@ const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'all_proxy', 'ALL_PROXY']
 /** The environment names a proxy that `halod` cannot use, such as a SOCKS one. */
 export class UnsupportedProxy extends UsageError {}
 
-/** Loopback is always reached directly. */
+/** Returns the proxy for a URL, or undefined for a direct connection, as always for loopback. */
 export function proxyFor(url: URL, environment: Console['environment']): URL | undefined {
   const name = PROXY_VARIABLES.find((one) => environment[one]);
   if (name === undefined || isLoopback(url.hostname)) return undefined;

@@ -1,4 +1,7 @@
-/** Reports before a token is returned, so that a gateway does not reject it for a stale posture. */
+/**
+ * Sends a device report before `halod token` returns a token, if the facts have changed or the last
+ * report is old. A gateway could otherwise reject the token for a stale posture.
+ */
 import { Daemon } from './daemon.js';
 import type { Device } from './device.js';
 import { collectFacts } from './facts.js';
@@ -8,11 +11,13 @@ import { sendReport } from './report.js';
 import type { StateDirectory } from './state.js';
 import { isReportDue, startProfileRefresh } from './upkeep.js';
 
-/** Agents give their API key helper only a few seconds. */
+/** The report's timeout. Agents give their API key helper only a few seconds. */
 const REPORT_MS_MAX = 3_000;
 const SILENT = { environment: {}, out: () => undefined, err: () => undefined };
 
-/** Returns whether a report was due. Never rejects, and never waits for the lock. */
+/**
+ * Reports if that is due, and returns whether it was. Never rejects, and never waits for the lock.
+ */
 export async function refreshPosture(
   device: Device,
   state: StateDirectory,

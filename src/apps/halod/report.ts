@@ -7,7 +7,10 @@ import { type Posture, postureIn } from './posture.js';
 import type { Contact } from './state.js';
 import { PROFILE_MS, REPORT_MS } from './upkeep.js';
 
-/** Returns the changes to the saved contact. */
+/**
+ * Sends a report, and returns the changes to the saved contact. The next report is due after the
+ * usual interval, or at half of the posture's validity if that is sooner.
+ */
 export async function sendReport(
   device: Device,
   data: Facts,

@@ -1,24 +1,26 @@
-/** Runs another program to its end. */
+/**
+ * Runs another program with a timeout, and returns its output and a one-line reason for a failure.
+ */
 import { execFile } from 'node:child_process';
 import type { Console } from '#command-line/program/console.js';
 
-/** Longer than `halod token` retries during a server restart. */
+/** The timeout. It is longer than `halod token` retries during a server restart. */
 const COMMAND_MS_MAX = 30_000;
 
-export interface Ran {
+export interface CommandResult {
   readonly out: string;
-  /** Undefined if it exited with code 0. */
+  /** Why the program failed. Undefined if it exited with code 0. */
   readonly failure?: string;
   /** Whether the program, or one that it needs, was not found. */
   readonly isMissing?: boolean;
 }
 
-/** A string is a shell command. Never rejects. */
+/** Runs an argument list directly, or a string in the shell. Never rejects. */
 export function runCommand(
   command: string | readonly string[],
   env: Console['environment'],
   cwd?: string,
-): Promise<Ran> {
+): Promise<CommandResult> {
   const shell = typeof command === 'string';
   const [file = '', ...args] = shell ? [command] : command;
   const options = { env, cwd, shell, timeout: COMMAND_MS_MAX, windowsHide: true };

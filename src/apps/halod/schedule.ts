@@ -11,9 +11,12 @@ const SLEEP_MS_MIN = 30_000;
 const WAKE_DELAY_MS = 5_000;
 const JITTER = 0.1;
 const BACKOFF_MS_MIN = 10_000;
-/** A misconfigured proxy must not silence a device for longer. */
+/**
+ * The longest `Retry-After` that is honored, so that a misconfigured proxy cannot silence a device.
+ */
 const RETRY_AFTER_MS_MAX = HOUR_MS;
 
+/** The outcome of the daemon's last round. */
 export interface Attempt {
   readonly isFailed: boolean;
   readonly retryAfterMs: number;
@@ -65,7 +68,7 @@ export class Schedule {
     return backoffMs(this.failures, bounds, random);
   }
 
-  /** Returns the elapsed time, including sleep. A clock that was set back does not shorten it. */
+  /** Waits, and returns the elapsed time including system sleep, which is at least `delayMs`. */
   private sleep(delayMs: number): Promise<number> {
     const { clock } = this.host;
     const startMs = clock.wallMs();

@@ -1,4 +1,11 @@
-/** Calls the Halos API. Each call has its own connection, so an idle daemon holds none. */
+/**
+ * The HTTP client with which `halod` calls the Halos API and gateways, and the errors that it
+ * throws. Each call has its own connection, so an idle daemon holds none.
+ *
+ * There are two levels of retries. `call` quickly repeats a request that one bad replica has
+ * failed, within its timeout. `retrying` wraps whole operations, and waits out a restart or a
+ * failover.
+ */
 
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
@@ -26,13 +33,13 @@ import { retryAfterMs } from '#runtime/time/retry-after.js';
 import type { Host } from './host.js';
 import { openTunnel, proxyFor, UnsupportedProxy } from './proxy.js';
 
-/** Longer than the bundled proxies wait for Halos. */
+/** The default timeout. It is longer than the bundled proxies wait for Halos. */
 const CALL_MS_MAX = 15_000;
-/** A gateway answers a probe without asking the server. */
+/** The timeout for probing a gateway's route, which responds without calling the server. */
 const PROBE_MS_MAX = 5_000;
-/** A posture with 100 failing rules and their hints is far smaller. */
+/** The largest response. A posture with 100 failing rules and their hints is far smaller. */
 const RESPONSE_BYTES_MAX = 1_048_576;
-/** `halod` has less than 1 MB, which even a slow mobile link delivers in this time. */
+/** The timeout for downloading `halod`. Even a slow mobile link delivers its 1 MB in this time. */
 const DOWNLOAD_MS_MAX = 120_000;
 const PROGRAM_BYTES_MAX = 16 * 1_048_576;
 /** Interactive commands ride out a restart or failover, and then give up. */
@@ -46,7 +53,10 @@ const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
 /** The code of a call that got no response in time. */
 export const TIMED_OUT = 'timed_out';
 
-/** `status` is 0 without a response. `code` is the server's, `certificate`, `timed_out` or ''. */
+/**
+ * A failed call. `status` is 0 without a response. `code` is the server's error code,
+ * `certificate`, `timed_out` or ''.
+ */
 export class CallError extends Error {
   /** Set if another replica may succeed. */
   outage: Outage | undefined;
@@ -62,12 +72,15 @@ export class CallError extends Error {
     super(printable(message));
   }
 
-  /** `too_many_failures` counts too: the server returns it only after rejecting the credential. */
+  /**
+   * Whether the server does not know the credential. `too_many_failures` counts too, because the
+   * server returns it only after rejecting the credential.
+   */
   get isUnknownCredential(): boolean {
     return this.code === 'device_unknown' || this.code === 'too_many_failures';
   }
 
-  /** A 500 from Halos is not an outage, because the call itself may have caused it. */
+  /** Whether Halos is unavailable. A 500 does not count: the call itself may have caused it. */
   get isOutage(): boolean {
     return [0, 502, 503, 504].includes(this.status);
   }
@@ -126,11 +139,11 @@ export interface ServerAccess {
   readonly ca?: string | undefined;
   readonly environment: Console['environment'];
   readonly stop?: AbortSignal | undefined;
-  /** A 2xx response then needs no JSON body. */
+  /** Whether the URL is a gateway's, whose 2xx responses need no JSON body. */
   readonly isGateway?: boolean;
 }
 
-/** Returns what the attempts of a new write share. */
+/** Creates the idempotency key and attempt counter that all attempts of one write share. */
 export function newWrite({ random }: Pick<Host, 'random'>): WriteIdentity {
   return { key: Buffer.from(random.bytes(16)).toString('hex'), attempts: 0 };
 }
@@ -216,7 +229,9 @@ export class ServerClient {
     throw outcome.error;
   }
 
-  /** Any of the signals ends the attempt. */
+  /**
+   * Sends one attempt, which any of the signals aborts, and turns its failure into a `CallError`.
+   */
   private async attempt<T>(
     call: DeviceRequest,
     signals: readonly AbortSignal[],
@@ -303,8 +318,9 @@ export class ServerClient {
   }
 
   /**
-   * Reading the system's certificates would slow down every hook, so that happens only once Node's
-   * own have failed. A failed handshake has sent nothing, so any request can be repeated.
+   * Sends a request, and repeats it with the system's certificates if Node's own do not trust the
+   * server. Reading those in advance would slow down every hook. A failed handshake has sent
+   * nothing, so any request can be repeated.
    */
   private async sendTrustingSystem(
     call: DeviceRequest,
@@ -380,6 +396,7 @@ export class ServerClient {
     throw this.failureOf(call, response, body);
   }
 
+  /** Builds the error for a response, and marks whether another replica may succeed. */
   private failureOf(
     call: DeviceRequest,
     response: IncomingMessage,
@@ -422,7 +439,10 @@ export class ServerClient {
 
 let lastContext: { readonly text: string; readonly context: SecureContext } | undefined;
 
-/** Parsing the system's certificates takes longer than the rest of a resident process's call. */
+/**
+ * Returns a cached TLS context, because parsing the system's certificates takes longer than the
+ * rest of a resident process's call.
+ */
 function contextOf(ca: string | string[] | undefined): SecureContext {
   if (ca === undefined) return createSecureContext();
   const text = String(ca);
@@ -430,7 +450,7 @@ function contextOf(ca: string | string[] | undefined): SecureContext {
   return lastContext.context;
 }
 
-/** Other servers have a `code` too. Halos sends it in a problem or in an OAuth error. */
+/** Whether an error body is a Halos problem or an OAuth error. Other servers send a `code` too. */
 function isFromHalos({ code, type, error_description }: Record<string, unknown>): boolean {
   if (typeof code !== 'string') return false;
   return type === `/docs/errors#${code}` || error_description !== undefined;
@@ -444,7 +464,9 @@ function codeOf(error: unknown): string {
   return String((error as NodeJS.ErrnoException).code);
 }
 
-/** Undefined unless it is a JSON object: a captive portal returns 200 with a page. */
+/**
+ * Parses the body. Undefined unless it is a JSON object: a captive portal returns 200 with a page.
+ */
 async function bodyOf(response: IncomingMessage): Promise<object | undefined> {
   return parseObject((await readCapped(response, RESPONSE_BYTES_MAX, tooLarge)).toString());
 }

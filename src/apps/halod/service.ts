@@ -101,7 +101,7 @@ function definitionOf(
   };
 }
 
-/** systemd reads C escapes, and expands `%` everywhere and `$` in a command's arguments. */
+/** Writes the unit. systemd reads C escapes, and expands `%` everywhere and `$` in arguments. */
 function systemdUnit(command: Command, variables: Variables): string {
   const quoted = (text: string): string => JSON.stringify(text).replaceAll('%', '%%');
   // Through `sh`, because systemd rejects quotes and backslashes in the program's own path.
@@ -125,7 +125,9 @@ WantedBy=default.target
 `;
 }
 
-/** launchd cannot exempt exit codes from restarts, so they are five minutes apart. */
+/**
+ * Writes the plist. launchd cannot exempt exit codes from restarts, so they are five minutes apart.
+ */
 function launchdAgent(command: Command, variables: Variables, state: StateDirectory): string {
   const string = (text: string): string =>
     `<string>${text.replace(/[&<>]/g, (one) => `&#${one.charCodeAt(0)};`)}</string>`;

@@ -16,11 +16,16 @@ import type { Host } from './host.js';
 import type { StateDirectory } from './state.js';
 
 const POLL_MS = 20;
-/** A client starts the hooks of one call together, so an older result is from another call. */
+/**
+ * How long a result is shared. Hooks of one call start together, so an older one is another call's.
+ */
 const RESULT_MS_MAX = 60_000;
-/** Just under the clients' hook timeout, in case a dead hook's process ID was reused. */
+/**
+ * The longest wait for another hook, in case its process ID was reused. It is just under the
+ * clients' hook timeout.
+ */
 const WAIT_MS_MAX = 540_000;
-/** The clients' IDs. Any other is not used as a file name. */
+/** The form of the clients' call IDs. Any other ID is not used in a file name. */
 const CALL_ID = /^[\w-]{1,128}$/;
 
 export interface SharedCall {
@@ -43,6 +48,7 @@ interface Entry<Result> {
   readonly result?: Result;
 }
 
+/** Returns the result of an earlier hook for the same call, or else that of `decide`. */
 export async function decideOnce<Result>(
   call: SharedCall,
   state: StateDirectory,

@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import type { Environment } from '#coding-agents/parts/files.js';
 import type { Host } from './host.js';
-import { type Ran, runCommand } from './run-command.js';
+import { type CommandResult, runCommand } from './run-command.js';
 
 export interface Shell {
   readonly name: string;
-  run(line: string): Promise<Ran>;
+  run(line: string): Promise<CommandResult>;
 }
 
 const POWERSHELL_OPTIONS = ['-NoProfile', '-NonInteractive', '-Command'];
@@ -17,7 +17,10 @@ export function systemShell(environment: Environment, { platform }: Host): Shell
   return { name, run: (line) => runCommand(line, environment) };
 }
 
-/** On Windows, a client chooses among those that are installed, and `cmd` is the last resort. */
+/**
+ * Lists the shells that may run a hook. On Windows, a client chooses among those that are
+ * installed, and `cmd` is the last resort.
+ */
 export function hookShells(environment: Environment, host: Host): Shell[] {
   if (host.platform !== 'win32') return [systemShell(environment, host)];
   const directories = (environment['PATH'] ?? '').split(delimiter).filter(isAbsolute);
@@ -38,7 +41,7 @@ export function hookShells(environment: Environment, host: Host): Shell[] {
   return installed.length > 0 ? installed : [systemShell(environment, host)];
 }
 
-/** False for a shell that is missing, is a stub, or is blocked by a policy. */
+/** Whether the shell runs a command. One can be missing, be a stub, or be blocked by a policy. */
 export async function isUsable(shell: Shell): Promise<boolean> {
   return (await shell.run('echo usable')).out.includes('usable');
 }

@@ -1,6 +1,8 @@
 /**
- * The state directory. The identity, key and status files are written only under its lock, and are
- * replaced atomically, so `halod token` and `halod status` read them without the lock.
+ * The state directory of `halod`, by default `~/.halod`. It holds the device's identity and key,
+ * the outcome of its last report, and saved tokens. The identity, key and status files are written
+ * only under its lock, and are replaced atomically, so `halod token` and `halod status` read them
+ * without the lock.
  */
 
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
@@ -66,18 +68,19 @@ export interface Contact {
 const IDENTITY = 'device.json';
 const CONTACT = 'status.json';
 const KEY = 'device-key.pem';
-/** An empty file, which concurrent hooks can create and remove without the lock. */
+/** Exists while an outage allows tool calls. Hooks create and remove it without the lock. */
 const ALLOWS_OUTAGE = 'hook-allows-outage';
 const FACTS = 'facts.d';
-/** Longer than any hook runs. */
+/** The age at which a scratch file is removed. It is longer than any hook runs. */
 const SCRATCH_MS = 900_000;
 /** The cached profile, and what was written to the clients' files from it. */
 const PROFILE = 'profile';
-/** Long enough for two calls to the server. */
+/** How long to wait for the profile's lock: enough for its holder to call the server twice. */
 const PROFILE_LOCK_WAIT_MS = 30_000;
 const LOCK_POLL_MS = 100;
-/** Long enough for a background report and rotation to finish. */
+/** How long to wait for the lock: enough for a background report and rotation to finish. */
 const LOCK_WAIT_MS = 5_000;
+/** The names that `halod` creates. A directory with only these may be made private. */
 const OWN_NAMES = [
   /^(device(\.json|-key\.pem)|status\.json|facts\.d$|bin$|profile$|lock-.*\.sock$)/,
   /^(hook|setup|workload|token)-/,
@@ -145,7 +148,7 @@ export class StateDirectory {
     }
   }
 
-  /** Undefined before enrollment. */
+  /** Reads the enrolled device. Undefined before enrollment. */
   identity(): Identity | undefined {
     const text = this.read(IDENTITY);
     if (text === undefined) return undefined;
@@ -169,7 +172,9 @@ export class StateDirectory {
     this.write(IDENTITY, `${JSON.stringify(identity, undefined, 2)}\n`);
   }
 
-  /** An unreadable file must not stop the reports or `halod token`. */
+  /**
+   * Reads the last contact. An unreadable file counts as none, so that it stops no report or token.
+   */
   contact({ id }: Identity): Contact {
     try {
       const saved = parsed<Contact>(this.read(CONTACT) ?? '');
@@ -200,7 +205,7 @@ export class StateDirectory {
     return this.read(`token-${agent}`)?.trim();
   }
 
-  /** Undefined removes it. The copy is only a fallback, so a failure to write it is ignored. */
+  /** Saves a token, or removes it for undefined. It is only a fallback, so a failure is ignored. */
   saveToken(agent: string, token: string | undefined): void {
     try {
       if (token === undefined) rmSync(join(this.path, `token-${agent}`), { force: true });
@@ -259,7 +264,7 @@ export class StateDirectory {
     }
   }
 
-  /** The temporary name is fixed, so crashes leave no growing pile of secrets. */
+  /** Replaces a file durably. The temporary name is fixed, so crashes leave no pile of secrets. */
   private write(name: string, text: string): void {
     const { fileSystem } = this.host;
     const path = join(this.path, name);
@@ -285,7 +290,9 @@ function parsed<T>(text: string): T | undefined {
   return parseJson(text.trim()) as T | undefined;
 }
 
-/** Node has no Unix sockets on Windows. A named pipe also disappears with its process. */
+/**
+ * Takes the lock on Windows, where Node has no Unix sockets. A pipe also vanishes with its process.
+ */
 async function lockPipe(path: string): Promise<DirectoryLock> {
   const server = createServer((socket) => socket.destroy());
   server.listen(`\\\\.\\pipe\\halod-${digestOf(realpathSync.native(path))}`);

@@ -9,7 +9,9 @@ import { trustedCertificates } from '#http/outbound/trust.js';
 import type { Host } from './host.js';
 import { runCommand } from './run-command.js';
 
-/** Of Debian and Alpine, Red Hat (two), SUSE, and the BSDs. The first one that exists applies. */
+/**
+ * The CA bundles of Debian and Alpine, Red Hat (two), SUSE, and the BSDs. The first found applies.
+ */
 const BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
@@ -69,7 +71,7 @@ async function storedCertificates(environment: Environment, machine: Machine): P
     : windowsCertificates(environment);
 }
 
-/** A keychain also holds certificates that are not trusted, so macOS verifies each one. */
+/** Lists the keychain's CAs. It also holds untrusted certificates, so macOS verifies each one. */
 async function keychainCertificates(security: string, environment: Environment): Promise<string[]> {
   const { out } = await runCommand([security, 'find-certificate', '-a', '-p'], environment);
   const directory = await mkdtemp(join(tmpdir(), 'halod-'));

@@ -1,6 +1,7 @@
 /**
- * Reports and rotates without a daemon, from the calls that clients make anyway. A caller starts a
- * detached `halod run --if-due` and never waits for it.
+ * Upkeep: the daemon's work on a device that runs no daemon. Hooks and key helpers, which coding
+ * agents run anyway, check whether a report or a rotation is due. If so, they start a detached
+ * `halod run --if-due`, and never wait for it.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +23,7 @@ const SLOT_MS = 10_000;
 /** The longest that `retryAtMs` is honored, in case the clock was set back. */
 export const RETRY_MS_MAX = HOUR_MS;
 
-/** Also true if the last report is dated far ahead, which means that the clock was wrong. */
+/** Whether the last report is too old, or is dated far ahead because the clock was wrong. */
 export function isReportDue({ reportedAtMs, reportEveryMs }: Contact, nowMs: number): boolean {
   return (
     reportedAtMs === undefined || Math.abs(nowMs - reportedAtMs) >= (reportEveryMs ?? REPORT_MS)
@@ -45,7 +46,9 @@ export function isUpkeepDue(device: Device, state: StateDirectory, host: Host): 
   return device.isRotationDue || isReportDue(contact, nowMs) || isNewVersion(contact, host);
 }
 
-/** Never throws: a full disk or a process limit must not fail the client's call. */
+/**
+ * Starts the upkeep if it is due. Never throws, so that a full disk cannot fail the client's call.
+ */
 export function startUpkeep(device: Device, state: StateDirectory, host: Host): void {
   try {
     if (!isUpkeepDue(device, state, host)) return;
@@ -55,12 +58,12 @@ export function startUpkeep(device: Device, state: StateDirectory, host: Host): 
   }
 }
 
-/** Never throws either. */
+/** Starts `halod profile` in the background. Never throws. */
 export function startProfileRefresh(state: StateDirectory, host: Host, device?: Device): void {
   try {
     startOncePerSlot('profile', ['profile', ...caOption(device)], state, host);
   } catch {
-    // As above.
+    // Usually another caller has taken the slot.
   }
 }
 
@@ -68,7 +71,7 @@ function caOption(device: Device | undefined): string[] {
   return device?.caFile === undefined ? [] : ['--ca-file', device.caFile];
 }
 
-/** Throws if another caller has taken the slot. */
+/** Starts `halod` with `args`. Throws if another caller has already done so in this time slot. */
 export function startOncePerSlot(
   name: string,
   args: string[],

@@ -1,4 +1,8 @@
-/** Agent tokens for a CI job or another workload, which has no enrolled device. */
+/**
+ * The identity of a CI job or another workload, which has no enrolled device. Its issuer, such as
+ * GitHub Actions or Kubernetes, gives it an ID token, which it exchanges at the server for an agent
+ * token (RFC 8693). Each exchange is signed with a holder key from the state directory.
+ */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '#actors/agents/oauth-names.js';
@@ -56,7 +60,7 @@ export interface Workload {
   fingerprint(): Promise<string>;
 }
 
-/** Undefined without `--workload`. */
+/** Returns the workload that the options describe, or undefined without `--workload`. */
 export async function workloadOf(
   given: Given,
   { environment }: Console,
@@ -106,12 +110,14 @@ export async function workloadOf(
   return workload;
 }
 
-/** Unverified. Empty for anything but a JWT. */
+/** Returns a JWT's claims without verifying them. Empty for anything but a JWT. */
 export function claimsOf(token: string): Readonly<Record<string, unknown>> {
   return parseObject(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) ?? {};
 }
 
-/** Stays the same when Kubernetes replaces a pod's token. */
+/**
+ * Identifies a token's job, in a way that stays the same when Kubernetes replaces a pod's token.
+ */
 function jobIn(token: string): unknown {
   const claims = claimsOf(token);
   const job = jobKeyOf(runOf(claims));
@@ -178,7 +184,9 @@ function gitHubAccess(
   return { address, credential };
 }
 
-/** GitHub's tokens expire within minutes, so each exchange requests a new one. */
+/**
+ * Requests an ID token from GitHub. They expire within minutes, so each exchange needs a new one.
+ */
 async function fromGitHub(environment: Console['environment'], host: Host): Promise<string> {
   const { address, credential } = gitHubAccess(environment);
   const { origin, pathname, search } = new URL(address);
@@ -190,7 +198,7 @@ async function fromGitHub(environment: Console['environment'], host: Host): Prom
   return value;
 }
 
-/** Read on every exchange, because its issuer may replace it. */
+/** Reads the ID token from its file. Each exchange does so, because the issuer may replace it. */
 async function fromFile(path: string): Promise<string> {
   const text = await readText(path).catch((error: unknown) => {
     throw new UsageError(`cannot read the workload token in ${path} (${whyUnreadable(error)})`);

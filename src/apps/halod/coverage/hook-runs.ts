@@ -1,4 +1,8 @@
-/** When an agent was set up and last ran its hooks. Each is a file's time, which is cheap. */
+/**
+ * Records when a coding agent was set up, and when it last ran its hooks. `survey.ts` compares
+ * these times to confirm that the agent uses its hook. Each time is the modification time of a
+ * file, which is cheap to update on every tool call.
+ */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -19,7 +23,9 @@ export class HookRuns {
     this.folder = join(state.path, COVERAGE_FOLDER);
   }
 
-  /** Never throws. `major` is the version of the agent that ran the hook, if that is known. */
+  /**
+   * Records a run now. Never throws. `major` is the agent's major version, if the hook knows it.
+   */
   note(kind: RunKind, major?: number): void {
     attempt(() => {
       mkdirSync(this.folder, { recursive: true, mode: 0o700 });
@@ -27,7 +33,10 @@ export class HookRuns {
     });
   }
 
-  /** Zero for never. With `major`, runs that are known to be of another version do not count. */
+  /**
+   * Returns the time of the last run, or zero. With `major`, runs that are known to be of another
+   * version do not count.
+   */
   lastMs(kind: RunKind, major?: number): number {
     const plain = this.nameOf(kind);
     const counts = (name: string): boolean =>

@@ -1,4 +1,8 @@
-/** Whether an agent's own sign-in to another gateway takes it away from Halos. */
+/**
+ * Detects a coding agent that is signed in to another gateway, or is required to sign in to one.
+ * Such a sign-in takes the agent's model calls away from Halos, and can remove a managed hook.
+ * Setup, status and the coverage survey report it.
+ */
 import { GATEWAY_CONFLICTS, type GatewayConflict } from '#coding-agents/coverage.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -8,7 +12,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { HOUR_MS } from '#runtime/time/units.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import { type Program, Programs } from './programs.js';
 import type { TrialTiming } from './sandboxes.js';
@@ -17,7 +21,8 @@ import { readSaved, save } from './saved.js';
 /** A report of no sign-in is cached for this long, because each query starts the agent. */
 const ANSWER_KEPT_MS = HOUR_MS;
 
-export interface Connected {
+/** How a coding agent is connected to Halos on this device. */
+export interface AgentConnection {
   readonly agent: CodingAgent;
   readonly userFile: string;
   /** Whether its model calls should go to a gateway of Halos. */
@@ -31,16 +36,17 @@ export interface OtherGateway {
   readonly finding: Finding;
 }
 
-interface Answer {
+/** The cached result of asking the agent whether it is signed in. */
+interface SavedSignIn {
   readonly atMs: number;
   readonly userFile: string;
   readonly isSignedIn: boolean;
 }
 
 export async function findOtherGateway(
-  connected: Connected,
+  connected: AgentConnection,
   timing: TrialTiming,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<OtherGateway | undefined> {
   const { agent, userFile, usesModels, isManaged } = connected;
   const { gatewaySignIn } = DIAGNOSIS_PARTS[agent];
@@ -53,29 +59,29 @@ export async function findOtherGateway(
     .filter(Boolean)
     .join(' and ');
   // Signing out would not help while this setting stays, so it comes first.
-  const file = await gatewaySignIn.requiredBy(userFile, surroundings.host);
+  const file = await gatewaySignIn.requiredBy(userFile, context.host);
   if (file !== undefined) {
     const text = `${file} makes ${title} sign in to another gateway, which ${effect}.`;
     return { conflict: 'required', finding: problem(text, GATEWAY_CONFLICTS.required.fix) };
   }
   const isSignedIn =
-    (await isReported(gatewaySignIn, connected, timing, surroundings)) ||
+    (await isReported(gatewaySignIn, connected, timing, context)) ||
     (await gatewaySignIn.isInFile(userFile));
   if (!isSignedIn) return undefined;
   const text = `${title} is signed in to another gateway, which ${effect}.`;
   return { conflict: 'signed_in', finding: problem(text, GATEWAY_CONFLICTS.signed_in.fix) };
 }
 
-/** What the agent itself reports, now or when it was last asked. */
+/** Whether the agent's own status command reports a sign-in, now or when it last ran. */
 async function isReported(
   signIn: GatewaySignIn,
-  { agent, userFile }: Connected,
+  { agent, userFile }: AgentConnection,
   timing: TrialTiming,
-  { state, environment, host }: Surroundings,
+  { state, environment, host }: DeviceContext,
 ): Promise<boolean> {
   const name = `${agent}-sign-in`;
   const atMs = host.clock.wallMs();
-  const saved = readSaved<Answer>(state, name);
+  const saved = readSaved<SavedSignIn>(state, name);
   const last = saved?.userFile === userFile ? saved : undefined;
   const wasSignedIn = last?.isSignedIn === true;
   // macOS keeps the sign-in in its keychain. Elsewhere, the file shows a new one.
@@ -86,6 +92,6 @@ async function isReported(
   const program = programs.find(agent, readSaved<Program>(state, agent)?.path);
   const output = program && (await programs.outputOf(program, signIn.statusArguments));
   const isSignedIn = signIn.isInStatus(output ?? '');
-  save<Answer>(state, name, { atMs, userFile, isSignedIn });
+  save<SavedSignIn>(state, name, { atMs, userFile, isSignedIn });
   return isSignedIn;
 }

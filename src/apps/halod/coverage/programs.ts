@@ -1,4 +1,7 @@
-/** Finds an agent's program and its version, and never runs a program from a project. */
+/**
+ * Finds and runs a coding agent's program, such as to read its version. A program inside a project
+ * is never run, because the project's authors control it.
+ */
 import { existsSync, statSync } from 'node:fs';
 import { delimiter, dirname, isAbsolute, join, parse } from 'node:path';
 import { isWithin } from '#coding-agents/hooks/places.js';
@@ -10,12 +13,15 @@ import { homeOf } from '../home.js';
 import { realPathOf } from '../hook/disk.js';
 import { repositoryOf } from '../hook/project.js';
 import type { Host } from '../host.js';
-import { type Ran, runCommand } from '../run-command.js';
+import { type CommandResult, runCommand } from '../run-command.js';
 
 export const VERSION = /\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[\w.]{1,16})?/;
 /** Homebrew and these version managers are Git repositories, but not projects. */
 const INSTALLERS = ['bin/brew', 'nvm.sh', 'asdf.sh', 'libexec/nodenv'];
-/** A query runs in the root directory, to which a job in a container can write. */
+/**
+ * The variables that make an agent write files. They are removed, because a query runs in the root
+ * directory, to which a job in a container can write.
+ */
 const WRITING = Object.values(PRODUCTS).flatMap(({ writingVariables = [] }) => writingVariables);
 
 export interface Program {
@@ -41,7 +47,10 @@ export class Programs {
       .filter((one) => isAbsolute(one) && !one.includes('node_modules') && !this.isInProject(one));
   }
 
-  /** `knownPath` is where it was found before, because a service has a shorter `PATH`. */
+  /**
+   * Finds an agent's program. `knownPath`, where it was found before, helps a service, which has a
+   * shorter `PATH`.
+   */
   find(agent: CodingAgent, knownPath?: string): Program | undefined {
     const { program, installDirectory = '.local/bin' } = PRODUCTS[agent];
     const names = this.host.platform === 'win32' ? [`${program}.exe`, `${program}.cmd`] : [program];
@@ -60,8 +69,9 @@ export class Programs {
   }
 
   /**
-   * `words` must need no quotes. A launcher looks for programs on the `PATH`, and for settings in
-   * its working directory.
+   * Runs the program with `words`, which must need no quotes, and returns its output. It runs in
+   * the root directory and with no project on its `PATH`, because a launcher looks for programs on
+   * the `PATH`, and for settings in its working directory.
    */
   async outputOf({ path }: Program, words: readonly string[]): Promise<string> {
     const PATH = [...this.directories, dirname(path)].join(delimiter);
@@ -72,7 +82,7 @@ export class Programs {
   }
 
   /** Looks for the command's program outside of projects, and then beside `agentProgram`. */
-  run(command: readonly string[], agentProgram: Program | undefined): Promise<Ran> {
+  run(command: readonly string[], agentProgram: Program | undefined): Promise<CommandResult> {
     const own = agentProgram === undefined ? [] : [dirname(agentProgram.path)];
     const PATH = [...this.directories, ...own].join(delimiter);
     return runCommand(command, { ...this.environment, PATH }, parse(this.home).root);

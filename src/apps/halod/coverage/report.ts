@@ -1,15 +1,18 @@
-/** Reports each agent's state and version. The times of its hook calls stay on the device. */
+/**
+ * Sends the coverage report: which coding agents the device has, their versions, and whether each
+ * runs its hook. The times of hook calls stay on the device.
+ */
 import { operation } from '#client/api/operations.js';
 import { COVERAGE_REPORT_KIND, coverageFacts } from '#coding-agents/coverage.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { Device } from '../device.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { readSaved, save } from './saved.js';
 import { type AgentStatus, surveyAgents } from './survey.js';
 
 /** An unchanged report is repeated, in case the server was restored from a backup. */
 const REPEAT_MS = DAY_MS;
-/** Agents give their API key helper only a few seconds. */
+/** The default timeout of a refresh. Agents give their API key helper only a few seconds. */
 const REFRESH_MS_MAX = 1_000;
 const SAVED_NAME = 'reported';
 
@@ -18,11 +21,11 @@ interface Reported {
   readonly atMs: number;
 }
 
-/** Sends nothing if the server has the same report, or if the device has never had an agent. */
+/** Sends the report, unless the server already has it or the device has never had an agent. */
 export async function reportCoverage(
   agents: readonly AgentStatus[],
   device: Device,
-  { state, host }: Surroundings,
+  { state, host }: DeviceContext,
   timeoutMs?: number,
 ): Promise<void> {
   const data = coverageFacts(agents);
@@ -37,16 +40,17 @@ export async function reportCoverage(
 }
 
 /**
- * For setup, and for the key helper, which is all that runs if an agent skips its hooks. Never
- * rejects. Resolves with whether the server has the report.
+ * Surveys the agents without starting any, and reports them. Setup calls this, and so does the key
+ * helper, which is all that runs if an agent skips its hooks. Resolves with whether the server has
+ * the report, and never rejects.
  */
 export function refreshCoverage(
   device: Device,
-  surroundings: Surroundings,
+  context: DeviceContext,
   timeoutMs = REFRESH_MS_MAX,
 ): Promise<boolean> {
-  return surveyAgents(surroundings, 'none')
-    .then((agents) => reportCoverage(agents, device, surroundings, timeoutMs))
+  return surveyAgents(context, 'none')
+    .then((agents) => reportCoverage(agents, device, context, timeoutMs))
     .then(
       () => true,
       () => false,

@@ -1,4 +1,7 @@
-/** What a survey keeps for the next one. A file that is lost or damaged only repeats some work. */
+/**
+ * Small JSON files in which the coverage checks cache results between runs. A file that is lost or
+ * damaged only causes some work to be repeated.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseObject } from '#runtime/json.js';
@@ -12,7 +15,7 @@ export function readSaved<Value>(state: StateDirectory, name: string): Value | u
   return parseObject(text ?? '') as Value | undefined;
 }
 
-/** Returns the value. */
+/** Saves the value and returns it. A failure to write is ignored. */
 export function save<Value>(state: StateDirectory, name: string, value: Value): Value {
   const folder = join(state.path, COVERAGE_FOLDER);
   attempt(() => {

@@ -1,4 +1,11 @@
-/** Which coding agents the device has, and the evidence that each runs its hook. */
+/**
+ * Surveys the device's coding agents for `halod status` and the coverage report. Each agent that is
+ * installed or set up has one of three states:
+ * - `not_set_up`: none of its settings files runs `halod`.
+ * - `unconfirmed`: its hook is turned off, it uses another gateway, or the hook has not run since
+ *   the setup or since the agent's last major upgrade.
+ * - `governed`: its hook has run since then.
+ */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { parse } from 'node:path';
@@ -17,18 +24,24 @@ import { attempt } from '../attempt.js';
 import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
 import { profileOf } from '../profile/cache.js';
-import { installationsOf, type Surroundings } from '../setup/installations.js';
+import { type DeviceContext, installationsOf } from '../setup/installations.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { HookRuns } from './hook-runs.js';
-import { type Connected, findOtherGateway } from './other-gateway.js';
+import { type AgentConnection, findOtherGateway } from './other-gateway.js';
 import { type Program, Programs } from './programs.js';
 import { effectiveSandbox } from './sandboxes.js';
 import { readSaved, save } from './saved.js';
 
-/** A version manager's launcher stays the same when the program behind it is updated. */
+/**
+ * How long a version is cached. It must expire, because a version manager's launcher stays the same
+ * when the program behind it is updated.
+ */
 const VERSION_MS = DAY_MS;
 
-/** Whose programs run to print their version. `changed` leaves out those that are not set up. */
+/**
+ * Which programs are run to print their version. `changed` runs only those that are set up, and
+ * that have changed or were last checked a day ago.
+ */
 export type VersionChecks = 'all' | 'changed' | 'none';
 
 const TRIALS = { all: 'now', changed: 'if-due', none: 'never' } as const;
@@ -40,15 +53,19 @@ export interface AgentStatus {
   readonly version: string | null;
   readonly isTested: boolean | null;
   readonly lastHookAt: string | null;
-  /** Why it is unconfirmed: no hook has run since the `setup` or `upgrade`, or it is `off`. */
+  /**
+   * Why the agent is unconfirmed: no hook has run since the `setup` or `upgrade`, or it is `off`.
+   */
   readonly cause: 'setup' | 'upgrade' | 'off' | null;
-  /** Absent if it is not set up, or its sandbox has not been tried yet. */
+  /** The sandbox's state. Absent if the agent is not set up, or its sandbox has not been tried. */
   readonly sandbox?: SandboxState;
-  /** Why it cannot start, or why a recent session ran without it. */
+  /** Why the sandbox cannot start, or why a recent session ran without it. */
   readonly sandboxFault?: SandboxFault;
-  /** It uses the gateway, and its hook has the guard, so its secrets can be hidden. */
+  /**
+   * Set if the agent uses the gateway and its hook has the guard, so that secrets can be hidden.
+   */
   readonly guard?: true;
-  /** Why it uses another gateway, which leaves it unconfirmed. */
+  /** Why the agent uses another gateway, which leaves it unconfirmed. */
   readonly otherGateway?: GatewayConflict;
 }
 
@@ -59,30 +76,30 @@ interface KnownProgram extends Program {
   readonly majorSinceMs: number;
 }
 
-interface Connection extends Connected {
-  /** Without a policy for tool calls, only the prompt hook is installed. */
+interface Connection extends AgentConnection {
+  /** The hook that must run. Without a policy for tool calls, only the prompt hook is installed. */
   readonly hook: 'tool' | 'prompt';
   readonly isOff: boolean;
   readonly hasGuard: boolean;
 }
 
 export async function surveyAgents(
-  surroundings: Surroundings,
+  context: DeviceContext,
   checks: VersionChecks,
 ): Promise<AgentStatus[]> {
   const all = CODING_AGENTS.map(async (agent) => {
-    const connection = await connectionOf(agent, surroundings);
+    const connection = await connectionOf(agent, context);
     const own = connection === undefined && checks === 'changed' ? 'none' : checks;
-    const program = await programOf(agent, own, surroundings);
+    const program = await programOf(agent, own, context);
     if (connection === undefined && program === undefined) return [];
-    const status = statusOf(agent, connection, program, new HookRuns(surroundings.state, agent));
+    const status = statusOf(agent, connection, program, new HookRuns(context.state, agent));
     if (connection === undefined) return [status];
     const { userFile } = connection;
-    const settings = { agent, userFile, profile: profileOf(agent, surroundings.state) };
-    const other = await findOtherGateway(connection, TRIALS[checks], surroundings);
+    const settings = { agent, userFile, profile: profileOf(agent, context.state) };
+    const other = await findOtherGateway(connection, TRIALS[checks], context);
     const bypass =
       other && ({ state: 'unconfirmed', cause: 'off', otherGateway: other.conflict } as const);
-    const { state, fault } = await effectiveSandbox(settings, TRIALS[checks], surroundings);
+    const { state, fault } = await effectiveSandbox(settings, TRIALS[checks], context);
     return [
       {
         ...status,
@@ -100,17 +117,15 @@ export async function surveyAgents(
  * Whether the session that runs this process has a hook with the guard. Unlike the survey, this
  * considers the session's project and variables. Never rejects.
  */
-export async function isGuardedHere(
-  agent: CodingAgent,
-  surroundings: Surroundings,
-): Promise<boolean> {
-  const { environment, host } = surroundings;
-  const connection = await connectionOf(agent, surroundings, host.directory).catch(() => undefined);
+export async function isGuardedHere(agent: CodingAgent, context: DeviceContext): Promise<boolean> {
+  const { environment, host } = context;
+  const connection = await connectionOf(agent, context, host.directory).catch(() => undefined);
   if (!connection?.hasGuard) return false;
   const { offSwitches } = DIAGNOSIS_PARTS[agent];
   return activeVariables(offSwitches, environment, connection.isManaged).length === 0;
 }
 
+/** Derives an agent's state from its settings and the times of its hook runs. */
 function statusOf(
   agent: CodingAgent,
   connection: Connection | undefined,
@@ -135,17 +150,18 @@ function statusOf(
 }
 
 /**
- * Undefined unless one of the agent's settings files runs `halod` now. With `project`, it reads
- * what a session there would: the project's settings, and the user's file in this environment.
+ * Returns how the agent is connected, or undefined if none of its settings files runs `halod`. With
+ * `project`, it reads what a session there would: the project's settings, and the user's file in
+ * this environment.
  */
 async function connectionOf(
   agent: CodingAgent,
-  surroundings: Surroundings,
+  context: DeviceContext,
   project?: () => string,
 ): Promise<Connection | undefined> {
-  const { host, environment } = surroundings;
+  const { host, environment } = context;
   const managed = SETUP_PARTS[agent].managedFiles(host).map((file) => ({ file, applied: [] }));
-  for (const { file, applied } of [...managed, ...(await installationsOf(agent, surroundings))]) {
+  for (const { file, applied } of [...managed, ...(await installationsOf(agent, context))]) {
     const { script, file: usual } = SETUP_PARTS[agent].files.userFiles(
       homeOf(environment),
       environment,
@@ -187,10 +203,11 @@ function isManagedProgram({ program, systemRoot }: Host): boolean {
   return attempt(() => readFileSync(managed).equals(readFileSync(program()[1] ?? ''))) === true;
 }
 
+/** Finds the agent's program and its version, and tracks when its major version last changed. */
 async function programOf(
   agent: CodingAgent,
   checks: VersionChecks,
-  { state, environment, host }: Surroundings,
+  { state, environment, host }: DeviceContext,
 ): Promise<KnownProgram | undefined> {
   const programs = new Programs(environment, host);
   const known = readSaved<KnownProgram>(state, agent);

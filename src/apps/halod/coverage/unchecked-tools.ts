@@ -1,6 +1,7 @@
 /**
- * Finds the tools that an agent ran without the hook, by comparing its transcripts with the hook's
- * journal. Unlike a gateway's check, this notices a single command, and needs no gateway.
+ * For `halod finish`: finds the tools that a CI job's agent ran without the hook, by comparing the
+ * agent's transcripts with the hook's journal. Unlike a gateway's check, this notices a single
+ * command, and needs no gateway.
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -66,6 +67,7 @@ function filesSince(folder: string, sinceMs: number): string[] {
     });
 }
 
+/** Returns the IDs of the calls in one transcript that ran during this job without the hook. */
 async function uncheckedIn(file: string, search: Search): Promise<string[]> {
   const { record, journal, transcripts, isShared } = search;
   const checkout = realPathOf(record.directory);

@@ -1,5 +1,6 @@
 /**
- * The projects in which an agent last ran without its sandbox. Each has a file, so that parallel
+ * Tracks the projects in which a coding agent last ran without its sandbox. The prompt hook records
+ * them, and the survey then reports the sandbox as off. Each project has a file, so that parallel
  * hooks need no lock. Their paths stay on the device.
  */
 
@@ -15,13 +16,15 @@ import { DAY_MS } from '#runtime/time/units.js';
 import { attempt } from '../attempt.js';
 import { realPathOf } from '../hook/disk.js';
 import { profileOf } from '../profile/cache.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { COVERAGE_FOLDER } from './hook-runs.js';
 import { readSaved, save } from './saved.js';
 
-/** Outlasts a weekend, after which a device without a daemon sends its next report. */
+/** How long an entry lasts. A device without a daemon may report only after a weekend. */
 const KEPT_MS = 3 * DAY_MS;
-/** Enough to tell one user's projects apart. */
+/**
+ * The digits of a path's hash in a file name, which are enough to tell one user's projects apart.
+ */
 const DIGEST_LENGTH = 12;
 
 interface Unconfined {
@@ -36,23 +39,23 @@ export class UnconfinedSessions {
 
   constructor(
     private readonly agent: CodingAgent,
-    private readonly surroundings: Surroundings,
+    private readonly context: DeviceContext,
   ) {
-    this.folder = join(surroundings.state.path, COVERAGE_FOLDER);
+    this.folder = join(context.state.path, COVERAGE_FOLDER);
     this.prefix = `${agent}-unconfined-`;
   }
 
-  /** `event` is that of the agent's prompt hook. */
+  /** Records whether the session that sent this prompt event has its sandbox. */
   async observePrompt({ cwd, transcript_path: path }: HookEvent): Promise<void> {
     const { sandbox } = DIAGNOSIS_PARTS[this.agent];
-    const directory = sandbox?.projectOf?.(this.surroundings.environment) ?? cwd;
+    const directory = sandbox?.projectOf?.(this.context.environment) ?? cwd;
     if (typeof directory !== 'string' || !isAbsolute(directory)) return;
     await this.observe({ directory, transcript: typeof path === 'string' ? path : undefined });
   }
 
   /** Replaces what is known about the session's directory. */
   private async observe(session: Omit<SandboxSession, 'profile'>): Promise<void> {
-    const { state, host } = this.surroundings;
+    const { state, host } = this.context;
     const { directory } = session;
     const fault = await this.whyOffIn(session);
     if (fault === 'unknown') return;
@@ -61,9 +64,12 @@ export class UnconfinedSessions {
     else save<Unconfined>(state, name, { directory, fault, atMs: host.clock.wallMs() });
   }
 
-  /** The cause in the most recent project. Removes those that have expired or been corrected. */
+  /**
+   * Returns why the sandbox was off in the most recent project. Removes the entries that have
+   * expired or been corrected.
+   */
   async latest(): Promise<SandboxFault | undefined> {
-    const { state, host } = this.surroundings;
+    const { state, host } = this.context;
     let latest: Unconfined | undefined;
     for (const file of namesIn(this.folder).filter((one) => one.startsWith(this.prefix))) {
       const name = file.replace(/\.json$/, '');
@@ -80,7 +86,7 @@ export class UnconfinedSessions {
   private async whyOffIn(
     session: Omit<SandboxSession, 'profile'>,
   ): Promise<SandboxFault | 'unknown' | undefined> {
-    const { state, host } = this.surroundings;
+    const { state, host } = this.context;
     const whyOffIn = DIAGNOSIS_PARTS[this.agent].sandbox?.whyOffIn;
     return whyOffIn?.({ profile: profileOf(this.agent, state), ...session }, host);
   }

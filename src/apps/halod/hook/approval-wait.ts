@@ -1,4 +1,8 @@
-/** Waits for an approver, for as long as the client waits for the hook. */
+/**
+ * Holds a tool call that needs approval. The hook polls the request until an approver settles it,
+ * and then sends the call again for its final decision. The wait ends early at the hook's deadline,
+ * or if the coding agent cancels the call, which withdraws the request.
+ */
 
 import { CANCELED, type HookResult } from '#actors/decisions/hooks/responses.js';
 import { operation } from '#client/api/operations.js';
@@ -16,7 +20,9 @@ const POLL_MS = 1_000;
 const POLL_CALL_MS_MAX = 5_000;
 
 type Result = HookResult;
-/** With `late`, the request stays pending, so that the identical call can use it. */
+/**
+ * How a wait ended. With `late`, the request stays pending, so that an identical call can use it.
+ */
 type End = 'settled' | 'late' | 'canceled';
 
 export interface WaitingCall {
@@ -24,7 +30,7 @@ export interface WaitingCall {
   /** The client's event, as text. */
   readonly event: string;
   readonly stop: AbortSignal;
-  /** On the monotonic clock. */
+  /** When the wait ends, on the monotonic clock. */
   readonly deadlineMs: number;
 }
 
@@ -41,7 +47,10 @@ export class ApprovalWait {
     this.turn = () => HOOK_PARTS[call.client].turnStateOf?.(event) ?? 'running';
   }
 
-  /** `decide` repeats the call once its approval is settled, which can open another one. */
+  /**
+   * Waits for the final result. `decide` repeats the call once its approval is settled, which can
+   * open another approval.
+   */
   async run(first: Result, decide: () => Promise<Result>): Promise<Result> {
     let result = first;
     while (result.decision === 'needs_approval') {
@@ -64,7 +73,7 @@ export class ApprovalWait {
     return end;
   }
 
-  /** Polling leaves no audit records. */
+  /** Polls until the request is settled or the wait ends. Polling leaves no audit records. */
   private async poll(ref: string): Promise<End> {
     let isSettled = false;
     for (;;) {
@@ -77,13 +86,16 @@ export class ApprovalWait {
     }
   }
 
+  /** Returns `canceled` if the call was aborted, and `late` if the agent's turn has completed. */
   private interruption(): End | undefined {
     const turn = this.turn();
     if (this.call.stop.aborted || turn === 'aborted' || this.host.isCallerGone()) return 'canceled';
     return turn === 'completed' ? 'late' : undefined;
   }
 
-  /** A signal ends it early, because the client kills the hook soon after. */
+  /**
+   * Sleeps between polls. A signal ends the sleep, because the client kills the hook soon after.
+   */
   private pause(): Promise<void> {
     const { stop } = this.call;
     return new Promise((resolve) => {

@@ -1,6 +1,10 @@
 /**
- * Separates a session's own changes from those of the user and of other sessions. Times alone
- * cannot do that while two sessions work at once, so each call also notes the files that it names.
+ * Decides whether a coding agent's session made a change to a file, or the user or another session
+ * did. `earlier-work.ts` needs this to protect work that is not the session's own.
+ *
+ * A change counts as the session's if its time falls within one of the session's tool calls
+ * (`session-activity.ts`). Times alone are not enough while two sessions work concurrently, so each
+ * call also notes the files that it names, and a recent note of another session wins.
  */
 import { join, resolve } from 'node:path';
 import type { LocalCall } from '#coding-agents/hooks/actions.js';
@@ -12,14 +16,19 @@ import type { SessionActivity } from './session-activity.js';
 import { nameOf, writeNote } from './session-folders.js';
 
 const FOLDER = 'hook-writers';
-/** From the hook to the write, which can include the agent's own permission prompt. */
+/**
+ * The longest time from a hook to its write, which can include the agent's own permission prompt.
+ */
 const WRITE_MS_MAX = 600_000;
-/** Keeps the notes of one call to a few milliseconds. */
+/** The most files that one call notes, which keeps that to a few milliseconds. */
 const NOTED_FILES_MAX = 16;
 const QUOTED = /'[^']*'|"[^"]*"/g;
-/** A single `&` after a word. Before one, it is PowerShell's call operator. */
+/** Matches a single `&` after a word. Before a word, `&` is PowerShell's call operator. */
 const AMPERSAND = /[^\s&|;<>({=\\] ?&(?![&>])/g;
-/** `kill -0` only checks that a process runs, and `kubectl wait` is not the shell's `wait`. */
+/**
+ * Matches a `wait` or `kill` that ends a background process. `kill -0` only checks that a process
+ * runs, and `kubectl wait` is not the shell's `wait`.
+ */
 const ENDING = /(?:[&;\n]|\b(?:do|then))[ \t]*wait[\s;)]|\bp?kill\s(?!-0\b)/;
 const DETACHING = /\b(?:setsid|tmux new|screen -d|pm2 start|Start-Process|Start-Job)/;
 
@@ -42,7 +51,9 @@ export class Authorship {
     return true;
   }
 
-  /** Call this once the call may run. */
+  /**
+   * Records a call that may write, and the files that it names. Call this once the call may run.
+   */
   noteCall({ actions, arguments: input }: LocalCall): void {
     const mayWrite = actions.some(({ action }) => action !== 'file:read' && action !== 'egress');
     if (!mayWrite || this.statePath === undefined) return;
@@ -61,6 +72,7 @@ export class Authorship {
   }
 }
 
+/** Whether the command leaves a process running in the background. */
 function leavesProcess(command: string): boolean {
   const code = command.replace(QUOTED, 'text');
   const last = [...code.matchAll(AMPERSAND)].at(-1);

@@ -8,8 +8,8 @@ import type { Console } from '#command-line/program/console.js';
 export const EXIT_BLOCKED = 2;
 
 /**
- * Returns the exit code. PowerShell turns 2 into 1, after which a client may run the tool, so on
- * Windows the failure is printed as a denial.
+ * Prints the reason, and returns the exit code. PowerShell turns exit code 2 into 1, after which a
+ * client may run the tool, so on Windows the failure is printed as a denial.
  */
 export function block(
   client: CodingAgent,

@@ -1,10 +1,13 @@
-/** Reads what an agent has appended to its log since a hook last looked. */
+/**
+ * Reads the records that a coding agent has appended to its session log since a given offset.
+ * `session-activity.ts` uses them to learn when a tool call ended.
+ */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import type { Table } from '#coding-agents/settings/table.js';
 import { parseObject } from '#runtime/json.js';
 import { attempt } from '../attempt.js';
 
-/** Takes a few milliseconds. The next hook reads the rest. */
+/** The most that one hook reads, which takes a few milliseconds. The next hook reads the rest. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface LogExcerpt {
@@ -13,7 +16,9 @@ export interface LogExcerpt {
   readonly offset: number;
 }
 
-/** Zero unless it is a regular file, since opening a pipe could block the hook. */
+/**
+ * Returns the log's size, or zero unless it is a regular file: opening a pipe could block the hook.
+ */
 export function logSize(path: string): number {
   const stats = attempt(() => statSync(path));
   return stats?.isFile() ? stats.size : 0;

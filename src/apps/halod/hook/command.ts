@@ -1,4 +1,7 @@
-/** The command line of `halod hook`. */
+/**
+ * Parses the options of `halod hook`, which a coding agent runs before each tool call, and starts
+ * the hook in `hook.ts`.
+ */
 
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { parseChoice, parseDurationMs } from '#command-line/options/option-values.js';
@@ -10,7 +13,8 @@ import { JobFolder } from '../job/folder.js';
 import type { HookCaller } from './hook-caller.js';
 
 /**
- * The maximum leaves time for the hook's server calls within the clients' ten-minute hook timeout.
+ * The bounds of `--wait`. The maximum leaves time for the hook's server calls within the clients'
+ * ten-minute hook timeout.
  */
 const WAIT_BOUNDS = { minMs: 0, maxMs: 8 * 60_000 };
 
@@ -30,7 +34,10 @@ export function waitMsOf(given: Given): number {
   return parseDurationMs(given.origin('wait'), given.text('wait') ?? '5m', WAIT_BOUNDS);
 }
 
-/** Ignores `HALO_WORKLOAD`, so that no variable changes who a device's hook is. */
+/**
+ * Whether `--workload` is given. `HALO_WORKLOAD` is ignored, so that no variable changes the
+ * identity of a device's hook.
+ */
 function isJobHook(given: Given): boolean {
   return given.text('workload') !== undefined && given.origin('workload') === '--workload';
 }

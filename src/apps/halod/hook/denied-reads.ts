@@ -1,11 +1,11 @@
 /**
- * Counts the looks at the disk that a permission or a sandbox has denied. Such a path seems to be
- * missing or empty, so a conclusion that rests on it is doubtful.
+ * Counts the file system reads that a permission or a sandbox has denied. Such a path seems to be
+ * missing or empty, so the hook must not conclude that deleting it is harmless.
  */
 
 let deniedReads = 0;
 
-/** Undefined if `read` throws. */
+/** Runs a read, and returns undefined if it throws. A denial is counted. */
 export function look<Result>(read: () => Result): Result | undefined {
   try {
     return read();
@@ -16,7 +16,7 @@ export function look<Result>(read: () => Result): Result | undefined {
   }
 }
 
-/** The returned function reports whether a look has been denied since this call. */
+/** Returns a function that reports whether any read has been denied since this call. */
 export function watchDeniedReads(): () => boolean {
   const before = deniedReads;
   return () => deniedReads > before;

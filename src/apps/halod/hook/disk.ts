@@ -1,20 +1,24 @@
-/** Bounded looks at the file system, which never throw. */
+/**
+ * File system reads for the hook: wildcard expansion, tree searches and small files. They are
+ * bounded and never throw, because the coding agent waits for the hook before every tool call.
+ */
 import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
 import { encodingOf } from '#runtime/text/decode-text.js';
 import { look } from './denied-reads.js';
 
-/** For one path, which keeps its search to milliseconds. */
+/** The directory entries that one search may list, which keeps it to milliseconds. */
 const ENTRIES_MAX = 2_000;
-/** A kubeconfig with the certificates of several hundred clusters fits. */
+/** The largest file that is read. A kubeconfig with several hundred clusters' certificates fits. */
 const TEXT_BYTES_MAX = 4 * 1024 * 1024;
 const WILDCARD = /[*?]/;
-/** Such as `[0-9]`. */
+/** A character class in a pattern, such as `[0-9]`. */
 const CLASS = /\[[^/\\[\]]+\]/;
+/** One element of a pattern: a character class or a single character. */
 const SYMBOL = new RegExp(`${CLASS.source}|.`, 'gs');
 
-/** One search. Once it is exhausted, directories look empty. */
+/** A search with a budget of directory entries. Once that is exhausted, directories look empty. */
 export class Search {
   private entriesLeft = ENTRIES_MAX;
 
@@ -71,7 +75,10 @@ export class Search {
   }
 }
 
-/** Not a regular expression, whose time can grow exponentially with the number of `*`. */
+/**
+ * Matches a name against a pattern, by tracking the positions at which the symbols so far can end.
+ * A regular expression could take time that is exponential in the number of `*`.
+ */
 function isMatch(name: string, symbols: readonly string[]): boolean {
   let ends = [0];
   for (const symbol of symbols) {
@@ -98,12 +105,14 @@ export function statsOf(path: string): Stats | undefined {
   return look(() => lstatSync(path, { throwIfNoEntry: false }));
 }
 
-/** Follows links. */
+/** Whether the path exists, after following links. */
 export function exists(path: string): boolean {
   return look(() => statSync(path, { throwIfNoEntry: false })) !== undefined;
 }
 
-/** Empty for a missing file. Undefined if it is unreadable, too large, or not a regular file. */
+/**
+ * Reads a text file, or '' if it is missing. Undefined if it is unreadable, too large or irregular.
+ */
 export function readText(path: string): string | undefined {
   return look(() => {
     const stats = statSync(path, { throwIfNoEntry: false });

@@ -1,7 +1,11 @@
 /**
- * Finds out whether a delete or an overwrite loses work that is not the session's own. Files that
- * it has created are mostly scratch files, and asking about those would be a nuisance.
- * Beyond a limit, and in what cannot be read, work is assumed.
+ * Determines whether a delete or an overwrite would lose work that is not the session's own. The
+ * results become the facts `discardsWork` and `unrecoverable`, for which a policy can require
+ * confirmation.
+ *
+ * A file counts as such work if Git cannot restore it and it does not come from this session. Files
+ * that the session has created are mostly scratch files, and asking about those would be a
+ * nuisance. If a search exceeds its limit, or a path cannot be read, it is assumed to hold work.
  */
 import type { Stats } from 'node:fs';
 import { basename, dirname, relative, sep } from 'node:path';
@@ -17,7 +21,7 @@ import { keepsMost } from './replacement.js';
 import type { LocalRepositories, Unsaved } from './repositories.js';
 import type { SessionFiles } from './session-files.js';
 
-/** For all paths of one tool call together. */
+/** The time for inspecting all paths of one tool call. */
 const DEADLINE_MS = 3_000;
 
 export interface Session {
@@ -35,7 +39,10 @@ export class EarlierWork {
     private readonly repositories: LocalRepositories,
   ) {}
 
-  /** The fact `discardsWork`. It must not cover more, or existing policies would ask more often. */
+  /**
+   * Computes `discardsWork`: whether unsaved files from before the session would be lost. The fact
+   * must not cover more, or existing policies would ask more often.
+   */
   isLost(path: string, loss: Loss): boolean {
     const { startMs } = this.session.authorship.activity.head;
     const hasOldFile = (one: string): boolean =>
@@ -47,7 +54,10 @@ export class EarlierWork {
     return (parts?.some(isLost) ?? true) || wasDenied();
   }
 
-  /** The fact `unrecoverable`. */
+  /**
+   * Computes `unrecoverable`: whether unsaved files would be lost that are neither generated nor
+   * the session's own.
+   */
   isUnrecoverable(path: string, loss: Loss, { content, follows }: LossDetails = {}): boolean {
     if (content !== undefined && keepsMost(path, content)) return false;
     const mayHoldWork = (one: string): boolean =>
@@ -61,7 +71,10 @@ export class EarlierWork {
     return !isGenerated(basename(path), 'other') && this.isUnrecoverable(dirname(path), 'tree');
   }
 
-  /** Call this before a file changes, while its times still show where it came from. */
+  /**
+   * Notes an edit or replacement of earlier work. Call this before the file changes, while its
+   * times still show where it came from.
+   */
   onWrite(pattern: string, isWhole: boolean, content?: string): void {
     const { files } = this.session;
     for (const path of new Search().matching(pattern).map(realPathOf)) {
@@ -74,7 +87,7 @@ export class EarlierWork {
     }
   }
 
-  /** Call this before a program rewrites files that its command does not name. */
+  /** Notes the modified files of a repository, before a program rewrites files it does not name. */
   onRewrite(directory: string): void {
     const repository = repositoryOf(realPathOf(directory));
     for (const path of repository === undefined ? [] : this.repositories.modified(repository)) {
@@ -96,7 +109,10 @@ export class EarlierWork {
     return systemClock.monotonicMs() > this.deadlineMs;
   }
 
-  /** Undefined if they are unknown. Git is asked only about the paths that `mayMatter` accepts. */
+  /**
+   * Lists the parts of the matching paths that Git cannot restore, or returns undefined if they are
+   * unknown. Git is queried only for the paths that `mayMatter` accepts.
+   */
   private unsavedParts(
     search: Search,
     pattern: string,
@@ -135,7 +151,10 @@ export class EarlierWork {
     return this.holdsWork(path, project, project === undefined ? 'other' : 'untracked', false);
   }
 
-  /** Only the names below `root` can mark a file as generated. */
+  /**
+   * Whether the path has an earlier file that is not generated. Only the names below `root` can
+   * mark a file as generated.
+   */
   private holdsWork(
     path: string,
     root: string | undefined,
@@ -155,7 +174,10 @@ export class EarlierWork {
     );
   }
 
-  /** When a tracked file was created says nothing about its uncommitted changes. */
+  /**
+   * Whether a file has content that this session did not write. For a tracked file, the creation
+   * time is ignored, because it says nothing about uncommitted changes.
+   */
   private isEarlier(path: string, stats: Stats, isTracked: boolean): boolean {
     const { authorship } = this.session;
     if (!authorship.isOwn(path, stats.mtimeMs)) return true;

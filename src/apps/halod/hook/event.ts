@@ -1,4 +1,7 @@
-/** Reads a client's `PreToolUse` event, and turns it into the body of a hook call. */
+/**
+ * Reads a coding agent's `PreToolUse` event, and turns it into the request that the hook sends to
+ * the server: the actions that the tool call would perform, and where it runs.
+ */
 
 import { existsSync, readlinkSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
@@ -25,7 +28,7 @@ import { LocalRepositories } from './repositories.js';
 import { SessionActivity } from './session-activity.js';
 import { workspaceOf } from './workspace.js';
 
-/** As many links as Linux follows. */
+/** The most links that are followed in one path, as in Linux. */
 const LINKS_MAX = 40;
 
 export interface HookBody extends ReportedCall {
@@ -34,7 +37,7 @@ export interface HookBody extends ReportedCall {
   readonly checkout?: string;
   /** In a job: how long the hook would wait for an approver. */
   readonly waitSeconds?: number;
-  /** Sent as a header. */
+  /** The program that sent the event, if that is not `agent`. It is sent as a header. */
   readonly sender?: string;
 }
 
@@ -46,13 +49,15 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
 export interface SentEvent extends ToolEvent {
   /** The agent whose adapter reads the event. */
   readonly adapter: CodingAgent;
-  /** The principal. */
+  /** The agent that the server evaluates as the principal. */
   readonly agent: CodingAgent;
   readonly authorship: Authorship;
 }
 
 /**
- * Throws `UnusableCall`. An agent that runs another's hook has its own name once it is set up.
+ * Parses an event with the adapter of the agent that sent it. Throws `UnusableCall`.
+ *
+ * Some agents also run another agent's hook. Such an agent has its own name once it is set up.
  * Until then the policy may not declare it, and kills of the hook's agent keep covering it.
  */
 export function parseEvent(text: string, source: EventSource): SentEvent {
@@ -73,7 +78,7 @@ export function parseEvent(text: string, source: EventSource): SentEvent {
   return { adapter, agent: isSetUp ? adapter : client, authorship, ...event };
 }
 
-/** Rejects with `UnusableCall`. */
+/** Builds the request for an event, which inspects the disk. Rejects with `UnusableCall`. */
 export async function bodyOf(given: string | SentEvent, source: EventSource): Promise<HookBody> {
   const { home } = source;
   const sentEvent = typeof given === 'string' ? parseEvent(given, source) : given;
@@ -108,7 +113,7 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   return { ...call, agent, session, tool, ...located, canConfirm };
 }
 
-/** Also follows a link to a file that does not exist yet, which a write would create. */
+/** Resolves links, including one to a file that does not exist yet, which a write would create. */
 function realPath(path: string, links = 0): string {
   if (exists(path)) return realPathOf(path);
   if (dirname(path) === path) return path;

@@ -1,6 +1,7 @@
 /**
- * Whether an MCP call goes to a gateway, which then decides it, except for the rules about SQL. If
- * in doubt it does not, because deciding a call twice is safe.
+ * Determines whether an MCP tool call goes to a Halos gateway. The gateway then decides the call,
+ * and the hook evaluates only the rules about SQL. If in doubt, the call counts as local, because
+ * deciding it twice is safe.
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,6 +15,7 @@ import type { JobFolder } from '../job/folder.js';
 
 type Server = readonly [name: string, settings: unknown];
 
+/** The hook's process and options, with which an event is interpreted. */
 export interface EventSource extends HookProcess {
   readonly client: CodingAgent;
   /** The MCP servers that the client reaches through a gateway, which decides their calls. */
@@ -30,6 +32,7 @@ export interface McpCall {
   readonly server: ReportedServer | undefined;
 }
 
+/** Whether the tool's server is a gateway's, and no other configured server could have its name. */
 export async function goesToGateway(call: McpCall, source: EventSource): Promise<boolean> {
   const { client, gatewayServers } = source;
   if (!call.tool.startsWith('mcp__')) return false;
@@ -53,7 +56,9 @@ export async function goesToGateway(call: McpCall, source: EventSource): Promise
   }
 }
 
-/** As `halod setup` writes it: a helper fetches a Halos token for exactly this URL. */
+/**
+ * Whether a server's helper fetches a Halos token for exactly its URL, as `halod setup` writes it.
+ */
 function fetchesHalosToken(settings: unknown, helperKey: string | undefined): boolean {
   if (helperKey === undefined || !isRecord(settings) || 'command' in settings) return false;
   const { url, [helperKey]: helper } = settings;
@@ -61,7 +66,10 @@ function fetchesHalosToken(settings: unknown, helperKey: string | undefined): bo
   return helper.split(/[\s'"]+/).includes(url);
 }
 
-/** A project's server overrides the user's. Rejects if a file cannot be read. */
+/**
+ * Reads the user's MCP servers, and those of projects, which override the user's. Rejects if a file
+ * cannot be read.
+ */
 async function configuredServers(
   directory: string,
   { client, home, environment }: EventSource,
@@ -83,7 +91,7 @@ async function configuredServers(
   return { own: serversIn(own), ofProjects: ofProjects.flatMap(serversIn) };
 }
 
-/** The home directory can be a link. */
+/** Compares real paths, because the home directory can be a link. */
 function isSameFile(one: string, other: string): boolean {
   return existsSync(one) && existsSync(other) && realpathSync(one) === realpathSync(other);
 }

@@ -1,4 +1,7 @@
-/** Who the hook is to the server: an enrolled device, or a job with a workload's token. */
+/**
+ * The identity with which the hook calls the server: an enrolled device, or a CI job with a
+ * workload's token.
+ */
 import type { Device } from '../device.js';
 import type { JobClient } from './job-client.js';
 

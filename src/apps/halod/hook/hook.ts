@@ -1,7 +1,11 @@
 /**
- * `halod hook`. Clients run the tool if their hook crashes or times out, so every step here
- * has a deadline, and a failure blocks the call. The exceptions are an outage
- * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
+ * `halod hook`: decides one tool call of a coding agent. It reads the event from standard input,
+ * derives the call's actions (`event.ts`), sends them to the server, waits for an approver if the
+ * policy requires one, and prints the decision in the agent's format.
+ *
+ * Clients run the tool if their hook crashes or times out, so every step has a deadline, and a
+ * failure blocks the call. The exceptions are an outage after the server has sent
+ * `onOutage: allow`, and an unreadable event in observe mode.
  */
 
 import { opendirSync } from 'node:fs';
@@ -51,13 +55,14 @@ import { decideOnOlderServer, withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
 import { SeenKills } from './seen-kills.js';
 
-/** Clients write the whole event immediately. */
+/** How long the event may take to arrive. Clients write all of it immediately. */
 const INPUT_MS_MAX = 10_000;
-/** No attempt follows a failure after this long, which leaves three that time out. */
+/** A failure after this long is not retried. That leaves time for three attempts that time out. */
 const RETRIES_MS = 20_000;
 /**
- * Longer than the longest wait for an approver, and shorter than any timeout that setup writes.
- * Each step has its own deadline, but two waits in a row could exceed the client's.
+ * The deadline of the whole hook. It is longer than the longest wait for an approver, and shorter
+ * than any timeout that setup writes. Each step has its own deadline, but two waits in a row could
+ * exceed the client's.
  */
 const HOOK_MS_MAX = 570_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
@@ -74,7 +79,7 @@ export interface HookOptions {
   readonly job?: EventSource['job'];
 }
 
-/** Returns the exit code, and never rejects. */
+/** Runs the hook, and returns its exit code. Never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   const part = HOOK_PARTS[options.client];
   let received = '';
@@ -155,7 +160,10 @@ async function decideEvent(
   return isDevice(caller) ? result : { isInJob: true, ...result };
 }
 
-/** The guard reads the whole event as text, so that it also covers an event of an unknown form. */
+/**
+ * The guard: detects a placeholder that the gateway has put in place of a hidden secret. It
+ * searches the whole event as text, so that it also covers an event of an unknown form.
+ */
 async function hasOwnPlaceholder(event: string, source: HookOptions): Promise<boolean> {
   if (!mayHavePlaceholder(event)) return false;
   const caller = await source.caller();
@@ -163,8 +171,9 @@ async function hasOwnPlaceholder(event: string, source: HookOptions): Promise<bo
 }
 
 /**
- * Other clients run this hook too, with events of their own. Observe mode blocks those only for a
- * kill or a revocation. Enforce mode rejects with `cause`.
+ * Decides an event that the hook or the server cannot interpret, as when another client runs this
+ * hook with events of its own. Observe mode blocks it only for a kill or a revocation. Enforce mode
+ * rejects with `cause`.
  */
 async function decideUnreadable(
   cause: Error,
@@ -189,7 +198,10 @@ async function decideUnreadable(
   return result;
 }
 
-/** A call that a resident process began may have been denied, so no outage allows it. */
+/**
+ * Whether an outage would allow this call. It never allows a call that a resident process began,
+ * because the server may already have denied that.
+ */
 function mayRunUnchecked(
   call: HookBody | Pick<HookBody, 'agent'>,
   state: StateDirectory,
@@ -241,6 +253,7 @@ async function eventText(host: Host): Promise<string> {
   return readEvent(input).finally(() => timer.cancel());
 }
 
+/** Sends one tool call to the server, with retries, and waits for its approval. */
 class Hook {
   constructor(
     private readonly body: HookBody,
@@ -271,7 +284,10 @@ class Hook {
     return wait.run(result, () => this.send(deadlineMs));
   }
 
-  /** A call that an outage allows gets only its quick attempts, and waits for no restart. */
+  /**
+   * Sends the call, and saves what the response means for a later outage. A call that an outage
+   * would allow gets only its quick attempts, and waits for no restart.
+   */
   private async send(deadlineMs: number, allowsOutage = false): Promise<HookResult> {
     const { caller, state } = this;
     const leftMs = Math.max(deadlineMs - this.host.clock.monotonicMs(), 0);

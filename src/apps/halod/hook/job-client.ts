@@ -1,4 +1,7 @@
-/** Calls the server as a job's hook. */
+/**
+ * Calls the server for the hook of a CI job or a pod. It is the counterpart of `Device`, and
+ * authenticates with the job's saved token, which it renews when needed.
+ */
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { attempt } from '../attempt.js';
 import type { Host } from '../host.js';
@@ -16,7 +19,9 @@ import type { Workload } from '../workload.js';
 /** How release 1.5 rejects an agent token on the hook's routes. */
 const OLDER_SERVER_CODES = ['token_unknown', 'device_unknown'];
 
-/** The status is 503, but the issuer has failed, and the server has not yet looked for a kill. */
+/**
+ * A 503 that is no outage: the job's issuer has failed, and the server has not checked for a kill.
+ */
 const KEYS_UNAVAILABLE = 'workload_keys_unavailable';
 
 type Call<Response> = Omit<DeviceRequest<Response>, 'credential'>;
@@ -34,7 +39,7 @@ export class JobClient {
     this.url = workload.url;
   }
 
-  /** After a rejection, such as for a kill, an outage no longer allows calls. */
+  /** Calls the server. After a rejection, such as for a kill, an outage no longer allows calls. */
   async call<T>(call: Call<T>, timeoutMs?: number): Promise<Partial<T>> {
     try {
       return await this.callWithToken<T>(call, timeoutMs);

@@ -1,4 +1,7 @@
-/** Finds the links through which a recursive delete leaves its tree. To Node, a junction is one. */
+/**
+ * Finds the directories outside a tree that a recursive delete would reach through links, such as
+ * the junctions of Windows. Node reports a junction as a symbolic link.
+ */
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isWithin } from '#coding-agents/hooks/places.js';
@@ -6,15 +9,18 @@ import { systemClock } from '#runtime/time/clock.js';
 import { attempt } from '../attempt.js';
 import { realPathOf, Search, statsOf } from './disk.js';
 
-/** For all paths of one tool call together. */
+/** The time for searching all paths of one tool call. */
 const DEADLINE_MS = 3_000;
-/** Each becomes an action or two. */
+/** The most link targets that are reported. Each adds an action or two to the call. */
 const TARGETS_MAX = 100;
 
 export class Junctions {
   private deadlineMs: number | undefined;
 
-  /** Includes the targets of links in those targets. Undefined beyond a limit. */
+  /**
+   * Returns the directories that links in the matching trees lead to, including links within those
+   * directories. Undefined if the search exceeds a limit.
+   */
   targetsOf(pattern: string): string[] | undefined {
     this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
     const search = new Search();

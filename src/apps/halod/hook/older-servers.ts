@@ -1,4 +1,10 @@
-/** Decides a hook's call on a server that lacks some of its facts, or its agent. */
+/**
+ * Keeps the hook working with servers of earlier releases, including during a rolling upgrade.
+ *
+ * An older replica rejects a call that has a fact or an agent that it does not know. `withFallback`
+ * repeats the call without the unknown facts. For an unknown agent, `decideOnOlderServer` retries
+ * in the hope of reaching a newer replica, and then allows the call only in observe mode.
+ */
 
 import type { HookResult } from '#actors/decisions/hooks/responses.js';
 import { operation } from '#client/api/operations.js';
@@ -9,9 +15,13 @@ import { CallError, isRejected } from '../server-client.js';
 import type { HookBody } from './event.js';
 import type { HookRequests } from './outage.js';
 
-/** With half of the replicas upgraded, 1 call in 64 still reaches none of them. */
+/**
+ * Retries to reach a replica that knows confirmations. With half upgraded, 1 call in 64 fails to.
+ */
 const CONFIRMATION_ATTEMPTS = 4;
-/** With half of the replicas upgraded, 1 call in 1,000 reaches none that knows its agent. */
+/**
+ * Retries to reach a replica that knows the agent. With half upgraded, 1 call in 1,000 fails to.
+ */
 const AGENT_ATTEMPTS = 8;
 
 /** Marks an action behind `ssh`. A server that lacks it would take the action for a local one. */
@@ -70,7 +80,10 @@ function isOptional(name: string): boolean {
   return name === REMOTE || JOB_FIELDS.includes(name) || FACT_NAMES.has(name);
 }
 
-/** Rejects if the server finds any other fault, because a rule may depend on the invalid fact. */
+/**
+ * Repeats the call without each unknown field that `mayOmit` accepts. Rejects if the server finds
+ * any other fault, because a rule may depend on the invalid fact.
+ */
 async function sendKnown(
   body: HookBody,
   send: Send,
@@ -97,9 +110,9 @@ function without(body: HookBody, names: readonly string[]): HookBody {
 }
 
 /**
- * For a rejected call of an agent that releases up to 1.1 do not know. It is never sent under
- * another name, which would escape the agent's own rules and kills. Rejects with `rejection` if
- * the call itself is at fault.
+ * Decides a rejected call of an agent that releases up to 1.1 do not know. The call is never sent
+ * under another name, which would escape the agent's own rules and kills. Rejects with `rejection`
+ * if the call itself is at fault.
  */
 export async function decideOnOlderServer(
   body: HookBody,

@@ -1,4 +1,11 @@
-/** Tells an outage from a rejection of one call, and limits how long an outage delays each call. */
+/**
+ * The timeouts of the hook's requests, and the distinction between an outage and a firewall that
+ * rejects one call.
+ *
+ * If the policy allows tool calls during an outage, a full timeout before each would make the
+ * coding agent unusable. So after one timeout, hooks use a short timeout for a minute. Each hook is
+ * a process of its own, so they share that state through files.
+ */
 
 import { join } from 'node:path';
 import { operation } from '#client/api/operations.js';
@@ -19,17 +26,20 @@ import { type HookCaller, isDevice } from './hook-caller.js';
 import { SharedNumber } from './shared-number.js';
 
 /**
- * A call that an outage would block. It outlasts the server's own deadline for a write, so that the
- * server's error arrives first.
+ * The timeout of a call that an outage would block. It outlasts the server's own deadline for a
+ * write, so that the server's error arrives first.
  */
 const BLOCKING_CALL_MS_MAX = 7_000;
-/** A call that an outage would allow, with all its attempts. */
+/** The timeout of a call that an outage would allow, including all its attempts. */
 const CALL_MS_MAX = 5_000;
 /** An outage that takes this long to show, such as with two slow errors, counts as a timeout. */
 const SLOW_OUTAGE_MS = 3_000;
-/** Enough for a server that is back, on most links, so that its kills arrive. */
+/** The short timeout. On most links, it still lets the kills of a recovered server arrive. */
 const SHORT_CALL_MS_MAX = 1_000;
-/** Then one call waits in full again, so that a slow link does not stay unchecked. */
+/**
+ * How long the short timeout applies. Then one call waits in full again, so that a slow link does
+ * not stay unchecked.
+ */
 const SHORT_CALLS_MS = 60_000;
 /** Holds the time of the last full timeout. */
 const TIMED_OUT_FILE = 'hook-timed-out';
@@ -61,7 +71,7 @@ export class HookRequests {
     this.budget = new AttemptBudget(ATTEMPTS_BURST, new SharedNumber(join(state.path, DEBT_FILE)));
   }
 
-  /** Only a call that an outage would allow anyway may be cut short. */
+  /** Sends a request. Only a call that an outage would allow anyway gets the short timeout. */
   async call<T>(
     call: Omit<DeviceRequest<T>, 'credential'>,
     allowsOutage: boolean,
@@ -86,9 +96,9 @@ export class HookRequests {
   }
 
   /**
-   * A firewall can reject a request for its content, with a page or a reset connection. So that is
-   * an outage only if a request without content fails too. A timeout needs no such check: a server
-   * whose storage stalls can still authenticate a device.
+   * Whether a firewall has rejected the request for its content, with a page or a reset connection.
+   * That is the case if a request without content succeeds. A timeout is never checked this way,
+   * because a server whose storage stalls can still authenticate a device.
    */
   async isIntercepted(error: unknown): Promise<boolean> {
     if (!(error instanceof CallError) || error.code === TIMED_OUT) return false;

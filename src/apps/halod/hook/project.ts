@@ -1,17 +1,26 @@
-/** Finds the project of a session: the repository, or else the directory, in which it began. */
+/**
+ * Finds the project of a coding agent's session: the repository, or else the directory, in which it
+ * began. Policies treat paths inside the project differently from others. Only Git's files are
+ * read, and no program is started.
+ */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { containsHome } from '#coding-agents/settings/dotfiles.js';
 import { look } from './denied-reads.js';
 import { exists, realPathOf } from './disk.js';
 
-/** `HEAD`, `commondir` and a worktree's `.git` each hold one path. */
+/**
+ * The default limit of `textOf`. `HEAD`, `commondir` and a worktree's `.git` each hold one path.
+ */
 const FILE_BYTES_MAX = 8 * 1024;
-/** Each costs every tool call three small reads. Further ones count while they are in use. */
+/**
+ * The most worktrees that are listed, because each costs every tool call three small reads. Further
+ * ones count while they are in use.
+ */
 const WORKTREES_MAX = 64;
 
 export interface Position {
-  /** It follows Claude Code's `cd` and Codex's `workdir`. */
+  /** The call's working directory, which follows Claude Code's `cd` and Codex's `workdir`. */
   readonly cwd: string;
   /** Where the session began, if the client reveals that. */
   readonly start: string | undefined;
@@ -37,7 +46,10 @@ export function projectsOf({ cwd, start: given }: Position, home: string): strin
   return [repository, ...others];
 }
 
-/** Requires Git's link in both directions, because a copied or reused directory has only one. */
+/**
+ * Whether the directory is a worktree of the Git directory `main`. Git's link must exist in both
+ * directions, because a copied or reused directory has only one.
+ */
 function isWorktreeOf(directory: string, main: string): boolean {
   const own = realPathOf(gitDirectoryOf(directory));
   // Nothing links back to a main worktree, so a file that names `main` proves nothing.
@@ -58,13 +70,15 @@ export function repositoryOf(directory: string): string | undefined {
   return dirname(directory) === directory ? undefined : repositoryOf(dirname(directory));
 }
 
-/** In a linked worktree or a submodule, `.git` is a file that names the directory. */
+/** Returns a worktree's Git directory. In a linked worktree or submodule, `.git` only names it. */
 export function gitDirectoryOf(repository: string): string {
   const link = /^gitdir: (.+)/.exec(textOf(join(repository, '.git')) ?? '')?.[1];
   return resolve(repository, link ?? '.git');
 }
 
-/** Undefined unless it is a small regular file, since reading a pipe could block the hook. */
+/**
+ * Reads a small regular file. Undefined for any other, since reading a pipe could block the hook.
+ */
 export function textOf(path: string, bytesMax = FILE_BYTES_MAX): string | undefined {
   return look(() => {
     const stats = statSync(path);

@@ -4,16 +4,16 @@ import { remoteName } from '#coding-agents/hooks/remote-name.js';
 import { containsHome } from '#coding-agents/settings/dotfiles.js';
 import { mainGitDirectory, repositoryOf, textOf } from './project.js';
 
-/** A configuration grows by about 100 bytes for each tracked branch. */
+/** The largest Git configuration that is read. It grows by about 100 bytes per tracked branch. */
 const CONFIG_BYTES_MAX = 1024 * 1024;
 const SECTION = /^\s*\[([^\]]*)\](.*)/;
 const REMOTE = /^remote(?:\s+"(.*)"|\.(.+))$/i;
 const URL_SETTING = /^\s*url\s*=\s*(?:"([^"]*)"|([^\s#;]+))/i;
 
 /**
- * Such as `github.com/acme/shop`, from `origin` or else the first remote. It never has a user,
- * password, port or query. Undefined outside a repository, for a local remote, and for a repository
- * of dotfiles that contains `home`.
+ * Returns a name such as `github.com/acme/shop`, from `origin` or else the first remote. It never
+ * has a user, password, port or query. Undefined outside a repository, for a local remote, and for
+ * a repository of dotfiles that contains `home`.
  */
 export function repositoryName(directory: string, home: string): string | undefined {
   const root = repositoryOf(directory);

@@ -1,5 +1,8 @@
 /**
- * The hook runs before a replacement, and never learns whether the user agreed to it. So it keeps
+ * Detects whether a tool call that would overwrite a file has really done so. Once it has, the file
+ * is the session's own, and needs no further confirmation.
+ *
+ * The hook runs before the replacement, and never learns whether the user agreed to it. So it keeps
  * hashes of a few lines, by which it can later tell the replacement from any other change.
  */
 import { hash } from 'node:crypto';
@@ -8,7 +11,7 @@ import { textOf } from './project.js';
 
 /** New content that has this share of a file's lines is an edit of it. */
 const KEPT_SHARE = 0.75;
-/** More than a model writes in one call. */
+/** The most text that is compared. It is more than a model writes in one call. */
 const COMPARED_BYTES_MAX = 1024 * 1024;
 const SAMPLE_LINES = 32;
 
@@ -22,6 +25,7 @@ export interface Replacement {
   readonly isRepeated: boolean;
 }
 
+/** Samples the lines that replacing the file with `content` would remove and add. */
 export function replacementOf(
   path: string,
   { mtimeMs }: Stats,
@@ -35,6 +39,7 @@ export function replacementOf(
   return { mtimeMs, dropped: sampleOf(old, next), ...added, isRepeated };
 }
 
+/** Whether the file's current lines show that the replacement took place. */
 export function hasHappened(replacement: Replacement, path: string, stats: Stats): boolean {
   const { mtimeMs, dropped, added, isRepeated } = replacement;
   if (stats.mtimeMs === mtimeMs) return false;
@@ -46,6 +51,7 @@ export function hasHappened(replacement: Replacement, path: string, stats: Stats
   return !dropped.some(isPresent) && (added.length === 0 || added.some(isPresent));
 }
 
+/** Whether `content` keeps enough of the file's lines to count as an edit. */
 export function keepsMost(path: string, content: string): boolean {
   const linesOf = (text: string): string[] => text.split('\n').map((line) => line.trim());
   const sizeOf = (lines: readonly string[]): number => lines.join('').length;
@@ -56,7 +62,7 @@ export function keepsMost(path: string, content: string): boolean {
   return sizeOf(lines.filter((line) => kept.has(line))) >= KEPT_SHARE * sizeOf(lines);
 }
 
-/** Only letters and digits, which a formatter leaves alone. */
+/** Reduces each line to its letters and digits, which a formatter leaves alone. */
 function lineKeysOf(text = ''): Set<string> {
   const lines = text.replace(/[^\p{L}\p{N}\n]+/gu, '').split('\n');
   return new Set(lines.filter(Boolean));

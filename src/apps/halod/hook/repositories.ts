@@ -1,6 +1,8 @@
 /**
- * Inspects Git repositories for the few commands that need it. Git gets a deadline, and runs no
- * program that a repository configures: no hook, filter, file monitor or transport.
+ * Queries Git for the hook, such as whether a command would discard uncommitted changes or unmerged
+ * commits. Only a few commands need this. Git gets a deadline, and runs no program that a
+ * repository configures: no hook, filter, file monitor or transport. If Git fails, a possible loss
+ * counts as a real one.
  */
 import { spawnSync } from 'node:child_process';
 import { join, parse, relative, resolve, sep } from 'node:path';
@@ -9,11 +11,12 @@ import { isWithin } from '#coding-agents/hooks/places.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { gitDirectoryOf, repositoryOf, textOf } from './project.js';
 
-/** For all Git processes of one tool call together. */
+/** The time for all Git processes of one tool call. */
 const DEADLINE_MS = 2_000;
-/** Beyond this, one status of a whole directory is faster than a process for each file. */
+/** How many files are checked one by one. For more, one status of a whole directory is faster. */
 const SINGLE_FILES_MAX = 3;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
+/** The Git settings that are read: filters, and those that determine where a push goes. */
 const SETTINGS = String.raw`^filter\.|^push\.default$|^remote\..*\.(push|mirror)$|\.merge$`;
 const KEPT_VARIABLES = ['PATH', 'HOME', 'XDG_CONFIG_HOME', 'USERPROFILE', 'SystemRoot'];
 /** The first two columns of `git status --porcelain`. */
@@ -26,6 +29,7 @@ const STATUS: Readonly<Record<Change, RegExp>> = {
 
 const OTHERS = ['untracked', 'ignored'] as const;
 
+/** A path whose content Git cannot restore. */
 export interface Unsaved {
   readonly path: string;
   readonly kind: 'tracked' | 'untracked' | 'ignored' | 'unknown';
@@ -38,7 +42,7 @@ export interface Unsaved {
 export class LocalRepositories implements Repositories {
   private deadlineMs: number | undefined;
   private singleFiles = 0;
-  /** By command, so that a delete of many files costs no more than a delete of one. */
+  /** Git's output by command, so that a delete of many files costs no more than a delete of one. */
   private readonly outputs = new Map<string, string | undefined>();
 
   constructor(private readonly environment: NodeJS.ProcessEnv) {}
@@ -81,11 +85,12 @@ export class LocalRepositories implements Repositories {
   }
 
   /**
-   * A squash merge leaves a branch's commits in no other branch. So a branch that was pushed and
-   * then deleted on the remote counts as merged.
+   * Whether deleting the branches loses commits that no other ref has. A squash merge leaves a
+   * branch's commits in no other branch, so a branch that was pushed and then deleted on the remote
+   * counts as merged.
    */
   losesCommits(directory: string, branches: readonly string[]): boolean {
-    // Such as `@{-1}`, which Git resolves to some branch.
+    // Git resolves a name such as `@{-1}` to some other branch.
     if (branches.some((name) => name.includes('@{'))) return true;
     const refs = branches.map((name) => `refs/heads/${name}`);
     const format = '--format=%(refname) %(upstream:remoteref) %(upstream:track)';
@@ -117,6 +122,7 @@ export class LocalRepositories implements Repositories {
     return /^[0-9a-f]{40,64}$/m.exec(this.git(directory, command) ?? '')?.[0];
   }
 
+  /** Returns the remote branch that a plain `git push` updates, or undefined if that is unclear. */
   pushTarget(directory: string, branch: string): string | undefined {
     const settings = this.settings(directory) ?? new Map<string, string>();
     const mode = settings.get('push.default');
@@ -126,7 +132,7 @@ export class LocalRepositories implements Repositories {
     return settings.get(`branch.${branch}.merge`)?.replace(/^refs\/heads\//, '') ?? branch;
   }
 
-  /** Entries such as `?? notes/`. */
+  /** Returns the entries of `git status`, such as `?? notes/`. */
   private status(
     directory: string,
     kinds: readonly Change[],
@@ -170,7 +176,7 @@ export class LocalRepositories implements Repositories {
     return new Map(entries.map(([key = '', value = '']) => [key, value]));
   }
 
-  /** Undefined if Git is missing, fails or is too slow. */
+  /** Returns Git's cached output, or undefined if Git is missing, fails or is too slow. */
   private git(directory: string, args: readonly string[], codes = [0]): string | undefined {
     const key = JSON.stringify([directory, args]);
     if (!this.outputs.has(key)) this.outputs.set(key, this.run(directory, args, codes));

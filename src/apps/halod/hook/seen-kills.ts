@@ -1,7 +1,10 @@
 /**
- * The kills that this device has seen, which hold during an outage. Each is an empty file, which
- * concurrent hooks create and remove without the lock. Only a decision on a call that the kill
- * would have stopped shows that it was lifted: the policy's `onOutage` and a token do not.
+ * Records the kills that this device has seen, so that they still block tool calls during an outage
+ * in which other calls are allowed.
+ *
+ * Each kill is an empty file, which concurrent hooks create and remove without the lock. It is
+ * removed only when the server decides a call that the kill would have stopped. The policy's
+ * `onOutage` or a new token does not show that it was lifted.
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +12,7 @@ import type { StateDirectory } from '../state.js';
 
 /** Captures the kind of the target in a decision's first reason. */
 const STOPPED = /^(?:killed|deprovisioned):([^/]*)/;
-/** These stop every agent of the user. */
+/** The kinds of kill targets that stop every agent of the user. */
 const USER_KINDS = ['device', 'user', 'team'];
 const NAME_LENGTH_MAX = 200;
 
@@ -26,7 +29,7 @@ export class SeenKills {
     return this.state.allowsDuringOutage && !Object.values(this.filesOf(call)).some(existsSync);
   }
 
-  /** `kind` is that of the kill's target. */
+  /** Records a kill that has stopped `call`. `kind` is that of the kill's target. */
   add(call: Call, kind: string): void {
     const { user, agent, tool } = this.filesOf(call);
     // A team can be the agent's own, so another agent's call does not clear the agent's file.
@@ -40,7 +43,9 @@ export class SeenKills {
     }
   }
 
-  /** Call this with the reasons of every call that the server has evaluated. */
+  /**
+   * Adds or clears kills. Call this with the reasons of every call that the server has evaluated.
+   */
   onDecision(call: Call, [reason = '']: readonly string[]): void {
     const kind = STOPPED.exec(reason)?.[1];
     if (kind !== undefined) this.add(call, kind);

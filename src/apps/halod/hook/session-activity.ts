@@ -1,7 +1,10 @@
 /**
- * The periods in which a session's tool calls or background tasks can have been running. A hook
- * notes when its call begins, and later hooks find the end in the agent's log. The notes are files,
- * so they need no lock and outlast a resume. Nothing here throws.
+ * Tracks the periods in which a session's tool calls or background tasks can have been running.
+ * `authorship.ts` attributes a file change to the session only if it falls within such a period.
+ *
+ * The hook runs only before a call. So it notes the call as open, and later hooks find the end in
+ * the agent's log and turn the note into a period. The notes are files, so they need no lock and
+ * outlast a resume. Nothing here throws.
  */
 import { appendFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,15 +22,20 @@ const FOLDER = 'hook-sessions';
 const HEAD = 'session';
 const PERIODS = 'periods';
 const CALL_PREFIX = 'call-';
-/** More than agents run in parallel. Every hook reads these notes. */
+/**
+ * The most calls that stay open, since every hook reads their notes. Agents run fewer in parallel.
+ */
 const OPEN_CALLS_MAX = 24;
-/** A working day. Otherwise one forgotten server would claim every file for weeks. */
+/**
+ * How long a call whose end is never seen counts as running: a working day. Otherwise one forgotten
+ * server would claim every file for weeks.
+ */
 const UNSEEN_END_MS = 12 * HOUR_MS;
 /** File times come from a clock that lags by up to one tick of the kernel. */
 const TICK_MS = 20;
 /** Some file systems round times down to whole seconds, or to two. */
 const ROUNDING_MS = 2_000;
-/** About 150,000 calls. */
+/** The largest file of periods that is read, which holds about 150,000 calls. */
 const PERIODS_BYTES_MAX = 4 * 1024 * 1024;
 
 type Period = readonly [startMs: number, endMs: number];
@@ -48,7 +56,7 @@ interface OpenCall extends RunningCall {
 }
 
 export class SessionActivity {
-  /** For a sub-agent, that of the user's session. */
+  /** The session's identity. For a sub-agent, it is that of the user's session. */
   readonly head: Head;
   private readonly excerpts = new Map<string, LogExcerpt>();
   private periods: readonly Period[] | undefined;
@@ -73,6 +81,9 @@ export class SessionActivity {
     return atMs >= this.head.startMs && this.periods.some(isIn);
   }
 
+  /**
+   * Records a user's prompt, which stands in for the end of foreground calls that are still open.
+   */
   notePrompt(): void {
     if (this.statePath === undefined) return;
     // A session that is older than all notes made its calls before an update of halod.
@@ -81,7 +92,9 @@ export class SessionActivity {
     if (this.source.parent === undefined) this.settle(this.clock.wallMs());
   }
 
-  /** Call this when a tool may run. `isDetached`: it leaves a process that its agent ignores. */
+  /**
+   * Records a call that may run. `isDetached`: it leaves a process that its agent does not track.
+   */
   noteCall(isDetached: boolean): void {
     if (this.statePath === undefined) return;
     this.register(true);
@@ -106,7 +119,10 @@ export class SessionActivity {
     return this.statePath === undefined ? undefined : readNote(join(this.folderOf(session), HEAD));
   }
 
-  /** `hasUnknownPast`: if the session has no notes yet, it can have made calls nevertheless. */
+  /**
+   * Creates the session's folder. With `hasUnknownPast`, a session without notes may have made
+   * calls nevertheless, so its whole past counts as one period.
+   */
   private register(hasUnknownPast: boolean): void {
     const { head } = this;
     for (const session of new Set([head.id, String(this.source.id)])) {
@@ -149,6 +165,7 @@ export class SessionActivity {
     });
   }
 
+  /** Reads the agent's log from the call's offset, and returns the call's end if the log has it. */
   private advance(call: OpenCall): { readonly call: OpenCall; readonly endMs?: number } {
     const key = `${call.offset} ${call.log}`;
     const excerpt = this.excerpts.get(key) ?? readLog(call.log, call.offset, this.timeline.marks);

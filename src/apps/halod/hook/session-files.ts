@@ -1,7 +1,8 @@
 /**
- * Notes which files from before the session it has edited or replaced. Their times cannot tell,
- * because clients write a new file and rename it. Each note is a file, so that concurrent hooks
- * need no lock. A note that cannot be written is dropped.
+ * Records which files from before a session that session has edited or replaced, for
+ * `earlier-work.ts`. File times cannot show this, because clients write a new file and rename it.
+ * Each note is a file, so that concurrent hooks need no lock. A note that cannot be written is
+ * dropped.
  */
 import { readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +13,7 @@ import { nameOf, writeNote } from './session-folders.js';
 
 const FOLDER = 'hook-edits';
 
-/** `earlier`: it has content from before the session. `own`: the session has replaced that. */
+/** Where a file's content is from: `earlier` than the session, or its `own` after a replacement. */
 export type Origin = 'earlier' | 'own';
 
 type Note = Origin | Replacement;
@@ -29,7 +30,7 @@ export class SessionFiles {
     const note = this.read(path) ?? this.read(identityOf(path, stats));
     if (typeof note !== 'object') return note;
     if (!attempt(() => hasHappened(note, path, stats))) return 'earlier';
-    // Later edits can remove the lines that show it.
+    // The result is saved, because later edits can remove the lines that show the replacement.
     this.write(path, 'own');
     return 'own';
   }
@@ -68,7 +69,9 @@ export class SessionFiles {
   }
 }
 
-/** Follows a file through a rename. Inode numbers are reused, so it needs the time of creation. */
+/**
+ * Returns a key that survives a rename. Inode numbers are reused, so it includes the creation time.
+ */
 function identityOf(path: string, { ino, birthtimeMs }: Stats): string {
   return birthtimeMs > 0 ? `${ino} ${birthtimeMs}` : path;
 }

@@ -7,14 +7,15 @@ import { DAY_MS } from '#runtime/time/units.js';
 import { attempt } from '../attempt.js';
 import { statsOf } from './disk.js';
 
-/** As long as clients keep a session that can be resumed. */
+/** How long a folder is kept: as long as clients keep a session that can be resumed. */
 const KEPT_MS = 30 * DAY_MS;
 
+/** Turns any text, such as a path or a session ID, into a file name. */
 export function nameOf(text: string): string {
   return hash('sha256', text).slice(0, 32);
 }
 
-/** Atomic, because hooks run concurrently. A note that cannot be written is dropped. */
+/** Writes a note atomically, because hooks run concurrently. A failure is ignored. */
 export function writeNote(folder: string, name: string, note: unknown): void {
   attempt(() => {
     if (statsOf(folder) === undefined) {

@@ -1,7 +1,8 @@
 /**
- * Finds where settings and credentials really are: in a directory that a variable has moved, or
- * behind a link, as with a repository of dotfiles. The hook evaluates such a file under its usual
- * path too, so every rule that names that path protects it, on any version of the server.
+ * Maps the real location of settings and credentials back to their usual path. A variable can move
+ * them to another directory, and a link can lead into a repository of dotfiles. The hook evaluates
+ * such a file under its usual path too, so every rule that names that path protects it, on any
+ * version of the server.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
@@ -18,7 +19,7 @@ interface Location {
   readonly actual: string;
 }
 
-export interface Surroundings {
+export interface PathContext {
   readonly home: string;
   readonly projects: readonly string[];
   readonly environment: Environment;
@@ -27,7 +28,7 @@ export interface Surroundings {
   readonly realPath: Workspace['realPath'];
 }
 
-/** Those that the starter policy protects, relative to the home directory. */
+/** The credentials that the starter policy protects, relative to the home directory. */
 const CREDENTIALS: readonly string[] = [
   '.ssh',
   '.aws',
@@ -57,19 +58,23 @@ export function settingsVariables(environment: Environment): ReadonlyMap<string,
   );
 }
 
-/** Looks at the disk on its first call, because many tool calls name no file. */
-export function usualPathFinder(surroundings: Surroundings): (path: string) => string[] {
+/**
+ * Returns a function from a path to its usual paths. The function reads the disk only on its first
+ * call, because many tool calls name no file.
+ */
+export function usualPathFinder(context: PathContext): (path: string) => string[] {
   let displaced: Location[] | undefined;
   return (path) => {
-    displaced ??= displacedLocations(surroundings);
+    displaced ??= displacedLocations(context);
     return displaced
       .filter(({ actual }) => isWithin(path, actual))
       .map(({ usual, actual }) => usual + path.slice(actual.length));
   };
 }
 
-function displacedLocations(surroundings: Surroundings): Location[] {
-  const { home, projects, realPath } = surroundings;
+/** Lists the protected files and directories that are not at their usual path. */
+function displacedLocations(context: PathContext): Location[] {
+  const { home, projects, realPath } = context;
   const below = (root: string, locations: readonly Location[]): Location[] => {
     const realRoot = realPath(root);
     return locations
@@ -84,14 +89,16 @@ function displacedLocations(surroundings: Surroundings): Location[] {
   };
   const projectNames = [...SETTINGS_DIRECTORIES, ...AGENT_FILES.map((one) => one.projectMcpFile)];
   return [
-    ...below(home, homeLocations(surroundings)),
-    ...otherHomeLocations(surroundings),
+    ...below(home, homeLocations(context)),
+    ...otherHomeLocations(context),
     ...projects.flatMap((project) => below(project, inPlace(project, projectNames))),
   ];
 }
 
-/** The default settings stay protected while a variable selects others. */
-function homeLocations({ home, projects, environment, statePath }: Surroundings): Location[] {
+/**
+ * Lists the user's protected locations. Default settings count even if a variable selects others.
+ */
+function homeLocations({ home, projects, environment, statePath }: PathContext): Location[] {
   const settings = AGENT_FILES.flatMap((files) => {
     const usual = files.userFiles(home, {});
     return [usual, files.userFiles(home, environment)].flatMap(({ file, mcpFile, script }) => [
@@ -114,10 +121,10 @@ function homeLocations({ home, projects, environment, statePath }: Surroundings)
 }
 
 /**
- * On Windows, Git and its SSH keep their credentials in `HOME`. It is often a network drive, which
- * can hang, so this does not look at the disk.
+ * Lists the credentials in `HOME`, if that is not the home directory: on Windows, Git and its SSH
+ * keep theirs there. It is often a network drive, which can hang, so this does not read the disk.
  */
-function otherHomeLocations({ home, environment }: Surroundings): Location[] {
+function otherHomeLocations({ home, environment }: PathContext): Location[] {
   const other = environment['HOME'];
   if (!other || !isAbsolute(other) || relative(home, other) === '') return [];
   return CREDENTIALS.map((name) => ({ usual: join(home, name), actual: join(other, name) }));
@@ -127,7 +134,10 @@ function inPlace(root: string, names: readonly string[]): Location[] {
   return names.map((name) => ({ usual: join(root, name), actual: join(root, name) }));
 }
 
-/** A linked directory, such as one of skills, holds no settings, and is often a project. */
+/**
+ * Lists a directory's links to files. A linked directory, such as one of skills, holds no settings,
+ * and is often a project.
+ */
 function linkedFiles({ usual, actual }: Location): Location[] {
   if (!isDirectory(actual)) return [];
   return (look(() => readdirSync(actual, { withFileTypes: true })) ?? [])

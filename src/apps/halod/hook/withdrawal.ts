@@ -18,10 +18,12 @@ import type { StateDirectory } from '../state.js';
 import { statsOf } from './disk.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
 
-/** Claude Code kills a hook about 1.5 seconds after it has signaled it. */
+/**
+ * The timeout of a withdrawal. Claude Code kills a hook about 1.5 seconds after it has signaled it.
+ */
 const CALL_MS_MAX = 1_000;
 const POLL_MS = 200;
-/** The clients' hook timeout. */
+/** How long the cleanup process watches a hook: as long as the clients' hook timeout. */
 const WATCH_MS_MAX = 600_000;
 /** Rides out a restart, or replicas of release 1.0, which lack the route. */
 const RETRY_DELAYS_MS = [0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000];
@@ -43,7 +45,7 @@ function markerOf(state: StateDirectory, { ref, pid }: Waiter): string {
   return join(state.scratchPath, `waiting-${pid}-${encodeURIComponent(ref)}`);
 }
 
-/** Never throws. */
+/** Writes the marker, and starts the cleanup process. Never throws. */
 export function withdrawOnExit(
   ref: string,
   caller: HookCaller,
@@ -68,7 +70,7 @@ export function withdrawOnExit(
   }
 }
 
-/** False if it is worth trying again. */
+/** Withdraws the request. Returns false if it is worth trying again. */
 export async function withdraw(
   ref: string,
   caller: HookCaller,
@@ -82,6 +84,9 @@ export async function withdraw(
   }
 }
 
+/**
+ * Runs `halod hook-cleanup`: waits for the hook to end, and withdraws if its marker is still there.
+ */
 export async function cleanUpAfter(
   waiter: Waiter,
   device: () => Promise<Device>,

@@ -1,3 +1,8 @@
+/**
+ * Builds the `Workspace` through which the analysis of a tool call sees this device: its
+ * directories and variables, and callbacks that inspect files and Git repositories on demand.
+ */
+
 import { isAbsolute, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Workspace } from '#coding-agents/hooks/files.js';
@@ -13,7 +18,7 @@ import { LocalRepositories } from './repositories.js';
 import { SessionFiles } from './session-files.js';
 import { settingsVariables, usualPathFinder } from './usual-paths.js';
 
-/** This device, as a tool call in `cwd` sees it. */
+/** Returns the workspace of one tool call, which runs in `position.cwd`. */
 export function workspaceOf(
   position: Position & Pick<ToolEvent, 'hasOtherEnvironment'> & { readonly authorship: Authorship },
   { command, workdir }: JsonObject,
@@ -29,7 +34,8 @@ export function workspaceOf(
   const statePath = source.state?.path;
   const files = new SessionFiles(statePath, authorship.activity.head.id);
   const earlierWork = new EarlierWork({ authorship, projects, files }, repositories);
-  // With deadlines of its own, so that many edits cannot turn the call's other facts into doubts.
+  // Edits get their own deadlines, so that many of them cannot use up the time for the call's other
+  // facts.
   const edits = new EarlierWork(
     { authorship, projects, files },
     new LocalRepositories(environment),

@@ -1,4 +1,8 @@
-/** `halod finish`: the last step of a job, which fails if Halos stopped the job's agent. */
+/**
+ * `halod finish`: the last step of a CI job. It prints a summary from the hook's journal and the
+ * server's report, removes the job's tokens, and fails if Halos stopped the job's agent or the hook
+ * did not run.
+ */
 import { resolve } from 'node:path';
 import { operation } from '#client/api/operations.js';
 import type { Console } from '#command-line/program/console.js';
@@ -17,7 +21,9 @@ import { readJournal } from './journal.js';
 import { failuresOf, type ServerFindings, summaryText } from './summary.js';
 import { JobTokens } from './tokens.js';
 
-/** A gateway sends the record of a call shortly after the call has ended. */
+/**
+ * The wait before the query, because a gateway sends a call's record shortly after the call ends.
+ */
 const RECORDS_DELAY_MS = 2_000;
 /** Covers the time between this process and the server's reading of its clock. */
 const MARGIN_SECONDS = 60;
@@ -49,8 +55,9 @@ export async function finishCommand(given: Given, console: Console, host: Host):
 }
 
 /**
- * A later setup in the same folder has replaced this job's journal, so the job could pass although
- * it was blocked. Only GitHub's variables reveal that, since a token file's path is in the record.
+ * Throws if a later setup in the same folder has replaced this job's journal, because the job could
+ * then pass although it was blocked. Only GitHub's variables reveal that, since a token file's path
+ * is in the record.
  */
 async function requireOwnRecord(record: JobRecord, workload: Workload): Promise<void> {
   const own = await workload.fingerprint().catch(() => undefined);
@@ -66,7 +73,10 @@ function optionsOf({ options }: JobRecord): Given {
   };
 }
 
-/** Never rejects, because an outage or an older server must not fail a healthy job. */
+/**
+ * Fetches the server's report on the job. Never rejects, because an outage or an older server must
+ * not fail a healthy job.
+ */
 async function queryServer(job: JobClient, record: JobRecord, host: Host): Promise<ServerFindings> {
   const { clock } = host;
   await delay(clock, RECORDS_DELAY_MS);

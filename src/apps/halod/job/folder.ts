@@ -1,4 +1,7 @@
-/** The folder that belongs to one job alone, with its tokens and the record of its setup. */
+/**
+ * The private folder of one CI job. It holds the job's tokens, the hook's journal, and the record
+ * that `halod setup` leaves for `halod finish`.
+ */
 import { mkdirSync, rmSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -13,7 +16,7 @@ import { StateDirectory } from '../state.js';
 export const GITHUB = 'github-actions';
 const RECORD = 'setup-job.json';
 const JOURNAL = 'hook-journal.jsonl';
-/** Far more than the paths of every client. */
+/** The largest record that is read, which is far more than the paths of every client. */
 const RECORD_BYTES_MAX = 256 * 1024;
 
 export interface JobClientSetup {
@@ -52,12 +55,14 @@ export class JobFolder {
     return new JobFolder(path, path, host);
   }
 
-  /** GitHub gives each runner its own temporary folder, and empties it before and after a job. */
+  /** Uses `RUNNER_TEMP`, which is private to a runner and is emptied before and after each job. */
   static onGitHub({ RUNNER_TEMP: path = '' }: Environment, host: Host): JobFolder | undefined {
     return isAbsolute(path) ? new JobFolder(path, undefined, host) : undefined;
   }
 
-  /** Undefined if the job has only the state directory, which other jobs can share. */
+  /**
+   * Returns the job's folder, or undefined if it has only a state directory that others can share.
+   */
   static of(given: Given, environment: Environment, host: Host): JobFolder | undefined {
     const path = jobDirectoryOf(given);
     if (path !== undefined) return JobFolder.at(path, host);
@@ -68,7 +73,7 @@ export class JobFolder {
     mkdirSync(this.state.path, { recursive: true, mode: 0o700 });
   }
 
-  /** Undefined before setup. */
+  /** Reads the record of the job's setup. Undefined before setup. */
   record(): JobRecord | undefined {
     const saved = parseObject(textOf(join(this.state.path, RECORD), RECORD_BYTES_MAX) ?? '');
     return Array.isArray(saved?.['options']) ? (saved as unknown as JobRecord) : undefined;

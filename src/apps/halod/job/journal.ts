@@ -17,7 +17,10 @@ export interface JournalEntry {
   readonly atMs: number;
   /** A checksum of the call's input, which is equal for a repeated command. */
   readonly input: number;
-  /** With `unchecked`, `hooks.onOutage` allowed it. With `observed`, only observe mode did. */
+  /**
+   * How the call ended. `unchecked`: `hooks.onOutage` allowed it. `observed`: only observe mode
+   * did.
+   */
   readonly outcome: 'allowed' | 'approved' | 'observed' | 'unchecked' | 'waiting' | 'blocked';
   readonly approval?: string | undefined;
   readonly text?: string;
@@ -25,7 +28,9 @@ export interface JournalEntry {
 
 type Result = Omit<JournalEntry, 'call' | 'atMs' | 'input'>;
 
-/** Never throws. `event` is the client's event, as text. */
+/**
+ * Appends a call's outcome to the journal. `event` is the client's event, as text. Never throws.
+ */
 export function noteCall(
   folder: JobFolder,
   event: string,
@@ -47,6 +52,9 @@ export function noteCall(
   });
 }
 
+/**
+ * Classifies the server's result. A result without reasons was allowed locally during an outage.
+ */
 function outcomeOf(result: HookResult): Result {
   const { decision, reasons, observed = 'allow', approval, mandate, action, resource } = result;
   if (reasons === undefined) return { outcome: 'unchecked' };

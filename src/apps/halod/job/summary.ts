@@ -5,7 +5,7 @@ import { printable } from '#command-line/program/console.js';
 import { dollarsText } from '#runtime/text/dollars.js';
 import type { JournalEntry } from './journal.js';
 
-/** Each kind of call lists this many, because an agent can repeat a denied command for long. */
+/** The most calls listed per outcome, because an agent can repeat a denied command many times. */
 const LISTED_MAX = 20;
 const LABELS = {
   blocked: 'Blocked',
@@ -27,7 +27,7 @@ export interface JobFindings {
   readonly server: ServerFindings;
 }
 
-/** Empty unless the job must fail. */
+/** Returns the reasons why the job must fail, if any. */
 export function failuresOf({ entries, uncheckedTools, server }: JobFindings): string[] {
   const { report } = server;
   const count = (outcome: string) => entries.filter((one) => one.outcome === outcome).length;

@@ -1,8 +1,11 @@
 /**
- * A job's tokens, one for each audience of Halos. They are saved, because a client can start its
- * hook and its key helper without the job's variables, and an ID token can expire before the job
- * ends. The credential that requests ID tokens is never saved: with it, the agent could obtain a
- * token for a cloud. So only a process that has the credential can renew a token.
+ * Obtains, saves and renews a CI job's Halos tokens, one for each audience. Each is exchanged for
+ * the ID token of the job's issuer, such as GitHub.
+ *
+ * The tokens are saved, because a client can start its hook and its key helper without the job's
+ * variables, and an ID token can expire before the job ends. The credential that requests ID tokens
+ * is never saved: with it, the agent could obtain a token for a cloud. So only a process that has
+ * the credential can renew a token.
  */
 import { guardTagOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
@@ -75,7 +78,9 @@ export class JobTokens {
     return saved && this.host.clock.wallMs() < saved.renewAtMs ? saved.token : undefined;
   }
 
-  /** A new token, or else the saved one while it lasts. A rejection by Halos is never hidden. */
+  /**
+   * Returns a new token, or else the saved one while it lasts. Never hides a rejection by Halos.
+   */
   async renewed(kind: TokenKind, timeoutMs?: number): Promise<string> {
     const saved = await this.saved(kind);
     const lasting = this.host.clock.wallMs() < (saved?.expiresAtMs ?? 0) ? saved?.token : undefined;
@@ -112,7 +117,7 @@ export class JobTokens {
     for (const name of Object.values(NAMES)) this.state.saveToken(name, undefined);
   }
 
-  /** A shared state directory can hold another job's token, which the fingerprint reveals. */
+  /** Reads the saved token, unless its fingerprint shows that another job has left it there. */
   private async saved(kind: TokenKind): Promise<SavedToken | undefined> {
     const saved = parseObject(attempt(() => this.state.savedToken(NAMES[kind])) ?? '');
     if (typeof saved?.['token'] !== 'string') return undefined;

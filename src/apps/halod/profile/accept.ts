@@ -1,4 +1,10 @@
-/** Decides which keys of a profile apply here. Neither the server nor the cache is trusted. */
+/**
+ * Decides which keys of a profile apply on this machine. A profile holds the settings that an
+ * organization gives to its coding agents.
+ *
+ * Neither the server nor the cache is trusted, so every key is validated. A value that is not safe
+ * in itself needs the machine's consent (`consent.ts`), and must not loosen its managed settings.
+ */
 
 import type { ProfileAgent } from '#coding-agents/names.js';
 import {
@@ -18,7 +24,10 @@ export interface Accepted {
   readonly problems: readonly string[];
 }
 
-/** With `managed`, the machine's own settings, the entries are those that tighten them. */
+/**
+ * Returns the entries that apply. With `managed`, the machine's own settings, they are only those
+ * that tighten these.
+ */
 export function acceptProfile(
   client: ProfileAgent,
   settings: unknown,
@@ -42,6 +51,7 @@ export function acceptProfile(
   };
 }
 
+/** Returns why an entry cannot apply, or undefined if it can. */
 function obstacleOf(
   client: ProfileAgent,
   { path, value, rule }: Entry,

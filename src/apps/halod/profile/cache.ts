@@ -52,7 +52,10 @@ export function profileOf(agent: CodingAgent, state: StateDirectory): Settings {
   return readCache(state, state.identity()?.id ?? '')?.settings[agent] ?? {};
 }
 
-/** Also true after the server has lost its profiles, until the device has removed its own. */
+/**
+ * Whether the device must refresh its profile. That stays true after the server has lost its
+ * profiles, until the device has removed its own.
+ */
 export function usesProfile(
   { identity }: Device,
   state: StateDirectory,

@@ -1,4 +1,7 @@
-/** `halod profile`, and the profile's part in `halod setup` and `halod status`. */
+/**
+ * `halod profile`, which fetches and shows the settings that the organization gives to coding
+ * agents. It also has the steps with which `halod setup` and `halod status` handle that profile.
+ */
 
 import { existsSync } from 'node:fs';
 import { type Finding, note } from '#coding-agents/finding.js';
@@ -13,7 +16,7 @@ import { fetchBudgets } from '../budget.js';
 import type { Device } from '../device.js';
 import { deviceOf, type Given, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import type { StateDirectory } from '../state.js';
 import { type Cache, lacksModelLists, readCache } from './cache.js';
@@ -51,7 +54,7 @@ function profileText(cache: Cache | undefined): string {
   return `${factsText(heading)}\n${blockText(values)}`;
 }
 
-/** A terminal gets spaces between the items, so that a long list can wrap. */
+/** Formats a value as JSON. A terminal gets spaces between items, so that a long list can wrap. */
 function valueText(value: unknown): string {
   if (terminalWidth() === undefined) return JSON.stringify(value);
   return JSON.stringify(value, undefined, 1).replaceAll(/\n */g, ' ');
@@ -67,6 +70,7 @@ export function profileFindings(cache: Cache | undefined): Finding[] {
   return problem === undefined ? [] : [note(`${what}: ${problem}.`, advice)];
 }
 
+/** Returns a note for each client whose installed version the profile does not allow. */
 function exclusionsOf(cache: Cache): Finding[] {
   return PROFILE_AGENTS.flatMap((client) => {
     const bounds = boundsOf(cache.settings[client] ?? {});
@@ -82,13 +86,13 @@ function exclusionsOf(cache: Cache): Finding[] {
  */
 async function afterRemovingProfile(
   client: CodingAgent,
-  surroundings: Surroundings,
+  context: DeviceContext,
   work: () => Promise<void>,
 ): Promise<void> {
-  const { state, environment } = surroundings;
+  const { state, environment } = context;
   const { file } = filesOf(client, environment);
   const run = async (): Promise<void> => {
-    if (isProfileAgent(client)) await writeSection({ ...surroundings, client, file }, []);
+    if (isProfileAgent(client)) await writeSection({ ...context, client, file }, []);
     await work();
   };
   // Without a state directory, nothing runs in the background.
@@ -98,31 +102,31 @@ async function afterRemovingProfile(
 /** Runs an undo as `afterRemovingProfile` does, and removes what only that client needed. */
 export function undoWithProfile(
   client: CodingAgent,
-  surroundings: Surroundings,
+  context: DeviceContext,
   undo: () => Promise<void>,
 ): Promise<void> {
-  const { state } = surroundings;
-  return afterRemovingProfile(client, surroundings, async () => {
+  const { state } = context;
+  return afterRemovingProfile(client, context, async () => {
     await undo();
     const cache = attempt(() => readCache(state, state.requireIdentity().id));
-    await (await Delivery.open(surroundings)).prepareSandboxes(cache?.settings ?? {});
+    await (await Delivery.open(context)).prepareSandboxes(cache?.settings ?? {});
   });
 }
 
 /** Runs a setup as `afterRemovingProfile` does, and writes the profile back even if it fails. */
 export function whileProfileIsRemoved(
   client: CodingAgent,
-  surroundings: Surroundings,
+  context: DeviceContext,
   work: () => Promise<void>,
 ): Promise<void> {
-  const { state } = surroundings;
-  return afterRemovingProfile(client, surroundings, async () => {
+  const { state } = context;
+  return afterRemovingProfile(client, context, async () => {
     try {
       await work();
     } finally {
       const cache = readCache(state, state.requireIdentity().id);
       if (cache !== undefined)
-        await (await Delivery.open(surroundings)).write(cache.settings, cache.models);
+        await (await Delivery.open(context)).write(cache.settings, cache.models);
     }
   });
 }

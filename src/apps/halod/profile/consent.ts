@@ -1,4 +1,8 @@
-/** The file in which a machine's administrator lets profiles set keys that run code or permit. */
+/**
+ * Reads the consent file, which only root can change. In it, a machine's administrator lists the
+ * keys that a profile may set although they run code or grant permissions. A profile cannot set any
+ * other key of that kind.
+ */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { ProfileAgent } from '#coding-agents/names.js';
@@ -14,7 +18,7 @@ export interface Consent {
   allows(client: ProfileAgent, path: Path): boolean;
   /** Whether halod may add a sandbox's placeholders to the user's global Git ignore file. */
   readonly allowsGitIgnore: boolean;
-  /** What a key lacks that the file does not allow. */
+  /** The message for a key that the file does not allow. */
   readonly requirement: string;
   /** Keys of the machine's own managed settings that the helper repeats without validating them. */
   readonly unchecked: readonly unknown[];

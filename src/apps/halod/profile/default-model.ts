@@ -1,4 +1,7 @@
-/** Starts a coding agent on an allowed model if its user's teams exclude the usual one. */
+/**
+ * Chooses an allowed default model for a coding agent, if the model lists of its user's teams
+ * exclude the usual one. The server sends those lists, with a default for each agent, as an offer.
+ */
 
 import { matches } from '#client/admissions/hold-plan.js';
 import { allowsModel } from '#client/admissions/model-lists.js';

@@ -1,4 +1,8 @@
-/** Brings a profile to each client that uses Halos on this device. */
+/**
+ * Delivers a profile to each coding agent that uses Halos on this device. Usually that means
+ * writing the accepted keys into the user's settings files (`user-section.ts`). Where managed
+ * settings make the agent run `halod policy-helper`, that helper prints them instead.
+ */
 
 import {
   type PerProfileAgent,
@@ -15,7 +19,7 @@ import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { missingSandbox } from '../coverage/sandboxes.js';
 import { homeOf } from '../home.js';
-import { recordedInstallations, type Surroundings } from '../setup/installations.js';
+import { type DeviceContext, recordedInstallations } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { type Accepted, acceptProfile } from './accept.js';
@@ -34,10 +38,10 @@ export class Delivery {
   private readonly helperFaults: string[] = [];
 
   private constructor(
-    private readonly surroundings: Surroundings,
+    private readonly context: DeviceContext,
     private readonly files: PerProfileAgent<readonly string[]>,
   ) {
-    const { host } = surroundings;
+    const { host } = context;
     this.consent = readConsent(host);
     for (const client of PROFILE_AGENTS) {
       try {
@@ -49,26 +53,24 @@ export class Delivery {
     }
   }
 
-  static async open(surroundings: Surroundings): Promise<Delivery> {
-    const files = await resolvePerAgent(PROFILE_AGENTS, (client) =>
-      settingsFiles(client, surroundings),
-    );
-    return new Delivery(surroundings, files);
+  static async open(context: DeviceContext): Promise<Delivery> {
+    const files = await resolvePerAgent(PROFILE_AGENTS, (client) => settingsFiles(client, context));
+    return new Delivery(context, files);
   }
 
-  /** A client that does not use Halos here has no say. */
+  /** Returns why keys would be left out. Clients that do not use Halos here are not considered. */
   problemsOf(settings: ClientSettings): string[] {
     return this.usedClients.flatMap((one) => this.accept(one, settings).problems);
   }
 
-  /** Needs the profile's lock. Returns why a client cannot get it, and serves the others. */
+  /** Writes the profile for every client, and returns the failures. Requires the profile's lock. */
   async write(settings: ClientSettings, models?: ModelOffer): Promise<string[]> {
     const failures = [...this.helperFaults];
     const reasonOf = (error: unknown): string[] => [(error as Error).message];
     for (const client of PROFILE_AGENTS) {
       for (const file of this.files[client]) {
         const entries = await this.entriesFor(client, file, settings, models);
-        const section = { ...this.surroundings, client, file };
+        const section = { ...this.context, client, file };
         failures.push(...(await writeSection(section, entries).catch(reasonOf)));
       }
     }
@@ -76,9 +78,12 @@ export class Delivery {
     return failures;
   }
 
-  /** Does what everyday commands need and cannot do inside a sandbox. Needs the profile's lock. */
+  /**
+   * Creates the package caches and Git ignore patterns that commands need inside a sandbox, and
+   * cannot create there. Requires the profile's lock.
+   */
   async prepareSandboxes(settings: ClientSettings): Promise<void> {
-    const { environment, host } = this.surroundings;
+    const { environment, host } = this.context;
     const placeholders: string[] = [];
     for (const client of this.usedClients) {
       const { sandbox } = DIAGNOSIS_PARTS[client];
@@ -87,20 +92,19 @@ export class Delivery {
       if (Array.isArray(writable)) createCaches(writable, homeOf(environment), host.platform);
       placeholders.push(...(sandbox?.placeholdersOf?.(settings[client] ?? {}, host) ?? []));
     }
-    await ignorePlaceholders(this.consent.allowsGitIgnore ? placeholders : [], this.surroundings);
+    await ignorePlaceholders(this.consent.allowsGitIgnore ? placeholders : [], this.context);
   }
 
-  /** Call it after `write`. Unless these are reported, an unconfined device seems current. */
+  /**
+   * Lists the required sandboxes that cannot start. Unless these are reported, an unconfined device
+   * seems current. Call this after `write`.
+   */
   async sandboxProblems(settings: ClientSettings): Promise<string[]> {
     const problems: string[] = [];
     for (const agent of PROFILE_AGENTS) {
       const profile = settings[agent] ?? {};
       for (const userFile of this.files[agent]) {
-        const fault = await missingSandbox(
-          { agent, userFile, profile },
-          'if-due',
-          this.surroundings,
-        );
+        const fault = await missingSandbox({ agent, userFile, profile }, 'if-due', this.context);
         if (fault) problems.push(`the sandbox of ${agent} cannot start: ${fault.cause}`);
       }
     }
@@ -114,7 +118,7 @@ export class Delivery {
     settings: ClientSettings,
     models?: ModelOffer,
   ): Promise<SectionState> {
-    const section = { ...this.surroundings, client, file };
+    const section = { ...this.context, client, file };
     return inspectSection(section, await this.entriesFor(client, file, settings, models));
   }
 
@@ -122,7 +126,10 @@ export class Delivery {
     return PROFILE_AGENTS.filter((one) => this.files[one].length > 0 || this.managed.has(one));
   }
 
-  /** Lists of models bind only calls through the gateway, so other clients keep their default. */
+  /**
+   * Returns the entries for one file. Only a client that uses the gateway gets an allowed default
+   * model, because model lists bind only calls through the gateway.
+   */
   private async entriesFor(
     client: ProfileAgent,
     file: string,
@@ -130,8 +137,7 @@ export class Delivery {
     models: ModelOffer | undefined,
   ): Promise<Accepted['entries']> {
     const entries = this.userEntries(client, settings);
-    if (models === undefined || !(await usesGateway(client, file, this.surroundings)))
-      return entries;
+    if (models === undefined || !(await usesGateway(client, file, this.context))) return entries;
     return withAllowedModel(client, entries, models);
   }
 
@@ -148,7 +154,7 @@ export class Delivery {
 async function usesGateway(
   client: ProfileAgent,
   file: string,
-  { state, host }: Surroundings,
+  { state, host }: DeviceContext,
 ): Promise<boolean> {
   const part = SETUP_PARTS[client];
   const own = (await recordedInstallations(client, state)).find((one) => one.file === file);
@@ -160,7 +166,7 @@ async function usesGateway(
 /** The files that `halod setup` has configured, and the usual one if an administrator has. */
 async function settingsFiles(
   client: ProfileAgent,
-  { state, environment, host }: Surroundings,
+  { state, environment, host }: DeviceContext,
 ): Promise<string[]> {
   const files = new Set((await recordedInstallations(client, state)).map(({ file }) => file));
   const tables = await Promise.all(SETUP_PARTS[client].managedFiles(host).map(tableOrEmpty));

@@ -1,6 +1,7 @@
 /**
- * Keeps a sandbox's placeholder files in the user's global Git ignore file. `git add -A` stages
- * nothing if it finds one. The section comes first, so that the user's own patterns override it.
+ * A coding agent's sandbox creates placeholder files in the project, and `git add -A` stages
+ * nothing if it finds one. So `halod` keeps a section with their names in the user's global Git
+ * ignore file. The section comes first, so that the user's own patterns override it.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
@@ -9,7 +10,7 @@ import { whyUnreadable } from '#command-line/files/private-file.js';
 import { Programs } from '../coverage/programs.js';
 import { readSaved, save } from '../coverage/saved.js';
 import { homeOf } from '../home.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { requireWritable, write } from '../setup/settings-file.js';
 
 const BEGIN = '# Written by halod: placeholders of a sandbox. Your patterns below override these.';
@@ -24,29 +25,32 @@ interface Saved {
   readonly failure?: string;
 }
 
-/** Without placeholders, it removes the section. Never rejects: `halod status` shows a failure. */
+/**
+ * Writes the section, or removes it if there are no placeholders. Never rejects: `halod status`
+ * shows a failure.
+ */
 export async function ignorePlaceholders(
   placeholders: readonly string[],
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<void> {
-  const { state } = surroundings;
+  const { state } = context;
   const before = readSaved<Saved>(state, SAVED_NAME)?.file;
   if (placeholders.length === 0 && before === undefined) return;
   const { file, failure: noFile }: Saved =
-    placeholders.length === 0 ? {} : await ignoreFileOf(surroundings, before);
+    placeholders.length === 0 ? {} : await ignoreFileOf(context, before);
   if (before !== undefined && before !== file) {
-    const failure = await replaceSection(before, '', surroundings);
+    const failure = await replaceSection(before, '', context);
     // The file stays recorded, so that the next delivery tries again.
     if (failure !== undefined) {
       save(state, SAVED_NAME, { file: before, failure });
       return;
     }
   }
-  const failure = file ? await replaceSection(file, sectionOf(placeholders), surroundings) : noFile;
+  const failure = file ? await replaceSection(file, sectionOf(placeholders), context) : noFile;
   save(state, SAVED_NAME, { file, failure });
 }
 
-export function placeholderFindings({ state }: Surroundings): Finding[] {
+export function placeholderFindings({ state }: DeviceContext): Finding[] {
   const { file = 'Git’s ignore file', failure } = readSaved<Saved>(state, SAVED_NAME) ?? {};
   if (failure === undefined) return [];
   const text = `halod cannot update its patterns for the sandbox in ${file} (${failure}).`;
@@ -55,7 +59,9 @@ export function placeholderFindings({ state }: Surroundings): Finding[] {
   return [note(text, fix)];
 }
 
-/** A placeholder is never a directory, so a real directory of that name stays visible. */
+/**
+ * Builds the section. A placeholder is never a directory, so a real one of that name stays visible.
+ */
 function sectionOf(placeholders: readonly string[]): string {
   const patterns = placeholders.flatMap((path) =>
     path.endsWith('/') ? [`/${path.slice(0, -1)}`, `!/${path}`] : [`/${path}`],
@@ -63,9 +69,11 @@ function sectionOf(placeholders: readonly string[]): string {
   return [BEGIN, ...patterns, END, ''].join('\n');
 }
 
-/** Keeps `before` if Git cannot be asked. A machine without Git needs no patterns. */
+/**
+ * Finds the global ignore file. Keeps `before` if Git fails. Without Git, no patterns are needed.
+ */
 async function ignoreFileOf(
-  { environment, host }: Surroundings,
+  { environment, host }: DeviceContext,
   before: string | undefined,
 ): Promise<Saved> {
   const directory = environment['XDG_CONFIG_HOME'] || join(homeOf(environment), '.config');
@@ -77,11 +85,11 @@ async function ignoreFileOf(
   return isMissing ? {} : { failure: failure ?? 'Git does not name an absolute path' };
 }
 
-/** Returns why it failed. */
+/** Replaces the file's section. Returns why that failed, or undefined. */
 async function replaceSection(
   file: string,
   section: string,
-  { host }: Surroundings,
+  { host }: DeviceContext,
 ): Promise<string | undefined> {
   try {
     // `/dev/null` is a common way to have no such file, and a write would replace the device.

@@ -1,6 +1,7 @@
 /**
- * `halod policy-helper`, which Claude Code runs when it starts and then every minute. The client
- * does not start if it fails, so it never calls the server and always prints a valid result.
+ * `halod policy-helper`: prints the machine's managed settings, tightened by the cached profile.
+ * Claude Code runs it when it starts and then every minute. The client does not start if the helper
+ * fails, so the helper never calls the server and always prints a valid result.
  */
 
 import {
@@ -27,7 +28,10 @@ import { acceptProfile } from './accept.js';
 import { readCache } from './cache.js';
 import { type Consent, readConsent } from './consent.js';
 
-/** A device that cannot learn of a corrected bound must not stay locked out. */
+/**
+ * How long a cached bound on the client's version applies. A device that cannot learn of a
+ * corrected bound must not stay locked out.
+ */
 const BOUNDS_MS = DAY_MS;
 
 export function printManagedOutput(

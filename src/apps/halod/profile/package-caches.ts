@@ -1,9 +1,12 @@
-/** Creates the package caches that a sandbox leaves writable. It cannot create them itself. */
+/**
+ * Creates the package managers' cache directories that a profile makes writable in a coding agent's
+ * sandbox. Commands in the sandbox could not create them.
+ */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../attempt.js';
 
-/** Only known directories are created, because another writable path can be a file. */
+/** The known caches. Only these are created, because another writable path can be a file. */
 const CACHES = [
   '.npm/_cacache',
   '.npm/_logs',
@@ -28,7 +31,7 @@ const MACOS_CACHES = [
   'Library/Caches/go-build',
 ];
 
-/** A failure is ignored: the package manager then names the directory in its own error. */
+/** Creates the known caches in `writable`. After a failure, the package manager reports its own. */
 export function createCaches(
   writable: readonly unknown[],
   home: string,

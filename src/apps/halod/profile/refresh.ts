@@ -1,7 +1,10 @@
 /**
- * Fetches the device's profile with a fleet report, delivers it, and reports the outcome. A device
- * takes a candidate whole or not at all. Of the stable version it takes every key that it can, so
- * that a rollback always arrives, and a missing consent lifts no restriction.
+ * Refreshes the device's profile: fetches it with a fleet report, delivers it to the coding agents,
+ * caches it, and reports the outcome.
+ *
+ * The server offers a stable version and, during a rollout, a candidate. A device takes a candidate
+ * whole or not at all. Of the stable version it takes every key that it can, so that a rollback
+ * always arrives, and a missing consent lifts no restriction.
  */
 
 import { operation } from '#client/api/operations.js';
@@ -15,13 +18,13 @@ import {
 import { replacePrivateFile } from '#command-line/files/private-file.js';
 import { isRecord } from '#runtime/json.js';
 import type { Device } from '../device.js';
-import { recordedInstallations, type Surroundings } from '../setup/installations.js';
+import { type DeviceContext, recordedInstallations } from '../setup/installations.js';
 import { type Cache, cachePath, readCache } from './cache.js';
 import { installedVersion } from './client-versions.js';
 import { nextModelOffer } from './default-model.js';
 import { Delivery } from './deliver.js';
 
-/** Keeps the report within its 4 KB. */
+/** The longest problem that is reported, which keeps the report within its 4 KB. */
 const PROBLEM_LENGTH_MAX = 500;
 
 interface Choice {
@@ -31,8 +34,8 @@ interface Choice {
 }
 
 /** Throws if the server cannot be reached. The cached profile then stays. */
-export function refreshProfile(device: Device, surroundings: Surroundings): Promise<void> {
-  const { state, environment, host } = surroundings;
+export function refreshProfile(device: Device, context: DeviceContext): Promise<void> {
+  const { state, environment, host } = context;
   return state.profileLocked(async () => {
     const { id } = device.identity;
     const send = (data: ProfileReport) => {
@@ -43,7 +46,7 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const before = readCache(state, id);
     const { profile: offer } = await send(before?.report ?? {});
     if (!isOffer(offer)) return;
-    const delivery = await Delivery.open(surroundings);
+    const delivery = await Delivery.open(context);
     const { profile, problems, rejectedRun } = choose(offer, delivery, before);
     const settings = profile?.settings ?? {};
     const models = nextModelOffer(offer.models, before?.models);
@@ -80,7 +83,9 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
   });
 }
 
-/** An older server returns no offer, and neither does one that lacks the device's version. */
+/**
+ * Validates an offer. An older server returns none, nor does one that lacks the device's version.
+ */
 function isOffer(offer: unknown): offer is ProfileOffer {
   const isProfile = (one: unknown): boolean =>
     isRecord(one) &&
@@ -93,6 +98,7 @@ function isOffer(offer: unknown): offer is ProfileOffer {
   );
 }
 
+/** Chooses the candidate, unless it has a problem on this machine that the stable version lacks. */
 function choose(offer: ProfileOffer, delivery: Delivery, before: Cache | undefined): Choice {
   const { candidate, run } = offer;
   const stable = offer.stable ?? (candidate && cachedProfile(before));

@@ -1,6 +1,7 @@
 /**
- * A line in a settings file that lists the entries of a profile. They look like the user's own, so
- * without it no rollback could remove them from a copied file, or once the state directory is gone.
+ * Reads and writes the mark: a line in a settings file that lists the entries that a profile has
+ * added. They look like the user's own, so without the mark no rollback could remove them from a
+ * copied file, or once the state directory is gone.
  */
 import { parseSettings, readSettings } from '#coding-agents/settings/read-settings.js';
 import type { Table } from '#coding-agents/settings/table.js';
@@ -9,16 +10,17 @@ import { entriesIn } from '../setup/record.js';
 import { render } from '../setup/settings-file.js';
 import type { Applied } from '../setup/table-edits.js';
 
-/** JSON has no comments, but its clients ignore a key that they do not know. */
+/** The mark's name. It is a comment in TOML, and in JSON a key, which clients ignore as unknown. */
 const KEY = 'halosProfile';
 const COMMENT = `# ${KEY}: `;
 const COMMENT_LINE = new RegExp(`^${COMMENT}([^\\n]*)\\n?`, 'm');
 
+/** A settings file, with its mark separated from its settings. */
 export interface Marked {
-  /** In TOML, without the mark. It has LF line endings, whatever the file's `newline` is. */
+  /** The file's text, in TOML without the mark. It has LF line endings, whatever `newline` is. */
   readonly text: string;
   readonly newline: string;
-  /** Without the mark. */
+  /** The parsed settings, without the mark. */
   readonly table: Table;
   readonly mark: string | undefined;
 }
@@ -34,7 +36,7 @@ export async function readMarked(file: string): Promise<Marked> {
   return { text: plain, newline, table: parseSettings(file, plain), mark };
 }
 
-/** Undefined without a mark, or if it is damaged. */
+/** Returns the entries that the mark lists, or undefined if it is missing or damaged. */
 export function markedEntries(file: string, { mark }: Marked): Applied[] | undefined {
   const list = parseJson(mark ?? '');
   return Array.isArray(list) ? entriesIn(list).map((one) => ({ ...one, file })) : undefined;

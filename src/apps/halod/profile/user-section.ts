@@ -1,4 +1,10 @@
-/** Keeps a profile's settings current in the user's own files, and removes them again. */
+/**
+ * Keeps a profile's settings current in the user's own settings files, and removes them again. The
+ * entries that a profile has added to a file are its section.
+ *
+ * Each update reverts the previous section, which leaves the user's own values, and then applies
+ * the entries that tighten those. The file's mark (`section-mark.ts`) lists what was applied.
+ */
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
@@ -25,7 +31,9 @@ import type { StateDirectory } from '../state.js';
 import { tightenWithImplied } from './accept.js';
 import { type Marked, markedEntries, markOf, readMarked, renderMarked } from './section-mark.js';
 
-/** Enough to tell one user's files apart. */
+/**
+ * The digits of a path's hash in a record's name, which are enough to tell one user's files apart.
+ */
 const DIGEST_LENGTH = 12;
 
 export interface Section {
@@ -53,8 +61,8 @@ interface Plan {
 }
 
 /**
- * Needs the profile's lock. Without entries, it restores the user's own values. Returns why keys
- * do not take effect.
+ * Writes the entries, and returns why any do not take effect. Without entries, it restores the
+ * user's own values. Requires the profile's lock.
  */
 export async function writeSection(section: Section, entries: readonly Entry[]): Promise<string[]> {
   const { file, host } = section;
@@ -96,6 +104,7 @@ export async function inspectSection(
   return { isApplied: !results.includes(false), problems: plan?.problems ?? [] };
 }
 
+/** Splits the entries into those that need files of their own, and those for the main file. */
 function separated({ client, file }: Section, entries: readonly Entry[]): SeparateFiles {
   return DELIVERY_PARTS[client].separateFiles?.(file, entries) ?? { files: [], remaining: entries };
 }
@@ -108,7 +117,9 @@ function recordOf({ file, state }: Section): string {
   return join(state.profilePath, `section-${hash('sha256', file).slice(0, DIGEST_LENGTH)}.json`);
 }
 
-/** Undefined if the file has no profile and needs none, so that it may even be invalid. */
+/**
+ * Plans the update. Undefined if the file has no profile and needs none, so it may even be invalid.
+ */
 async function planOf(section: Section, entries: readonly Entry[]): Promise<Plan | undefined> {
   const { client, file, host } = section;
   const others = entries.filter(({ rule }) => !rule.isManagedOnly);
@@ -132,8 +143,9 @@ async function planOf(section: Section, entries: readonly Entry[]): Promise<Plan
 }
 
 /**
- * The mark describes the file, wherever that came from. The record adds to it only if an older
- * `halod` wrote it. If both are damaged, the entries count as the user's.
+ * Returns the previously applied entries. The mark describes the file, wherever that came from. The
+ * record adds to it only if an older `halod` wrote it. If both are damaged, the entries count as
+ * the user's.
  */
 async function earlierEntries(section: Section, current: Marked): Promise<Applied[]> {
   const record = await tableOrEmpty(recordOf(section));
@@ -142,7 +154,9 @@ async function earlierEntries(section: Section, current: Marked): Promise<Applie
   return [...(marked ?? []), ...entriesIn(record['applied'])];
 }
 
-/** Unless these are reported, the fleet shows the device as current. */
+/**
+ * Lists the keys that the client would ignore. Unreported, they would leave the device as current.
+ */
 function ignoredKeys(
   client: ProfileAgent,
   entries: readonly Entry[],
@@ -154,13 +168,17 @@ function ignoredKeys(
   });
 }
 
+/** Whether the entry would weaken a level that the machine's own settings have set. */
 function loosens({ path, value, rule }: Entry, machine: Settings): boolean {
   const existing = valueIn(machine, path);
   const isLevel = typeof rule.merge !== 'string';
   return isLevel && existing !== undefined && combine(rule, existing, value) !== value;
 }
 
-/** A list's items are recorded one by one, so that the user and the client can add their own. */
+/**
+ * Converts entries to settings. A list's items are recorded one by one, so that the user and the
+ * client can add their own.
+ */
 function settingsFor(file: string, own: Table, changed: readonly Entry[]): Setting[] {
   return changed.flatMap(({ path, value, rule }): Setting[] => {
     if (rule.merge !== 'all') return [{ file, path, value }];

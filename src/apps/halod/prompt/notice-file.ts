@@ -18,7 +18,7 @@ import type { StateDirectory } from '../state.js';
 
 export interface Notice {
   readonly id: string;
-  /** With its link. */
+  /** The notice's text, including its link. */
   readonly text: string;
   readonly expiresAtMs: number;
 }
@@ -26,7 +26,7 @@ export interface Notice {
 /** The outcome of the latest call to the server. */
 export interface Fetched {
   readonly startedAtMs: number;
-  /** It failed, or took longer than a prompt waits. */
+  /** Whether the call failed, or took longer than a prompt waits. */
   readonly isSlow: boolean;
   readonly notices: readonly Notice[];
 }
@@ -43,7 +43,7 @@ export class NoticeFiles {
     this.latest = join(this.folder, `${client}.json`);
   }
 
-  /** Undefined if the file is missing or damaged. */
+  /** Reads the latest outcome. Undefined if the file is missing or damaged. */
   read(): Fetched | undefined {
     try {
       const saved = parseJson(readFileSync(this.latest, 'utf8')) as Fetched;
@@ -60,7 +60,10 @@ export class NoticeFiles {
     replaceContent(draft, JSON.stringify(fetched), { isSynced: false });
   }
 
-  /** True for exactly one caller among all sessions and clients, until the notice expires. */
+  /**
+   * Claims the right to show a notice. Only one caller among all sessions and clients gets true,
+   * until the notice expires.
+   */
   claim({ id, expiresAtMs }: Notice): boolean {
     const path = join(this.folder, SHOWN + hash('sha256', id, 'hex'));
     try {
@@ -72,7 +75,7 @@ export class NoticeFiles {
     }
   }
 
-  /** A claim's modification time is its expiration. */
+  /** Removes expired claims. A claim's modification time is its expiration. */
   forgetExpired(nowMs: number): void {
     for (const name of readdirSync(this.folder).filter((one) => one.startsWith(SHOWN))) {
       const path = join(this.folder, name);

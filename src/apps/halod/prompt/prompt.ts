@@ -26,17 +26,20 @@ import { repositoryName } from '../hook/remote.js';
 import { SessionActivity } from '../hook/session-activity.js';
 import type { Host } from '../host.js';
 import { lacksModelLists } from '../profile/cache.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { updateAdvice } from '../update/installation.js';
 import { startProfileRefresh, startUpkeep } from '../upkeep.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 
-/** Enough to start a process and call a server on another continent, and hardly noticeable. */
+/**
+ * How long a prompt waits for notices. It is hardly noticeable, but enough to start a process and
+ * call a server on another continent.
+ */
 const WAIT_MS = 400;
 const POLL_MS = 10;
-/** An older response may describe a limit that has been raised since. */
+/** How long a response is shown. An older one may describe a limit that has been raised since. */
 const USABLE_MS = HOUR_MS;
-/** More would crowd out the user's work. The rest follow with the next prompts. */
+/** The most notices per prompt, so that they do not crowd out the work. The rest follow later. */
 const SHOWN_MAX = 4;
 const SESSION_ID = /^[!-~]{1,128}$/;
 
@@ -105,19 +108,20 @@ async function showNotices(
   if (lines.length > 0) out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
 }
 
+/** Records the prompt for the coverage survey and for the session's activity. */
 async function notePrompt(
   client: CodingAgent,
   event: HookEvent,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<void> {
-  const { state, environment } = surroundings;
+  const { state, environment } = context;
   const { timeline } = HOOK_PARTS[client];
   const session = timeline.sessionOf(event, { home: homeOf(environment), environment });
   new HookRuns(state, client).note('prompt');
   // Without a start, the event is from another agent that also runs this hook.
   if (session.start === undefined) return;
   new SessionActivity(state.path, session, timeline).notePrompt();
-  await new UnconfinedSessions(client, surroundings).observePrompt(event);
+  await new UnconfinedSessions(client, context).observePrompt(event);
 }
 
 function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {
@@ -130,14 +134,17 @@ function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number):
   return own;
 }
 
-/** The prompt's text is in the event too. It never leaves this process. */
+/** Reads the client's event. It includes the prompt's text, which never leaves this process. */
 async function readEvent(host: Host): Promise<Readonly<Record<string, unknown>>> {
   const chunks: Buffer[] = [];
   for await (const chunk of host.input()) chunks.push(Buffer.from(chunk));
   return parseObject(new TextDecoder().decode(Buffer.concat(chunks))) ?? {};
 }
 
-/** Any failure, including a server that lacks the route, leaves nothing to show. */
+/**
+ * Calls the server, in the background process. Any failure, including a server that lacks the
+ * route, leaves nothing to show.
+ */
 async function fetchNotices(
   body: string,
   given: Given,

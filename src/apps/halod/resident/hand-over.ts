@@ -1,6 +1,11 @@
 /**
- * Hands a hook's call to an idle resident process. This runs before the rest of `halod` is
- * compiled, and every import adds to each tool call.
+ * The hook's side of a hand-over: passes its tool call to an idle resident process, which has the
+ * code of `halod` already loaded (`resident.ts`).
+ *
+ * The hook connects to a socket, waits for the greeting, forwards its arguments and standard input,
+ * and prints the result. If no process is idle, or the process declines or stops responding, the
+ * hook decides the call itself. This runs before the rest of `halod` is compiled, so every import
+ * here adds to each tool call.
  */
 import { connect, type Socket } from 'node:net';
 import { PassThrough, type Readable } from 'node:stream';
@@ -16,11 +21,15 @@ import {
 } from './protocol.js';
 import { ResidentSockets, surroundingsOf } from './sockets.js';
 
-/** An idle process needs a millisecond, unless it was swapped out or the machine is overloaded. */
+/**
+ * How long to wait for the greeting. It takes a millisecond, unless the process was swapped out or
+ * the machine is overloaded.
+ */
 const GREETING_MS_MAX = 1_000;
 /**
- * A process sends no heartbeat while it inspects files, which takes at most five seconds. They are
- * counted, because one long timeout would also expire while this hook is suspended.
+ * After this many missed heartbeats, the process counts as stuck. It sends none while it inspects
+ * files, which takes at most five seconds. They are counted, because one long timeout would also
+ * expire while this hook is suspended.
  */
 const MISSED_HEARTBEATS_MAX = 8;
 
@@ -55,14 +64,16 @@ export async function handOver(statePath: string, digest: string): Promise<Finis
   return {};
 }
 
-/** `taken`: another hook was quicker. */
+/**
+ * The result of trying one socket. `taken`: another hook was quicker. `dead`: no process responds.
+ */
 type Outcome = Finished | Unfinished | 'taken' | 'dead';
 
 class Handover {
   readonly outcome: Promise<Outcome>;
   private settle: (outcome: Outcome) => void = () => undefined;
   private readonly send: (message: FromHook) => void;
-  /** Of the resident process, once it has the call. */
+  /** The resident process's ID, once it has the call. */
   private pid: number | undefined;
   private readonly chunks: Buffer[] = [];
   private missedHeartbeats = 0;
@@ -101,7 +112,7 @@ class Handover {
     if (pid === undefined) this.end('dead');
     else if (this.missedHeartbeats < MISSED_HEARTBEATS_MAX) this.socket.setTimeout(HEARTBEAT_MS);
     else {
-      // Otherwise it could wake up later, and use the approval that this hook waits for.
+      // The process is killed, or it could wake up and use the approval that this hook waits for.
       attempt(() => process.kill(pid, 'SIGKILL'));
       this.takeBack(true);
     }
@@ -130,7 +141,10 @@ class Handover {
     process.stdin.on('data', this.forward).on('end', onEnd).on('error', onEnd);
   }
 
-  /** An unhandled error would end the hook with an exit code that lets the tool run. */
+  /**
+   * Prints output, and handles write errors, which would end the hook with a code that runs the
+   * tool.
+   */
   private print(stream: NodeJS.WriteStream, text: string): void {
     this.hasPrinted = true;
     stream.on('error', this.cancel).write(text);
@@ -141,6 +155,7 @@ class Handover {
     else this.takeBack(true);
   }
 
+  /** Returns the call to the hook, with a stream that replays the input that was already read. */
   private takeBack(wasBegun: boolean): void {
     for (const name of STOP_SIGNALS) process.off(name, this.cancel);
     const input = new PassThrough().on('close', () => process.stdin.destroy());

@@ -1,4 +1,7 @@
-/** What a hook and a resident process send each other: one JSON object per line. */
+/**
+ * The messages between a hook and the resident process that decides its call (`resident.ts`): one
+ * JSON object per line, on a Unix socket.
+ */
 import type { Socket } from 'node:net';
 import { parseObject } from '#runtime/json.js';
 
@@ -22,7 +25,7 @@ export interface FromHook {
   readonly isCanceled?: boolean;
 }
 
-/** An empty one is a heartbeat. */
+/** A message from the resident process. An empty one is a heartbeat. */
 export interface FromResident {
   /** The first message. The hook sends nothing before it. */
   readonly greeting?: { readonly pid: number; readonly surroundings: string };
@@ -34,7 +37,10 @@ export interface FromResident {
   readonly exitCode?: number;
 }
 
-/** Returns the function that sends. Any failure closes the socket. */
+/**
+ * Passes each received message to `onMessage`, and returns the function that sends. Any failure
+ * closes the socket.
+ */
 export function exchangeLines<In, Out>(
   socket: Socket,
   onMessage: (message: In) => void,

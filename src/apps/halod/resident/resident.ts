@@ -1,6 +1,10 @@
 /**
- * `halod hook-resident`: a process that keeps the hook's code warm. It serves one call at a time,
- * and listens only while it is idle, so no call ever waits for another.
+ * `halod hook-resident`: a background process that keeps the hook's code loaded, because compiling
+ * it would be most of each hook's time. A hook that had to decide its own call starts one, and
+ * later hooks hand their calls over (`hand-over.ts`).
+ *
+ * The process serves one call at a time, and listens only while it is idle, so no call ever waits
+ * for another. It ends after ten idle minutes, or when its socket is removed or `halod` is updated.
  */
 import { existsSync, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -16,13 +20,17 @@ import { startOncePerSlot } from '../upkeep.js';
 import { serveCall } from './serve-call.js';
 import { ResidentSockets, startupVariables, surroundingsOf } from './sockets.js';
 
-/** Outlasts the usual pauses of a session, and ends before the scratch folder is swept. */
+/**
+ * How long a process stays idle. It outlasts a session's usual pauses, but not the scratch sweep.
+ */
 const IDLE_MS_MAX = 600_000;
-/** Enough for an agent's parallel tool calls. Further hooks decide their own. */
+/**
+ * The most idle processes, which cover an agent's parallel calls. Further hooks decide their own.
+ */
 const IDLE_PROCESSES_MAX = 3;
 const CHECK_MS = 1_000;
 
-/** The process gets none of this hook's directory or secrets. Never throws. */
+/** Starts a resident process, without this hook's directory or secrets. Never throws. */
 export function startResident(statePath: string, host: Host): void {
   const program = [process.execPath, ...process.execArgv, host.args[0] ?? ''];
   const startDetached = (args: readonly string[]): void =>
@@ -49,7 +57,8 @@ export class Resident {
 
   /** Resolves when this process should end. */
   async run(): Promise<void> {
-    // The cause may be this process's own, such as the resolver settings of an earlier network.
+    // The process ends if it cannot reach the server, because the cause may be its own, such as the
+    // resolver settings of an earlier network.
     let isCutOff = false;
     const onUnreachable = (): void => {
       isCutOff = true;
@@ -61,6 +70,7 @@ export class Resident {
     }
   }
 
+  /** Listens until one hook connects. Resolves with undefined if the process should end instead. */
   private nextHook(): Promise<Socket | undefined> {
     const { sockets, host } = this;
     const name = sockets.ownName(this.surroundings);
@@ -88,7 +98,7 @@ export class Resident {
   }
 }
 
-/** An older socket was left by a process that was killed. */
+/** Whether another process may listen. Old sockets, which killed processes leave, do not count. */
 function hasRoom(sockets: ResidentSockets, { clock }: Host): boolean {
   const isRecent = (name: string): boolean =>
     clock.wallMs() - (statsOf(join(sockets.folder, name))?.mtimeMs ?? 0) < IDLE_MS_MAX;

@@ -1,4 +1,7 @@
-/** Runs the hook in a resident process, with the environment and directory of the hook's own. */
+/**
+ * The resident side of a hand-over: runs one hook's call in this process, which adopts the hook's
+ * environment and directory meanwhile. Input, output and cancellation pass over the socket.
+ */
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { repeat } from '#runtime/time/clock.js';
@@ -12,10 +15,12 @@ import {
   HEARTBEAT_MS,
 } from './protocol.js';
 
-/** A hook sends its call right after the greeting. */
+/** How long to wait for the call, which a hook sends right after the greeting. */
 const CALL_ARRIVES_MS_MAX = 10_000;
 
-/** If this rejects, the process must end, and the hook then takes the call back. */
+/**
+ * Serves one call. If this rejects, the process must end, and the hook then takes the call back.
+ */
 export async function serveCall(socket: Socket, surroundings: string, host: Host): Promise<void> {
   const hook = new HookProcess(socket, host);
   hook.send({ greeting: { pid: process.pid, surroundings } });
@@ -33,7 +38,9 @@ export async function serveCall(socket: Socket, surroundings: string, host: Host
   adopt(own);
 }
 
-/** False if this process may not enter the directory. */
+/**
+ * Takes on a directory and environment. Returns false if this process may not enter the directory.
+ */
 function adopt({ directory, environment }: Omit<Call, 'args'>): boolean {
   try {
     process.chdir(directory);
@@ -47,7 +54,7 @@ function adopt({ directory, environment }: Omit<Call, 'args'>): boolean {
 
 /** The input, output and signals of the process at the other end of a socket. */
 class HookProcess {
-  /** Undefined if the hook has given up. */
+  /** Resolves with the hook's call, or with undefined if the hook has given up. */
   readonly call: Promise<Call | undefined>;
   readonly console = {
     environment: process.env,
@@ -103,7 +110,7 @@ class HookProcess {
     this.unsent = undefined;
   }
 
-  /** A result and its exit code are produced in one turn, and so they are sent together. */
+  /** Buffers output until the event-loop iteration ends, so a result is sent with its exit code. */
   private print(stream: 'out' | 'err', text: string): void {
     this.unsent = { ...this.unsent, [stream]: (this.unsent?.[stream] ?? '') + text };
     this.host.clock.afterTurn(() => this.unsent && this.send({}));

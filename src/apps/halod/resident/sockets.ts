@@ -1,4 +1,7 @@
-/** Where idle resident processes listen, and which hooks each of them may serve. */
+/**
+ * The sockets on which idle resident processes listen. A process may serve only hooks that have the
+ * same "surroundings" (`surroundingsOf`), so a socket's name is their checksum and a process ID.
+ */
 import { readdirSync, readlinkSync, statSync, unlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -7,8 +10,8 @@ import { checksum, SCRATCH } from '../file-names.js';
 
 const SOCKET = /^\d+-\d+\.sock$/;
 /**
- * Node, its libraries or `halod` read these only when a process starts. The last names the macOS
- * application whose access to folders a process inherits.
+ * The variables that Node, its libraries or `halod` read only when a process starts. The last names
+ * the macOS application whose access to folders a process inherits.
  */
 const STARTUP_VARIABLE =
   /^(NODE_|SSL_CERT_|OPENSSL_|LD_|DYLD_|HALO_|RES_OPTIONS$|LOCALDOMAIN$|__CFBundleIdentifier$)/;
@@ -20,8 +23,9 @@ export function startupVariables(): NodeJS.ProcessEnv {
 }
 
 /**
- * All that a process cannot adopt from another. A home that is mounted into a container shows the
- * same sockets, but other files and another network. `digest` identifies the code of `halod`.
+ * Describes all that one process cannot adopt from another: its code, user, root and namespaces. A
+ * home that is mounted into a container shows the same sockets, but other files and another
+ * network. `digest` identifies the code of `halod`.
  */
 export function surroundingsOf(digest: string): string {
   const root = statSync('/');
@@ -39,7 +43,7 @@ export class ResidentSockets {
     this.folder = join(statePath, SCRATCH);
   }
 
-  /** False if another user could listen here, or connect. */
+  /** Whether only this user can listen or connect in the folder. */
   get isPrivate(): boolean {
     const stats = attempt(() => statSync(this.folder));
     return stats !== undefined && stats.uid === process.geteuid?.() && (stats.mode & 0o077) === 0;
@@ -49,14 +53,14 @@ export class ResidentSockets {
     return `${checksum(surroundings)}-${process.pid}.sock`;
   }
 
-  /** In a fixed order, so that one process gets most calls and the others end. */
+  /** Lists the sockets in a fixed order, so that one process gets most calls and the others end. */
   names(surroundings?: string): string[] {
     const prefix = surroundings === undefined ? '' : `${checksum(surroundings)}-`;
     const all = attempt(() => readdirSync(this.folder)) ?? [];
     return all.filter((name) => name.startsWith(prefix) && SOCKET.test(name)).sort();
   }
 
-  /** An idle process ends once its socket is gone. */
+  /** Removes sockets, by default all. An idle process ends once its socket is gone. */
   remove(names = this.names()): void {
     for (const name of names) attempt(() => unlinkSync(join(this.folder, name)));
   }

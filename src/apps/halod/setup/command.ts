@@ -1,4 +1,7 @@
-/** The command line of `halod setup`. */
+/**
+ * `halod setup`: validates the options, and dispatches to one of its modes: setting up a device or
+ * a CI job, printing the settings for central management, or undoing a setup.
+ */
 
 import { CODING_AGENTS, isNewerAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -65,7 +68,7 @@ export async function setupCommand(
   const moved = jobDirectory === undefined ? {} : jobVariables(name, jobDirectory);
   const console = { ...givenConsole, environment: { ...givenConsole.environment, ...moved } };
   const state = stateOf(given, host);
-  const surroundings = { state, environment: console.environment, host };
+  const context = { state, environment: console.environment, host };
   if (given.on('hooks-only') && given.on('with-models')) {
     throw new UsageError('specify --hooks-only or --with-models');
   }
@@ -89,10 +92,10 @@ export async function setupCommand(
     isTemporary: jobDirectory !== undefined,
   };
   if (given.on('undo')) {
-    await undoWithProfile(name, surroundings, () => undo(setup));
+    await undoWithProfile(name, context, () => undo(setup));
     // After the last agent's undo, nothing starts halod again to report it.
     const device = await deviceOf(given, console, host).catch(() => undefined);
-    if (device && !(await refreshCoverage(device, surroundings, REPORT_MS_MAX))) {
+    if (device && !(await refreshCoverage(device, context, REPORT_MS_MAX))) {
       console.out('The server was not notified. To report this later, run `halod status`.\n');
     }
     return EXIT_DONE;
@@ -116,7 +119,7 @@ export async function setupCommand(
       await (given.on('managed') ? printManagedScript : printSettings)(setup, device);
     } else {
       try {
-        await whileProfileIsRemoved(name, surroundings, () => setUp(setup, device));
+        await whileProfileIsRemoved(name, context, () => setUp(setup, device));
       } catch (error) {
         // The console's enrollment command tries every agent, also in a company that uses only two.
         const isOptional = given.on('if-installed') && isNewerAgent(name);
@@ -125,7 +128,7 @@ export async function setupCommand(
         return EXIT_DONE;
       }
       await refreshAfterSetup(device, state, console, host);
-      await refreshCoverage(device, surroundings, REPORT_MS_MAX);
+      await refreshCoverage(device, context, REPORT_MS_MAX);
     }
   } else if (given.on('print')) {
     throw new UsageError('--print needs a device, not --workload');

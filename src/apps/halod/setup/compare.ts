@@ -1,4 +1,8 @@
-/** Compares a settings file with the desired settings. The record shows who made a difference. */
+/**
+ * Compares one desired setting with a client's settings file. It is a three-way comparison: the
+ * record of what `halod` wrote shows whether a difference comes from an earlier `halod` or from the
+ * user. The background upkeep and `halod status` both use it.
+ */
 import { handlersOf } from '#coding-agents/settings/hook-settings.js';
 import {
   isSame,
@@ -55,6 +59,7 @@ export function isSamePlace(one: Setting, other: Setting): boolean {
   return one.file === other.file && isSame(one.path, other.path);
 }
 
+/** Returns the file's value for a setting. For a list item, such as a hook, it finds the item. */
 function locate(
   desired: Setting,
   recorded: readonly Applied[],
@@ -70,7 +75,7 @@ function locate(
   );
 }
 
-/** The user may add keys to a table that setup wrote. */
+/** Whether `found` has all of `written`. The user may add keys to a table that setup wrote. */
 function includes(found: unknown, written: unknown): boolean {
   if (!isTable(found) || !isTable(written)) return isSame(found, written);
   return Object.entries(written).every(([key, value]) => includes(found[key], value));
@@ -86,6 +91,7 @@ function minus(value: unknown, other: unknown): unknown {
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }
 
+/** Merges the keys of `added` into `value`, at any depth. */
 function plus(value: unknown, added: unknown): unknown {
   if (!isTable(value) || !isTable(added)) return added === undefined ? value : added;
   const both = Object.entries(added).map(([key, inner]) => [key, plus(value[key], inner)]);

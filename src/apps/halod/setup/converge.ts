@@ -15,9 +15,9 @@ import { type Comparison, compare, isSamePlace } from './compare.js';
 import { choicesOf, desiredSettings } from './desired.js';
 import {
   copyFileOf,
+  type DeviceContext,
   type Installation,
   recordedInstallations,
-  type Surroundings,
 } from './installations.js';
 import { isTakenOver, ownSettings } from './own-settings.js';
 import { saveRecord } from './record.js';
@@ -34,16 +34,18 @@ interface Changes {
 }
 
 /**
- * `hasNoProfile`: the server has just confirmed that, so a profile's entries that came with a
- * copied file are removed. Throws the first failure, after it has tried every client.
- * `device` is given if the server is reachable.
+ * Updates the settings of every recorded setup. Throws the first failure, after it has tried every
+ * client.
+ *
+ * With `hasNoProfile`, the server has just confirmed that the device has none, so a profile's
+ * entries that came with a copied file are removed. `device` is given if the server is reachable.
  */
 export async function convergeSettings(
-  surroundings: Surroundings,
+  context: DeviceContext,
   hasNoProfile: boolean,
   device?: Device,
 ): Promise<void> {
-  const { state } = surroundings;
+  const { state } = context;
   const all = async (): Promise<Installation[]> =>
     (await Promise.all(CODING_AGENTS.map((one) => recordedInstallations(one, state)))).flat();
   if ((await all()).length === 0) return;
@@ -51,29 +53,27 @@ export async function convergeSettings(
     canReportUsage({ name: client, file, ...SETUP_PARTS[client].choicesIn(applied) }),
   );
   // Status reports a failure, and the saved token lasts for days.
-  if (device && needsUsage) await refreshUsage(device, surroundings).catch(() => undefined);
+  if (device && needsUsage) await refreshUsage(device, context).catch(() => undefined);
   const failures: unknown[] = [];
   await state.profileLocked(async () => {
     // Read again, because an `--undo` may have held the lock.
     for (const installation of await all()) {
-      await converge(installation, surroundings).catch((error) => failures.push(error));
+      await converge(installation, context).catch((error) => failures.push(error));
     }
-    if (hasNoProfile) await (await Delivery.open(surroundings)).write({});
+    if (hasNoProfile) await (await Delivery.open(context)).write({});
   });
   if (failures.length > 0) throw failures[0];
 }
 
-async function converge(installation: Installation, surroundings: Surroundings): Promise<void> {
+/** Updates one setup's files and its record. */
+async function converge(installation: Installation, context: DeviceContext): Promise<void> {
   const { client, file: main, recordFile, applied: earlier } = installation;
-  const { state, environment, host } = surroundings;
-  const choices = choicesOf(installation, surroundings);
+  const { state, environment, host } = context;
+  const choices = choicesOf(installation, context);
   if (choices === undefined || recordFile === undefined) return;
   const { gatewayUrl } = choices;
-  const reportsUsage = await shouldReportUsage(
-    { name: client, file: main, gatewayUrl },
-    surroundings,
-  );
-  const desired = desiredSettings({ ...choices, reportsUsage }, surroundings);
+  const reportsUsage = await shouldReportUsage({ name: client, file: main, gatewayUrl }, context);
+  const desired = desiredSettings({ ...choices, reportsUsage }, context);
   const changes: Changes = { applied: [], dropped: [] };
   const texts = new Map<string, string>();
   for (const file of new Set([main, ...desired.map((one) => one.file)])) {
@@ -107,7 +107,9 @@ async function converge(installation: Installation, surroundings: Surroundings):
   await record([...new Set(kept), ...changes.applied.filter(isNew)]);
 }
 
-/** Changes `table`. */
+/**
+ * Applies the missing and outdated settings to `table`, and reverts those that are now obsolete.
+ */
 function update(
   installation: Installation,
   comparisons: readonly Comparison[],
@@ -135,7 +137,9 @@ function update(
   return { applied, dropped };
 }
 
-/** The hook keeps its position, on which the trust in the user's own hooks can depend. */
+/**
+ * Replaces a hook in place, because the client's trust in the user's hooks can depend on positions.
+ */
 function updateHook(
   { client }: Installation,
   { setting, found, merged }: Comparison,

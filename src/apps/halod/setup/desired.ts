@@ -11,7 +11,7 @@ import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Setting } from '#coding-agents/settings/table.js';
 import { homeOf } from '../home.js';
 import { launcherCommand } from '../launcher.js';
-import type { Installation, Surroundings } from './installations.js';
+import type { DeviceContext, Installation } from './installations.js';
 import { homeIn } from './own-settings.js';
 
 /** What the user chose in `halod setup`, and what the server offered then. */
@@ -22,7 +22,7 @@ export interface Choices
 
 export function desiredSettings(
   choices: Choices,
-  { state, host }: Pick<Surroundings, 'state' | 'host'>,
+  { state, host }: Pick<DeviceContext, 'state' | 'host'>,
 ): Setting[] {
   const part = SETUP_PARTS[choices.agent];
   const launcher = launcherCommand(state, host);
@@ -37,12 +37,12 @@ export function desiredSettings(
 }
 
 /**
- * Reads the choices back from what a setup applied, so that this works for the records of every
- * release. Undefined if that is all there is to go by: for a workload, and after a newer `halod`.
+ * Reconstructs a setup's choices from the settings that it applied, which works for the records of
+ * every release. Undefined for a workload, and for the setup of a newer `halod`.
  */
 export function choicesOf(
   { client, file, applied, version }: Installation,
-  { state, environment, host }: Surroundings,
+  { state, environment, host }: DeviceContext,
 ): Choices | undefined {
   const isWorkload = /[ "]--workload[ "]/.test(JSON.stringify(applied.map(({ value }) => value)));
   if (isWorkload || compareVersions(version ?? '0.0.0', host.version) > 0) return undefined;

@@ -1,4 +1,7 @@
-/** Finds the settings directories in which a client is set up. */
+/**
+ * Finds a coding agent's installations: the settings directories in which it is set up for Halos. A
+ * user can have several, which a variable selects. Each has a record of what setup wrote.
+ */
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -13,10 +16,13 @@ import { filesOf } from './machine.js';
 import { ownSettings } from './own-settings.js';
 import { readRecord, type SetupRecord } from './record.js';
 
-/** Enough to tell one user's directories apart. */
+/** The digits of a path's hash in a file name, enough to tell one user's directories apart. */
 const DIGEST_LENGTH = 12;
 
-export interface Surroundings {
+/**
+ * The state directory, environment and system with which `halod` inspects or changes the device.
+ */
+export interface DeviceContext {
   readonly state: StateDirectory;
   readonly environment: Environment;
   readonly host: Host;
@@ -26,11 +32,14 @@ export interface Installation extends SetupRecord {
   readonly client: CodingAgent;
   /** The client's main settings file. */
   readonly file: string;
-  /** Undefined if the settings were copied here, or have outlived the state directory. */
+  /** The setup's record. Undefined if the settings were copied here, or have outlived it. */
   readonly recordFile: string | undefined;
 }
 
-/** One per settings directory, so that setting up a second one does not revert the first. */
+/**
+ * Returns the path of a setup's record. Each settings directory has its own, so that setting up a
+ * second one does not revert the first.
+ */
 export function recordFileOf(
   client: CodingAgent,
   state: StateDirectory,
@@ -53,7 +62,7 @@ export function copyFileOf(client: CodingAgent, file: string, environment: Envir
   return join(homeOf(environment), '.local', 'state', '.halod', name);
 }
 
-/** Those that `halod setup` has configured on this device, and `--undo` has not removed. */
+/** Lists the installations that `halod setup` has configured, and `--undo` has not removed. */
 export async function recordedInstallations(
   client: CodingAgent,
   state: StateDirectory,
@@ -69,10 +78,12 @@ export async function recordedInstallations(
   return found;
 }
 
-/** Also the current settings file, if it runs `halod` without a record. */
+/**
+ * Lists the recorded installations, and the current settings file if it runs `halod` unrecorded.
+ */
 export async function installationsOf(
   client: CodingAgent,
-  { state, environment }: Surroundings,
+  { state, environment }: DeviceContext,
 ): Promise<Installation[]> {
   const recorded = await recordedInstallations(client, state);
   const { file } = filesOf(client, environment);

@@ -1,4 +1,7 @@
-/** Verifies a workload's connection, and finds out whether its job gets the hook. */
+/**
+ * The server calls of `halod setup --workload`. They verify that the CI job can reach the gateway,
+ * save its tokens, and determine whether it gets the hook.
+ */
 import { METADATA_PATH } from '#actors/agents/oauth-names.js';
 import { operation } from '#client/api/operations.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
@@ -31,7 +34,10 @@ export interface JobOffer {
 /** The mode of a hook that was installed without the server. */
 export const UNKNOWN_MODE = 'unknown';
 
-/** Checks for an outage first, because an image build does not have the workload's token either. */
+/**
+ * Verifies the connection, and returns the hook's mode. It checks for an outage before it needs a
+ * token, because an image build has neither the server nor the workload's token.
+ */
 export async function jobOfferOf(choice: JobChoice, host: Host): Promise<JobOffer> {
   const { workload, gatewayUrl, requiresHook } = choice;
   const { client } = workload;

@@ -16,7 +16,10 @@ import type { Workload } from '../workload.js';
 
 const SCRIPT = 'env.sh';
 
-/** The client's directory has its usual name, so that the rules about its settings apply. */
+/**
+ * Returns the variables that move a client's settings into the job's folder. The client's directory
+ * keeps its usual name, so that the rules about its settings apply.
+ */
 export function jobVariables(client: CodingAgent, path: string): Record<string, string> {
   // A line break would let the path set other variables.
   if (/[\r\n]/.test(path)) throw new UsageError('--job-dir must not contain a line break');
@@ -55,7 +58,7 @@ export function checkoutWarningOf({ path }: JobFolder, host: Host): string | und
     : undefined;
 }
 
-/** Returns what the user must know or do, so that the client finds its settings. */
+/** Writes the variables to a script, and to `GITHUB_ENV`. Returns the instruction for the user. */
 export function exportVariables(
   clients: readonly CodingAgent[],
   path: string,

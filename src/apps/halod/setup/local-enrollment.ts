@@ -21,7 +21,10 @@ interface EnrollOptions {
   readonly user: string | undefined;
 }
 
-/** Keeps an existing identity, unless the local server was reset and no longer recognizes it. */
+/**
+ * Enrolls with a local server if one runs. An existing identity is kept, unless the local server
+ * was reset and no longer recognizes it.
+ */
 export async function enrollIfLocal(
   { directory, user }: EnrollOptions,
   setup: Setup,

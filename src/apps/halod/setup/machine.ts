@@ -7,7 +7,10 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { homeOf } from '../home.js';
 
-/** An editor's extension or a desktop app puts nothing on the `PATH`, but has settings. */
+/**
+ * Whether the client has a program or settings here. An editor's extension or a desktop app puts
+ * nothing on the `PATH`, but has settings.
+ */
 export function isInstalled(name: CodingAgent, environment: Environment): boolean {
   const home = homeOf(environment);
   const { file, mcpFile } = filesOf(name, environment);

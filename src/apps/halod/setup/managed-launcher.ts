@@ -1,6 +1,7 @@
 /**
- * The script that runs `halod` on a managed machine. If an upgrade has removed its Node, it finds
- * another one, but only one that users cannot change.
+ * Shell code for managed machines, which `managed-script.ts` installs: the launcher that runs
+ * `halod`, and the checks that it shares with the installation script. If an upgrade has removed
+ * its Node, the launcher finds another, but only one that users cannot change.
  */
 import { MANAGED_HOME as HOME } from '#coding-agents/parts/setup.js';
 

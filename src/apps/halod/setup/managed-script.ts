@@ -17,7 +17,7 @@ import { offerOf } from './offer.js';
 import { settingsAlone } from './settings-file.js';
 import type { Setup } from './setup.js';
 
-/** Its directory is on the default `PATH` of Linux and macOS. */
+/** Where `halod` is linked. The directory is on the default `PATH` of Linux and macOS. */
 const COMMAND = '/usr/local/bin/halod';
 
 const FUNCTIONS = `fail() { echo "halod: $1" >&2; exit 1; }
@@ -82,7 +82,9 @@ digest=${hash('sha256', await readFile(host.program()[1] ?? ''))}
   );
 }
 
-/** No line of JSON, TOML or these scripts consists of the delimiter. */
+/**
+ * Returns the command that writes a file. No line of JSON, TOML or these scripts is the delimiter.
+ */
 function putCommand({ mode, path, text }: ManagedSteps['files'][number]): string {
   return `put ${mode} ${path} <<'END_OF_FILE'\n${text}END_OF_FILE\n`;
 }

@@ -1,4 +1,7 @@
-/** What the server offers a client: its gateway, MCP servers and hook mode. */
+/**
+ * The server calls of `halod setup` on a device. They fetch the offer, which is the gateway, MCP
+ * servers and hook mode that a coding agent should use, and verify that the agent is accepted.
+ */
 
 import { operation, type ResponseOf } from '#client/api/operations.js';
 import { type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
@@ -12,6 +15,7 @@ import type { Device } from '../device.js';
 import { CallError, isRejected } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 
+/** The MCP request with which setup verifies a server. */
 export const INITIALIZE = {
   jsonrpc: '2.0',
   id: 1,
@@ -70,6 +74,7 @@ export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
   return { gatewayUrl: undefined, hookMode, serverUrl, allowsWebSearch: true, mcp: [] };
 }
 
+/** Chooses a gateway that serves the agent's API, and lists what it offers. */
 async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'hookMode'>> {
   const { dialects, title } = PRODUCTS[choice.name];
   const { items = [] } = await device.client.retrying(() =>
@@ -125,7 +130,10 @@ export async function verify(
   await device.client.callGateway(url, { credential, ...(body && { body }) });
 }
 
-/** A policy that an earlier `halo init` wrote lacks the agents that were added since. */
+/**
+ * Returns an error handler that explains how to declare the agent. A policy that an earlier
+ * `halo init` wrote lacks the agents that were added since.
+ */
 export function explainUndeclared(agent: CodingAgent): (error: unknown) => never {
   return (error) => {
     if (!isRejected(error, 'principal_not_own') || !isNewerAgent(agent)) throw error;
@@ -138,7 +146,9 @@ export function explainUndeclared(agent: CodingAgent): (error: unknown) => never
   };
 }
 
-/** Unlike an untrusted certificate or another site's response, this may pass without a change. */
+/**
+ * Whether the error is a temporary outage, unlike an untrusted certificate or another site's page.
+ */
 export function isUnavailable(error: unknown): error is CallError {
   return error instanceof CallError && error.isOutage && error.isTransient;
 }

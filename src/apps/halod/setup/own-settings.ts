@@ -1,7 +1,7 @@
 /**
- * Recognizes what setup wrote by its commands. The record of a setup is not enough: the user or the
- * client may have edited an entry since, the file may be another machine's, or the state directory
- * may be gone.
+ * Recognizes the settings that `halod setup` wrote, by the `halod` commands in them. The record of
+ * a setup is not enough: the user or the client may have edited an entry since, the file may be
+ * another machine's, or the state directory may be gone.
  */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -49,6 +49,7 @@ function hasDevice({ path, isInHome }: NamedDirectory): boolean {
   return existsSync(join(isInHome ? homedir() : '', path, 'device.json'));
 }
 
+/** Returns the state directories that the `halod` commands in a value name, at any depth. */
 function stateDirectoriesIn(value: unknown): NamedDirectory[] {
   if (typeof value === 'string') return [stateDirectoryOf(value) ?? []].flat();
   if (!isTable(value)) return [];

@@ -1,7 +1,9 @@
 /**
- * What was applied to a client's files, and which of the user's values it replaced. The record is
- * in the state directory, and a copy outlives that directory. The replaced values can be secrets,
- * so they stay out of the client's directory, which users sync, mount and publish.
+ * The record of a setup: what was applied to a client's files, and which of the user's values it
+ * replaced, so that `--undo` can restore them.
+ *
+ * The record is in the state directory, and a copy outlives that directory. The replaced values can
+ * be secrets, so they stay out of the client's directory, which users sync, mount and publish.
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -28,20 +30,20 @@ export async function readRecord(recordFile: string): Promise<SetupRecord> {
   return { applied: [], ...(await readTable(recordFile)) };
 }
 
-/** Returns the entries about `files`. */
+/** Reads the entries about `files` from the record's copy. */
 export async function readCopy(copyFile: string, files: readonly string[]): Promise<Applied[]> {
   const { applied } = await tableOrEmpty(copyFile);
   return entriesIn(applied).filter(({ file }) => files.includes(file));
 }
 
-/** Leaves out whatever an edit has damaged. */
+/** Returns the well-formed entries of a list, without those that an edit has damaged. */
 export function entriesIn(list: unknown): Applied[] {
   const isPath = (path: unknown): boolean =>
     Array.isArray(path) && path.length > 0 && path.every((key) => typeof key === 'string');
   return Array.isArray(list) ? list.filter((one) => isTable(one) && isPath(one['path'])) : [];
 }
 
-/** An empty record is removed. */
+/** Saves the record and its copy, or removes them if the record is empty. */
 export async function saveRecord(
   { recordFile, copyFile }: RecordFiles,
   record: SetupRecord,

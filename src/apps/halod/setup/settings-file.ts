@@ -22,6 +22,7 @@ export function settingsAlone(settings: readonly Setting[]): [file: string, text
   });
 }
 
+/** Returns a file's new text. A TOML file is patched only at the `touched` paths. */
 export function render(
   file: string,
   text: string,
@@ -43,7 +44,9 @@ export function render(
   return result;
 }
 
-/** A file is replaced by renaming, which its own mode would not prevent. */
+/**
+ * Throws if the file is read-only. It is replaced by renaming, which its mode would not prevent.
+ */
 export function requireWritable(file: string): void {
   if (!existsSync(file)) return;
   try {

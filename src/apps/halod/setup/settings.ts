@@ -1,4 +1,7 @@
-/** Merges a setup's settings into a client's files, and takes them out again. */
+/**
+ * Writes a setup's settings into a coding agent's files. It first reverts the previous setup, and
+ * then applies the new settings, so an undo is a setup with no settings.
+ */
 import { dirname } from 'node:path';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { HOOKS, PROMPT_HOOKS } from '#coding-agents/settings/hook-settings.js';
@@ -92,7 +95,10 @@ export async function originalTable(
   return table;
 }
 
-/** An older `halod` undoes a setup without removing the copy, which then no longer counts. */
+/**
+ * Returns what the previous setup applied, from its record or else from the copy. The copy counts
+ * only while the file is set up, because an older `halod` undoes a setup without removing it.
+ */
 async function earlierSettings(
   recordFile: string,
   { files = [], copyFile }: Replacement,
@@ -111,7 +117,7 @@ function withAddedKeys(setting: Setting, table: Table, statePath: string): Setti
   return { ...setting, value: { ...now, ...setting.value } };
 }
 
-/** Returns the settings that it removed although `applied` does not list them. */
+/** Reverts `applied` in `table`, and removes any other settings that run `halod`. Returns those. */
 function revertAll(
   file: string,
   table: Table,

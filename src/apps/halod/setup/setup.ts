@@ -1,4 +1,8 @@
-/** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
+/**
+ * The modes of `halod setup`, which connects a coding agent to Halos. `setUp` is the usual one: it
+ * fetches the server's offer, verifies the gateway as the agent, writes the settings, and explains
+ * the result. `setUpWorkload` does that for a CI job. `printSettings` and `undo` are the others.
+ */
 
 import { existsSync } from 'node:fs';
 import { CODING_AGENTS } from '#coding-agents/names.js';
@@ -47,7 +51,7 @@ import {
 } from './usage/collectors.js';
 import { refreshUsage, savedUsage } from './usage/saved.js';
 
-/** Only a string is printed. */
+/** A line of output. False and undefined are skipped, so that a line can have a condition. */
 type Line = string | false | undefined;
 
 export interface Setup extends Choice {
@@ -57,7 +61,7 @@ export interface Setup extends Choice {
   readonly isTemporary?: boolean;
 }
 
-/** Changes nothing unless the gateway accepts the agent. */
+/** Sets a client up on an enrolled device. Changes nothing unless the gateway accepts the agent. */
 export async function setUp(setup: Setup, device: Device): Promise<void> {
   const { name, console, host } = setup;
   const { title, program, keepsLogin } = PRODUCTS[name];
@@ -109,11 +113,11 @@ async function prepareUsage(setup: Setup, { gatewayUrl }: Offer, device: Device)
   const { name, state, console, host } = setup;
   const client = { name, file: ownFiles(setup).file, gatewayUrl };
   if (!canReportUsage(client)) return false;
-  const surroundings = { state, environment: console.environment, host };
-  await noteShell(client, surroundings);
-  const { token } = await refreshUsage(device, surroundings).catch(() => savedUsage(state));
+  const context = { state, environment: console.environment, host };
+  await noteShell(client, context);
+  const { token } = await refreshUsage(device, context).catch(() => savedUsage(state));
   if (token === undefined) return false;
-  const other = await otherCollector(client, surroundings);
+  const other = await otherCollector(client, context);
   if (other) warn(console, `usage is not reported: ${other} already configures telemetry`);
   return other === undefined;
 }
@@ -143,7 +147,7 @@ async function repeatOffline(setup: Setup, error: Error): Promise<undefined> {
   );
 }
 
-/** A workload has no device, and therefore no list of MCP servers. */
+/** Sets a client up for a CI job or a pod, which has no device and therefore no MCP servers. */
 export async function setUpWorkload(setup: Setup, choice: JobChoice): Promise<void> {
   const { workload, gatewayUrl, wait, isProviderOnly } = choice;
   const { folder } = workload;
@@ -179,7 +183,7 @@ export async function setUpWorkload(setup: Setup, choice: JobChoice): Promise<vo
   ]);
 }
 
-/** Returns how the client finds its settings, unless those are in the home directory. */
+/** Adds the client to the job's record. Returns how it finds its settings, if they were moved. */
 async function recordClient(
   setup: Setup,
   folder: JobFolder,
@@ -211,7 +215,7 @@ export async function printSettings(setup: Setup, device: Device): Promise<void>
   for (const [file, text] of others) console.err(`\nIn addition, for ${file}:\n${text}`);
 }
 
-/** Needs no server. The launcher stays, because a running client still calls it. */
+/** Restores the user's settings, without the server. The launcher stays for running clients. */
 export async function undo(setup: Setup): Promise<void> {
   const leavingNotice = await SETUP_PARTS[setup.name].sessions?.leavingNotice(ownFiles(setup).file);
   const files = await replaceSettings(
@@ -225,7 +229,10 @@ export async function undo(setup: Setup): Promise<void> {
   print(setup.console, files.length === 0 ? ['Nothing to undo.'] : [...lines, leavingNotice]);
 }
 
-/** Returns the changed files. */
+/**
+ * Installs the launcher, tries and writes the settings, and warns of anything that overrides them.
+ * Returns the changed files.
+ */
 async function writeSettings(
   setup: Setup,
   offer: Offer &
@@ -305,7 +312,7 @@ async function replacementOf(setup: Setup): Promise<Replacement> {
   return { files: await readableFiles(setup), copyFile, version: setup.host.version };
 }
 
-/** A file that setup has no other reason to change must not make it fail. */
+/** Lists the client's readable files. One that setup need not change must not make it fail. */
 async function readableFiles(setup: Setup): Promise<string[]> {
   const files = Object.values(ownFiles(setup)).map((file) =>
     readTable(file).then(

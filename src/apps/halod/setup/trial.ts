@@ -9,7 +9,7 @@ import { homeOf } from '../home.js';
 import { runCommand } from '../run-command.js';
 import { hookShells, isUsable, type Shell, systemShell } from '../shells.js';
 import { commandsIn, type InstalledCommand } from '../status/installed-commands.js';
-import type { Surroundings } from './installations.js';
+import type { DeviceContext } from './installations.js';
 import { apply } from './table-edits.js';
 import { TRIAL_OPTIONS, trialOutput } from './trial-output.js';
 
@@ -17,7 +17,7 @@ import { TRIAL_OPTIONS, trialOutput } from './trial-output.js';
 export async function trySettings(
   name: CodingAgent,
   settings: readonly Setting[],
-  { state, environment: given, host }: Surroundings,
+  { state, environment: given, host }: DeviceContext,
 ): Promise<string[]> {
   const environment = { ...given, PATH: given['PATH'], HOME: homeOf(given) };
   const expected = trialOutput(state.path);

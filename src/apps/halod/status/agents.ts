@@ -1,4 +1,7 @@
-/** The rows of `halod status` that show what each coding agent has really done. */
+/**
+ * The rows of `halod status` for each coding agent: its version, its sandbox, and whether its hook
+ * has been seen to run.
+ */
 import { namesOf } from '#coding-agents/off-switches.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';

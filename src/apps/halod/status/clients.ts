@@ -1,4 +1,8 @@
-/** Checks each client that `halod setup` or an administrator has configured. */
+/**
+ * The diagnosis of each coding agent's setup in `halod status`. It compares the settings with the
+ * desired ones, runs their commands, and looks for anything that overrides or blocks them. A
+ * personal setup comes from `halod setup`, and a managed one from an administrator.
+ */
 
 import { operation } from '#client/api/operations.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
@@ -12,7 +16,7 @@ import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { shellWord } from '#command-line/program/shell-word.js';
 import { powerShellWord } from '#command-line/program/windows-word.js';
-import { type Connected, findOtherGateway } from '../coverage/other-gateway.js';
+import { type AgentConnection, findOtherGateway } from '../coverage/other-gateway.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { isRejected } from '../server-client.js';
@@ -20,9 +24,9 @@ import { type Installation, installationsOf } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import type { StateDirectory } from '../state.js';
 import { inspectSettings } from './differences.js';
-import { type Guards, guardFindings } from './guards.js';
+import { guardFindings, type UserLimits } from './guards.js';
 import { commandsIn, type InstalledCommand, tryCommand } from './installed-commands.js';
-import { overridesOf, type Surroundings } from './overrides.js';
+import { type OverrideContext, overridesOf } from './overrides.js';
 import { inspectUsage, type UsageStatus } from './usage.js';
 
 export interface ClientStatus extends UsageStatus {
@@ -32,7 +36,7 @@ export interface ClientStatus extends UsageStatus {
   readonly findings: readonly Finding[];
 }
 
-export interface Inspection extends Surroundings, Guards {
+export interface Inspection extends OverrideContext, UserLimits {
   readonly isConfined: boolean;
   readonly state: StateDirectory;
 }
@@ -51,7 +55,7 @@ export async function inspectClients(inspection: Inspection): Promise<ClientStat
   return (await Promise.all(all)).flat();
 }
 
-/** `setUpFiles` are the main files of all of this client's setups. */
+/** Diagnoses one personal setup. `setUpFiles` are the main files of all of this client's setups. */
 async function inspectPersonal(
   installation: Installation,
   setUpFiles: readonly string[],
@@ -77,7 +81,7 @@ async function inspectPersonal(
     const text = `${how} ${directoryVariable}, ${title} reads ${active}, which is not set up.`;
     findings.unshift(problem(text, `Run \`${command}\` in this shell.`));
   }
-  // Everything else would only repeat that.
+  // The file is another machine's, which every further finding would only repeat.
   if (settings.isForeign) return [{ client: name, file, mode, findings }];
   const commands = settings.tables.flatMap((table) => commandsIn(name, table));
   findings.push(...(await tryCommands(commands, inspection, fix)));
@@ -104,15 +108,15 @@ async function inspectPersonal(
     };
     findings.push(...((await part.hookFindings?.(file, variables, host.clock, fix)) ?? []));
   }
-  const guarded = { name, userFile: file, gatewayUrl, fix, isMaintained: !!recordFile };
-  findings.push(...(await guardFindings(guarded, inspection)));
+  const limited = { name, userFile: file, gatewayUrl, fix, isMaintained: !!recordFile };
+  findings.push(...(await guardFindings(limited, inspection)));
   if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
   const usage = await inspectUsage({ name, file, gatewayUrl }, inspection);
   return [{ client: name, file, mode, ...usage, findings: [...findings, ...usage.findings] }];
 }
 
 async function otherGatewayFindings(
-  connected: Connected,
+  connected: AgentConnection,
   inspection: Inspection,
 ): Promise<Finding[]> {
   const timing = inspection.isConfined ? 'never' : 'now';
@@ -137,7 +141,10 @@ function assignment(name: string, value: string, { platform }: Host): string {
     : `${name}=${shellWord(value)} `;
 }
 
-/** Without a token helper, nothing else shows that the hook will deny every call. */
+/**
+ * Checks that the server accepts the agent. Without a key helper, nothing else shows that the hook
+ * will deny every call.
+ */
 async function agentFindings(agent: CodingAgent, device: Device): Promise<Finding[]> {
   try {
     await device.agentToken({ agent, audiences: [MODEL_AUDIENCE] });
@@ -148,7 +155,7 @@ async function agentFindings(agent: CodingAgent, device: Device): Promise<Findin
   }
 }
 
-/** As after a return to an earlier release. */
+/** Reports a server that is too old for the agent, as after a return to an earlier release. */
 async function serverFindings(agent: CodingAgent, device: Device): Promise<Finding[]> {
   if (!isNewerAgent(agent)) return [];
   const server = await device.call(operation('GET /api/v1/hooks')).catch(() => undefined);
@@ -171,14 +178,14 @@ async function inspectManaged(
   const hasHook = commands.some(({ isHook }) => isHook);
   const userFile = filesOf(name, environment).file;
   const update = `Have an administrator write ${file} again with this version of halod.`;
-  const guarded = { name, userFile, gatewayUrl, fix: update, isMaintained: true };
+  const limited = { name, userFile, gatewayUrl, fix: update, isMaintained: true };
   const connected = { agent: name, userFile, usesModels: !!gatewayUrl, isManaged: true };
   const findings = [
     ...(await otherGatewayFindings(connected, inspection)),
     ...(await tryCommands(commands, inspection, fix)),
     ...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)),
     ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),
-    ...(await guardFindings(guarded, inspection)),
+    ...(await guardFindings(limited, inspection)),
     ...(await inspectUsage({ name, file: userFile, gatewayUrl }, inspection)).findings,
   ];
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];

@@ -1,4 +1,7 @@
-/** Reports how a client's files differ from the settings that they should have. */
+/**
+ * For `halod status`: reports how a coding agent's files differ from the settings that they should
+ * have. A difference that breaks the connection is a problem, and a harmless one is a note.
+ */
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -9,7 +12,7 @@ import { isSame, isTable, type Setting, type Table } from '#coding-agents/settin
 import type { Device } from '../device.js';
 import { type Comparison, compare, isSamePlace } from '../setup/compare.js';
 import { choicesOf, desiredSettings } from '../setup/desired.js';
-import type { Installation, Surroundings } from '../setup/installations.js';
+import type { DeviceContext, Installation } from '../setup/installations.js';
 import { offerOf } from '../setup/offer.js';
 import { foreignDirectoryIn, isOwn } from '../setup/own-settings.js';
 
@@ -20,7 +23,7 @@ export interface InspectedSettings {
   readonly isForeign: boolean;
 }
 
-interface Inspection extends Surroundings {
+interface Inspection extends DeviceContext {
   readonly device: Device | undefined;
 }
 
@@ -39,7 +42,9 @@ interface Change {
 
 const OUTDATED = 'These settings are out of date. Normal use usually updates them.';
 
-/** `fix` is the advice to repeat the setup. */
+/**
+ * Compares one setup's files with the desired settings. `fix` is the advice to repeat the setup.
+ */
 export async function inspectSettings(
   installation: Installation,
   inspection: Inspection,
@@ -90,7 +95,9 @@ function isOutdated({ state }: Comparison): boolean {
   return state === 'missing' || state === 'outdated';
 }
 
-/** Follows what the server offers now, which can have changed since the setup. */
+/**
+ * Returns the desired settings for the server's current offer, which can have changed since setup.
+ */
 async function desiredNow(installation: Installation, inspection: Inspection): Promise<Desired> {
   const { state, device } = inspection;
   const choices = choicesOf(installation, inspection);
@@ -133,7 +140,7 @@ function foreignFinding(
   return problem(text, `${fix} ${advice}`);
 }
 
-/** Undefined for a difference that is harmless until upkeep removes it. */
+/** Returns the finding for one setting, or undefined if it is current or upkeep will correct it. */
 function findingOf(
   { client }: Installation,
   { setting, recorded, found, state }: Comparison,
@@ -162,7 +169,7 @@ function findingOf(
   return (isOptional || isTuned ? note : problem)(`${key} in ${file} ${what} since setup.`, fix);
 }
 
-/** Timeouts and retries are the user's to tune. */
+/** Whether the values differ at most in numbers. Timeouts and retries are the user's to tune. */
 function differsInNumbers(found: unknown, written: unknown): boolean {
   if (typeof written === 'number') return true;
   if (!isTable(found) || !isTable(written)) return isSame(found, written);

@@ -1,4 +1,7 @@
-/** Checks that budgets and the profile let a client's next call pass, and that they take effect. */
+/**
+ * The checks of `halod status` for the limits on a coding agent: budgets, model lists and the
+ * profile. Each checks that the limit lets the next call pass, and that it really takes effect.
+ */
 
 import { matches } from '#client/admissions/hold-plan.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
@@ -22,10 +25,11 @@ import { isDenied } from '../profile/default-model.js';
 import { Delivery } from '../profile/deliver.js';
 import { placeholderFindings } from '../profile/ignored-placeholders.js';
 import { refreshProfile } from '../profile/refresh.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { PROFILE_MS } from '../upkeep.js';
 
-export interface Guards {
+/** The limits that apply to the device's user. */
+export interface UserLimits {
   readonly budgets: readonly OwnBudget[];
   /** Only a team's budget could be charged, and the user is in no team. */
   readonly needsTeam: boolean;
@@ -37,7 +41,8 @@ export interface Guards {
   readonly isConfined: boolean;
 }
 
-export interface Guarded {
+/** A coding agent whose limits are checked. */
+export interface LimitedClient {
   readonly name: CodingAgent;
   /** The user's main settings file, also where managed settings connect the client. */
   readonly userFile: string;
@@ -56,14 +61,14 @@ const NO_TEAM = problem(
 /** Refreshes the profile if that is due, so that an idle device is not compared with an old one. */
 export async function currentProfile(
   device: Device | undefined,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<{ readonly cache: Cache | undefined; readonly findings: Finding[] }> {
-  const { state, host } = surroundings;
+  const { state, host } = context;
   const identity = state.requireIdentity();
   const ageMs = Math.abs(host.clock.wallMs() - (readCache(state, identity.id)?.checkedAtMs ?? 0));
   const failures: Finding[] = [];
   if (device && ageMs >= PROFILE_MS && usesProfile(device, state, state.contact(identity))) {
-    await refreshProfile(device, surroundings).catch(({ message }: Error) => {
+    await refreshProfile(device, context).catch(({ message }: Error) => {
       const report = readCache(state, identity.id) === undefined ? problem : note;
       failures.push(report(`The profile cannot be fetched: ${message}`, 'Run `halod profile`.'));
     });
@@ -71,26 +76,26 @@ export async function currentProfile(
   const cache = readCache(state, identity.id);
   return {
     cache,
-    findings: [...failures, ...profileFindings(cache), ...placeholderFindings(surroundings)],
+    findings: [...failures, ...profileFindings(cache), ...placeholderFindings(context)],
   };
 }
 
 export async function guardFindings(
-  guarded: Guarded,
-  inspection: Guards & Surroundings,
+  limited: LimitedClient,
+  inspection: UserLimits & DeviceContext,
 ): Promise<Finding[]> {
   const { cache } = inspection;
-  const hasBudgets = guarded.gatewayUrl !== undefined;
+  const hasBudgets = limited.gatewayUrl !== undefined;
   return [
-    ...(hasBudgets ? await budgetFindings(guarded, inspection) : []),
-    ...(hasBudgets ? await modelFindings(guarded, inspection) : []),
-    ...(cache?.report.version ? await findingsOfProfile(guarded, cache, inspection) : []),
+    ...(hasBudgets ? await budgetFindings(limited, inspection) : []),
+    ...(hasBudgets ? await modelFindings(limited, inspection) : []),
+    ...(cache?.report.version ? await findingsOfProfile(limited, cache, inspection) : []),
   ];
 }
 
 async function budgetFindings(
-  { name, userFile, fix }: Guarded,
-  { budgets, needsTeam, host, environment }: Guards & Surroundings,
+  { name, userFile, fix }: LimitedClient,
+  { budgets, needsTeam, host, environment }: UserLimits & DeviceContext,
 ): Promise<Finding[]> {
   const { title, defaultModel } = PRODUCTS[name];
   const own = budgets.filter(({ budget, subject }) => budget.per !== 'agent' || subject === name);
@@ -107,8 +112,8 @@ async function budgetFindings(
 }
 
 async function modelFindings(
-  { name, userFile }: Guarded,
-  { limits, cache, environment }: Guards & Surroundings,
+  { name, userFile }: LimitedClient,
+  { limits, cache, environment }: UserLimits & DeviceContext,
 ): Promise<Finding[]> {
   const lists = limits?.modelLists ?? [];
   if (!isProfileAgent(name) || lists.length === 0) return [];
@@ -136,13 +141,15 @@ async function modelFindings(
   ];
 }
 
-/** Holds end with their calls, and a rate limit frees up within a minute. */
+/** Whether a budget is used up. Holds and rate limits do not count, because they free up soon. */
 function isFull({ budget, used, held, limit }: OwnBudget): boolean {
   if (limit === 0) return true;
   return budget.per !== 'prompt' && budget.period !== '1m' && used - held >= limit;
 }
 
-/** `model` can be an alias, which is a part of the model's name. */
+/**
+ * Reports a budget that is used up. `model` can be an alias, which is a part of the model's name.
+ */
 function fullFinding({ budget, resetAt }: OwnBudget, model: string): Finding {
   const { name, models } = budget;
   const isCovered = models?.some((one) => matches(one, model) || one.includes(model)) ?? true;
@@ -155,12 +162,12 @@ function fullFinding({ budget, resetAt }: OwnBudget, model: string): Finding {
 }
 
 async function findingsOfProfile(
-  { name, userFile, fix, isMaintained }: Guarded,
+  { name, userFile, fix, isMaintained }: LimitedClient,
   cache: Cache,
-  surroundings: Guards & Surroundings,
+  context: UserLimits & DeviceContext,
 ): Promise<Finding[]> {
   if (!isProfileAgent(name)) return [];
-  const { environment, host } = surroundings;
+  const { environment, host } = context;
   const settings = cache.settings[name] ?? {};
   const findings: Finding[] = [];
   const known = { version: cache.report[name], program: cache.programs[name] };
@@ -168,7 +175,7 @@ async function findingsOfProfile(
   const bounds = boundsOf(settings);
   const exclusion = exclusionOf(name, version, bounds);
   if (exclusion) findings.push(problem(exclusion, `Run \`${installCommand(name, bounds)}\`.`));
-  const delivery = await Delivery.open(surroundings);
+  const delivery = await Delivery.open(context);
   const { isApplied, problems } = await delivery
     .inspect(name, userFile, cache.settings, cache.models)
     .catch(() => ({ isApplied: false, problems: [] }));
@@ -182,8 +189,8 @@ async function findingsOfProfile(
   }
   const fault = await missingSandbox(
     { agent: name, userFile, profile: settings },
-    surroundings.isConfined ? 'never' : 'now',
-    surroundings,
+    context.isConfined ? 'never' : 'now',
+    context,
   );
   if (fault === undefined) return [...findings, ...(await projectFindings(name, settings, host))];
   const text = `Your profile requires the sandbox, which cannot start: ${fault.cause}.`;

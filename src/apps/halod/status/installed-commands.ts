@@ -1,4 +1,7 @@
-/** Runs the `halod` commands in a client's settings, as the client would. */
+/**
+ * Finds the `halod` commands in a coding agent's settings, such as its key helper and hook, and
+ * runs them as the agent would, so that `halod status` can report one that fails.
+ */
 import { decodeNotice } from '#coding-agents/codex/token-notice.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -10,7 +13,7 @@ import { directHalodHooks, halodHooks } from '#coding-agents/settings/hook-setti
 import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
-import { type Ran, runCommand } from '../run-command.js';
+import { type CommandResult, runCommand } from '../run-command.js';
 import { hookShells, isUsable } from '../shells.js';
 
 export interface InstalledCommand {
@@ -31,7 +34,7 @@ export interface Trial {
   readonly fix: string;
 }
 
-/** Other tools' commands are left out, so that they are never run. */
+/** Lists the `halod` commands. Other tools' commands are left out, so that they are never run. */
 export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] {
   const { command, baseUrl: url } = DIAGNOSIS_PARTS[name].keyCommandIn(table);
   const { mcpKey, mcpHelperKey = '' } = SETUP_PARTS[name].files;
@@ -57,7 +60,11 @@ export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] 
 }
 
 /** Returns the first failure in a shell that a client may choose. */
-async function runAsHook(line: string, environment: Environment, host: Host): Promise<Ran> {
+async function runAsHook(
+  line: string,
+  environment: Environment,
+  host: Host,
+): Promise<CommandResult> {
   const shells = hookShells(environment, host);
   for (const shell of shells) {
     const ran = await shell.run(line);
@@ -66,7 +73,10 @@ async function runAsHook(line: string, environment: Environment, host: Host): Pr
   return { out: '' };
 }
 
-/** A hook gets `--help`, because a real call would be recorded as the agent's. */
+/**
+ * Runs a command, and tries a key helper's token at the gateway. A hook only gets `--help`, because
+ * a real call would be recorded as the agent's.
+ */
 export async function tryCommand(
   { title, command, isHook, gatewayUrl }: InstalledCommand,
   { environment, host, device, fix }: Trial,

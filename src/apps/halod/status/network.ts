@@ -1,4 +1,7 @@
-/** Finds the ways in which a client's connection to the gateway differs from that of `halod`. */
+/**
+ * Finds proxy and CA settings with which a coding agent may fail to reach the gateway although
+ * `halod` reaches it.
+ */
 
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -8,7 +11,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { isLoopback } from '#command-line/options/option-values.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
 
-/** `variables` are those that the client has. `hasOwnCa`: `halod` was given `--ca-file`. */
+/** Checks the client's own `variables`. `hasOwnCa` is whether `halod` was given `--ca-file`. */
 export function networkFindings(
   name: CodingAgent,
   gatewayUrl: string,

@@ -14,7 +14,7 @@ import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { networkFindings } from './network.js';
 
-export interface Surroundings {
+export interface OverrideContext {
   readonly environment: Environment;
   readonly host: Host;
   /** Undefined unless the server accepts the device. */
@@ -25,7 +25,7 @@ export interface Surroundings {
 
 export async function overridesOf(
   installed: Installed & { readonly name: CodingAgent },
-  { environment, host, device, isConfined }: Surroundings,
+  { environment, host, device, isConfined }: OverrideContext,
 ): Promise<Finding[]> {
   const { name, file, gatewayUrl, hasHook } = installed;
   const { title } = PRODUCTS[name];

@@ -1,4 +1,7 @@
-/** The user's open findings of secrets. A prompt shows each once, and some clients never do. */
+/**
+ * Lists, for `halod status`, the open findings of secrets that the user's agents have sent. The
+ * prompt hook shows each only once, and in some clients never.
+ */
 import { operation } from '#client/api/operations.js';
 import { FINDING_PREFIX } from '#client/secret-findings.js';
 import { type Finding, note } from '#coding-agents/finding.js';

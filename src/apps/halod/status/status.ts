@@ -45,10 +45,10 @@ export interface Status {
   readonly errors: readonly string[];
   readonly facts: Facts;
   readonly warnings: readonly string[];
-  /** About the device. Each client has its own. */
+  /** The findings about the device itself. Each client has its own. */
   readonly findings: readonly Finding[];
   readonly clients: readonly ClientStatus[];
-  /** Those that are installed or set up. They do not affect the exit code. */
+  /** The coding agents that are installed or set up. They do not affect the exit code. */
   readonly agents: readonly AgentStatus[];
 }
 
@@ -59,15 +59,15 @@ const UNKNOWN_DEVICE = problem(
   `${ENROLL} Or give the new credential to \`halod enroll --url URL --force\`.`,
 );
 
-/** Works while the daemon runs. */
+/** Queries the server, and inspects every client. It also works while the daemon holds the lock. */
 export async function readStatus(
   device: Device,
   state: StateDirectory,
   { environment }: Console,
   host: Host,
 ): Promise<Status> {
-  const surroundings = { state, environment, host };
-  const confined = isConfined(surroundings);
+  const context = { state, environment, host };
+  const confined = isConfined(context);
   const call = operation('GET /api/v1/devices/{id}/posture', { path: { id: device.identity.id } });
   const fetchPosture = async () => postureIn(await device.call(call));
   let current: Posture | undefined;
@@ -91,15 +91,15 @@ export async function readStatus(
   const reporting = confined ? undefined : accepted;
   const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
   const { items: budgets = [], needsTeam = false, limits } = own ?? {};
-  const { cache, findings: ofProfile } = await currentProfile(reporting, surroundings);
+  const { cache, findings: ofProfile } = await currentProfile(reporting, context);
   const guards = { budgets, needsTeam, limits, cache };
   const [clients, agents, secrets = []] = await Promise.all([
-    inspectClients({ ...surroundings, ...guards, device: accepted, isConfined: confined }),
-    surveyAgents(surroundings, confined ? 'none' : 'all'),
+    inspectClients({ ...context, ...guards, device: accepted, isConfined: confined }),
+    surveyAgents(context, confined ? 'none' : 'all'),
     accepted && openSecretFindings(accepted).catch(() => []),
   ]);
   // After a failure, the next upkeep reports them.
-  if (reporting) await reportCoverage(agents, reporting, surroundings).catch(() => undefined);
+  if (reporting) await reportCoverage(agents, reporting, context).catch(() => undefined);
   return {
     device: id,
     user,
@@ -127,7 +127,9 @@ export async function readStatus(
   };
 }
 
-/** A sandbox's proxy also returns errors, but without a code of Halos. */
+/**
+ * Whether Halos itself sent the error. A sandbox's proxy also returns errors, but without a code.
+ */
 function isServerRejection(failure: unknown): boolean {
   return failure instanceof CallError && !failure.isOutage && failure.code !== '';
 }

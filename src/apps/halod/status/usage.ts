@@ -1,11 +1,14 @@
-/** Whether a seat's usage reaches Halos, and why not. No call depends on it, so these are notes. */
+/**
+ * For `halod status`: checks whether a coding agent that keeps its own login reports its usage to
+ * Halos, and why not. No call depends on that, so the findings are only notes.
+ */
 import { type Finding, note } from '#coding-agents/finding.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isTable } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
-import type { Surroundings } from '../setup/installations.js';
+import type { DeviceContext } from '../setup/installations.js';
 import { canReportUsage, otherCollector, type UsageClient } from '../setup/usage/collectors.js';
 import { refreshUsage, savedUsage } from '../setup/usage/saved.js';
 import { networkFindings } from './network.js';
@@ -18,7 +21,7 @@ export interface UsageStatus {
 
 export async function inspectUsage(
   client: UsageClient,
-  inspection: Surroundings & { readonly device: Device | undefined; readonly isConfined: boolean },
+  inspection: DeviceContext & { readonly device: Device | undefined; readonly isConfined: boolean },
 ): Promise<UsageStatus> {
   const { name, file } = client;
   const { device, state, host, environment } = inspection;

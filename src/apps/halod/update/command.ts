@@ -73,7 +73,7 @@ export async function updateCommand(given: Given, console: Console, host: Host):
   return EXIT_DONE;
 }
 
-/** Runs before any of the download does. */
+/** Checks the download's checksum and first line, before any of it runs. */
 function checkDownload(bundle: Buffer, expected: string | undefined, url: string): void {
   const digest = hash('sha256', bundle);
   if (expected !== undefined && digest !== expected) {
@@ -84,7 +84,7 @@ function checkDownload(bundle: Buffer, expected: string | undefined, url: string
   }
 }
 
-/** An update that is interrupted, also by Ctrl-C, leaves its files in a directory on the PATH. */
+/** Removes the files that an interrupted update has left in the program's directory. */
 function removeLeftovers(file: string, { fileSystem }: Host): void {
   const program = basename(file);
   try {
@@ -117,7 +117,7 @@ async function tryOut(bundle: Buffer, { environment }: Console, host: Host): Pro
   }
 }
 
-/** Atomically, because a hook can start at any moment. */
+/** Writes a program atomically, because a hook can start at any moment. */
 function install(path: string, content: Buffer, mode: number, host: Host): void {
   const { fileSystem, platform } = host;
   const draftPath = `${path}.${process.pid}.tmp`;

@@ -1,4 +1,9 @@
-/** Decides whether a client reports its usage: never if its telemetry is already in use. */
+/**
+ * Decides whether a coding agent that keeps its own login should report its token usage to Halos.
+ * Reporting uses the agent's telemetry settings, so it is never turned on if another collector
+ * already uses them. This searches settings, shell startup files and variables for such a
+ * collector.
+ */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
@@ -11,7 +16,7 @@ import { attempt } from '../../attempt.js';
 import { homeOf } from '../../home.js';
 import { readText } from '../../hook/disk.js';
 import { readCache } from '../../profile/cache.js';
-import type { Surroundings } from '../installations.js';
+import type { DeviceContext } from '../installations.js';
 import { savedUsage } from './saved.js';
 
 const STARTUP_FILES = [
@@ -34,7 +39,10 @@ const SYSTEM_FILES = [
   'zprofile',
   'zshrc',
 ];
-/** A variable that the last `halod setup`, or a session since, had. Upkeep does not inherit it. */
+/**
+ * Holds the name of a telemetry variable that the last setup, or a session since, had. The
+ * background upkeep does not inherit the shell's variables.
+ */
 const SHELL_FILE = 'usage-shell.json';
 
 export interface UsageClient {
@@ -44,40 +52,45 @@ export interface UsageClient {
   readonly gatewayUrl: string | undefined;
 }
 
-/** A gateway counts its calls itself. */
+/**
+ * Whether the client supports reporting, and uses no gateway, which would count its calls itself.
+ */
 export function canReportUsage({ name, gatewayUrl }: UsageClient): boolean {
   return gatewayUrl === undefined && SETUP_PARTS[name].usage !== undefined;
 }
 
 export async function shouldReportUsage(
   client: UsageClient,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<boolean> {
-  if (!canReportUsage(client) || !(await savedUsage(surroundings.state)).token) return false;
-  return (await otherCollector(client, surroundings)) === undefined;
+  if (!canReportUsage(client) || !(await savedUsage(context.state)).token) return false;
+  return (await otherCollector(client, context)) === undefined;
 }
 
 /** Saves the name of this shell's telemetry variable, or that it has none. */
-export async function noteShell(client: UsageClient, surroundings: Surroundings): Promise<void> {
-  await noteVariable(await shellVariable(client, surroundings), surroundings);
+export async function noteShell(client: UsageClient, context: DeviceContext): Promise<void> {
+  await noteVariable(await shellVariable(client, context), context);
 }
 
 export async function noteVariable(
   name: string | undefined,
-  { state, host }: Surroundings,
+  { state, host }: DeviceContext,
 ): Promise<void> {
   const file = join(state.path, SHELL_FILE);
   if (name === undefined) await rm(file, { force: true });
   else await replacePrivateFile(file, JSON.stringify({ env: { [name]: true } }), host.random);
 }
 
-/** A setting and its place, such as `otelHeadersHelper in FILE`. Never a value. */
+/**
+ * Returns the setting that configures another collector, such as `otelHeadersHelper in FILE`. It
+ * never includes a value.
+ */
 export async function otherCollector(
   client: UsageClient,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<string | undefined> {
   const { name, file } = client;
-  const { state, host } = surroundings;
+  const { state, host } = context;
   const { usage } = SETUP_PARTS[name];
   if (usage === undefined) return undefined;
   const read = async (path: string) => [path, await tableOrEmpty(path)] as const;
@@ -86,9 +99,9 @@ export async function otherCollector(
     ...(await Promise.all([file, ...usage.companyFiles(file, host)].map(read))),
     ['the managed settings', attempt(() => usage.managedSettings(host)) ?? {}],
     ['your profile', isTable(profile) ? profile : {}],
-    ...startupFiles(surroundings).map((path) => [path, mentionsIn(path)] as const),
+    ...startupFiles(context).map((path) => [path, mentionsIn(path)] as const),
     // Without the client's switch, a project's variables are meant for its own programs.
-    ...direnvFiles(surroundings)
+    ...direnvFiles(context)
       .map((path) => [path, mentionsIn(path)] as const)
       .filter(([, table]) => valueAt(table, ['env', usage.switchVariable])),
     ['your shell', await tableOrEmpty(join(state.path, SHELL_FILE))],
@@ -97,14 +110,16 @@ export async function otherCollector(
     const key = usage.conflictIn(table, false);
     if (key !== undefined) return `${key} in ${place}`;
   }
-  const variable = await shellVariable(client, surroundings);
+  const variable = await shellVariable(client, context);
   return variable && `${variable} in your shell`;
 }
 
-/** A process that the client started inherits some of the variables that setup wrote. */
+/**
+ * Returns a telemetry variable of this process, other than those inherited from setup's settings.
+ */
 async function shellVariable(
   { name, file }: UsageClient,
-  { environment }: Surroundings,
+  { environment }: DeviceContext,
 ): Promise<string | undefined> {
   const { usage } = SETUP_PARTS[name];
   return usage?.conflictIn(
@@ -113,8 +128,11 @@ async function shellVariable(
   );
 }
 
-/** Settings override a shell's variables, so nothing else would show those that are added later. */
-function startupFiles({ environment, host }: Surroundings): string[] {
+/**
+ * Lists the shells' startup files. Settings override a shell's variables, so nothing else would
+ * show those that are added later.
+ */
+function startupFiles({ environment, host }: DeviceContext): string[] {
   const system = `${host.systemRoot}/etc`;
   const parts = namesIn(`${system}/profile.d`).map((name) => `profile.d/${name}`);
   return [
@@ -123,8 +141,8 @@ function startupFiles({ environment, host }: Surroundings): string[] {
   ];
 }
 
-/** direnv saves the path of each `.envrc` that the user has allowed. */
-function direnvFiles({ environment }: Surroundings): string[] {
+/** Lists the `.envrc` files that the user has allowed, whose paths direnv saves. */
+function direnvFiles({ environment }: DeviceContext): string[] {
   const data = environment['XDG_DATA_HOME'] || join(homeOf(environment), '.local/share');
   const folder = join(data, 'direnv/allow');
   return [

@@ -1,23 +1,29 @@
-/** `halod token --usage`: the headers of Claude Code's telemetry. They have no other credential. */
+/**
+ * `halod token --usage`: returns the headers that Claude Code sends with its telemetry. Their only
+ * credential is the usage token, which can do nothing but report usage.
+ */
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 import type { Device } from '../../device.js';
 import { homeOf } from '../../home.js';
-import type { Surroundings } from '../installations.js';
+import type { DeviceContext } from '../installations.js';
 import { noteVariable } from './collectors.js';
 import { refreshUsage, savedUsage } from './saved.js';
 
-/** The client reuses the headers for about half an hour. */
+/** How long a saved token must still last. The client reuses the headers for about half an hour. */
 const REMAINING_MS_MIN = HOUR_MS;
-/** Only after a week without upkeep. The client waits for this at most when it exits. */
+/**
+ * The timeout for renewing the token, which is needed only after a week without upkeep. The client
+ * waits for this at most when it exits.
+ */
 const ATTEMPT_MS = 1_000;
 
 export async function usageHeaders(
   device: Device,
-  surroundings: Surroundings,
+  context: DeviceContext,
 ): Promise<Record<string, string>> {
-  const { state, environment, host } = surroundings;
+  const { state, environment, host } = context;
   const part = Object.values(SETUP_PARTS).find((one) => one.usage !== undefined);
   if (part?.usage === undefined) return {};
   const { usage } = part;
@@ -25,12 +31,12 @@ export async function usageHeaders(
   if (usage.exportsElsewhere(environment, device.identity.url)) return {};
   // Only this helper sees what the settings leave of a session's own telemetry. Upkeep then yields.
   const variable = usage.conflictIn({ env: { ...environment } }, true);
-  if (variable !== undefined) await noteVariable(variable, surroundings).catch(() => undefined);
+  if (variable !== undefined) await noteVariable(variable, context).catch(() => undefined);
   const saved = await savedUsage(state);
   const isFresh = Date.parse(saved.expiresAt ?? '') > host.clock.wallMs() + REMAINING_MS_MIN;
   const { token } = isFresh
     ? saved
-    : await refreshUsage(device, surroundings, ATTEMPT_MS).catch(() => saved);
+    : await refreshUsage(device, context, ATTEMPT_MS).catch(() => saved);
   if (token === undefined) return {};
   const { file } = part.files.userFiles(homeOf(environment), environment);
   const files = [file, ...usage.projectFiles(host.directory()), ...usage.companyFiles(file, host)];

@@ -1,4 +1,7 @@
-/** The device's usage token. It is saved, so that a client never waits for the server. */
+/**
+ * The token with which a coding agent reports its usage to Halos. It is saved, so that the agent
+ * never waits for the server.
+ */
 import { join } from 'node:path';
 import { operation, type ResponseOf } from '#client/api/operations.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
@@ -6,9 +9,9 @@ import { isSame } from '#coding-agents/settings/table.js';
 import { replacePrivateFile } from '#command-line/files/private-file.js';
 import type { Device } from '../../device.js';
 import type { StateDirectory } from '../../state.js';
-import type { Surroundings } from '../installations.js';
+import type { DeviceContext } from '../installations.js';
 
-/** It has no token unless the policy asks for usage. */
+/** The server's last response, which has no token unless the policy asks for usage. */
 export type SavedUsage = Omit<ResponseOf<'GET /api/v1/seat-usage/token'>, 'enabled'>;
 
 function tokenFile(state: StateDirectory): string {
@@ -19,10 +22,10 @@ export function savedUsage(state: StateDirectory): Promise<SavedUsage> {
   return tableOrEmpty(tokenFile(state));
 }
 
-/** If it throws, as with a replica of release 1.2, what was saved stays. */
+/** Fetches and saves the token. If this throws, as with release 1.2, the saved one stays. */
 export async function refreshUsage(
   device: Device,
-  { state, host }: Surroundings,
+  { state, host }: DeviceContext,
   timeoutMs?: number,
 ): Promise<SavedUsage> {
   const call = operation('GET /api/v1/seat-usage/token');
