@@ -11,7 +11,7 @@ import { CodedError } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
 import { programFile } from '#runtime/program-file.js';
 
-/** Part of the tests, because it uses their PostgreSQL, network and client fixtures. */
+/** The chaos runner. It is among the tests, because it uses their database and network fixtures. */
 const PROGRAM = fileURLToPath(programFile('../test/chaos/run.js'));
 const EXIT_USAGE = 2;
 

@@ -6,7 +6,7 @@ import type { Console } from '#command-line/program/console.js';
 type Offer = readonly [word: string, description: string];
 
 /** A command, with what can follow it. */
-interface Place {
+interface CompletionPoint {
   /** Such as `halo devices show`. */
   readonly path: string;
   /** Subcommands, or the values of the first argument. */
@@ -29,13 +29,13 @@ export function declareCompletion(program: Command, console: Console, specs: Spe
     });
 }
 
-function placesOf(command: Command, path: string, specs: Specs): Place[] {
+function placesOf(command: Command, path: string, specs: Specs): CompletionPoint[] {
   const { commands, registeredArguments } = command;
   const values = specs.get(command)?.firstWords ?? registeredArguments[0]?.argChoices ?? [];
   // `halo devices --user ann` is short for `halo devices list --user ann`.
   const running = commands.find((one) => specs.get(one)?.isDefault) ?? command;
   const options = running.createHelp().visibleOptions(running);
-  const place: Place = {
+  const place: CompletionPoint = {
     path,
     words: [
       ...commands.map((one): Offer => [one.name(), one.description()]),
@@ -51,8 +51,11 @@ function placesOf(command: Command, path: string, specs: Specs): Place[] {
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 const fishQuoted = (text: string): string => `'${text.replaceAll(/['\\]/g, '\\$&')}'`;
 
-/** The branches of a `case` that sets `offers` and `flags`, or fails for an unknown command. */
-function branches(places: readonly Place[], itemOf: (offer: Offer) => string): string[] {
+/**
+ * Writes `_halo_offers`, which sets `offers` and `flags` for a command, or fails for an unknown
+ * one.
+ */
+function branches(places: readonly CompletionPoint[], itemOf: (offer: Offer) => string): string[] {
   const list = (offers: readonly Offer[]): string => `(${offers.map(itemOf).join(' ')})`;
   return [
     '_halo_offers() {',
@@ -66,8 +69,8 @@ function branches(places: readonly Place[], itemOf: (offer: Offer) => string): s
   ];
 }
 
-/** Where it offers nothing, bash completes file names. */
-function bashScript(places: readonly Place[]): string[] {
+/** Writes the bash script. Where it offers nothing, bash completes file names. */
+function bashScript(places: readonly CompletionPoint[]): string[] {
   return [
     ...branches(places, ([word]) => word),
     '_halo() {',
@@ -88,8 +91,8 @@ function bashScript(places: readonly Place[]): string[] {
   ];
 }
 
-/** Works when it is sourced, and as the file `_halo` in `fpath`. */
-function zshScript(places: readonly Place[]): string[] {
+/** Writes the zsh script, which works when it is sourced, and as the file `_halo` in `fpath`. */
+function zshScript(places: readonly CompletionPoint[]): string[] {
   return [
     '#compdef halo',
     ...branches(places, ([word, about]) => quoted(about === '' ? word : `${word}:${about}`)),
@@ -113,7 +116,7 @@ function zshScript(places: readonly Place[]): string[] {
   ];
 }
 
-function fishScript(places: readonly Place[]): string[] {
+function fishScript(places: readonly CompletionPoint[]): string[] {
   const lines = places.flatMap(({ path, words, options }) => {
     const start = (test: string): string => `complete -c halo -n '${test} "${path}"'`;
     return [

@@ -1,7 +1,9 @@
 /** Arranges the commands of `halo --help` by task. */
 import type { Command } from 'commander';
 
-/** A heading ends with "commands:", by which the reference's generator finds the commands. */
+/**
+ * The commands by heading. The reference's generator finds a heading by its ending, "commands:".
+ */
 export const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Setup and operation commands:': [
     'init',
@@ -41,7 +43,10 @@ export const HELP_GROUPS: Readonly<Record<string, readonly string[]>> = {
 };
 const OTHERS = 'Other commands:';
 
-/** Call it last. Lists names without arguments, so that most descriptions fit on their line. */
+/**
+ * Sorts the commands into their groups, so call it after all are declared. The help lists names
+ * without arguments, so that most descriptions fit on their line.
+ */
 export function groupCommands(program: Command): void {
   const order = Object.values(HELP_GROUPS).flat();
   const rankOf = (command: Command): number => {

@@ -1,6 +1,8 @@
 import { isRecord } from '#runtime/json.js';
 
-/** The line of `halo status` for an overview whose hooks only observe, or ''. */
+/**
+ * Returns the line of `halo status` that warns of hooks in observe mode, or '' in any other mode.
+ */
 export function hookModeText(overview: unknown): string {
   const hooks = isRecord(overview) ? overview['hooks'] : undefined;
   if (!isRecord(hooks) || hooks['mode'] !== 'observe') return '';

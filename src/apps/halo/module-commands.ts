@@ -1,4 +1,7 @@
-/** The `halo` commands of each module. */
+/**
+ * Collects the `halo` commands that each server module declares. Commands that work without a
+ * server get their storage access from here, so that it is loaded only when they run.
+ */
 
 import { TOKEN_COMMANDS } from '#actors/agents/commands.js';
 import { TEAMS_COMMAND } from '#actors/agents/teams-command.js';
@@ -34,7 +37,6 @@ import { LIST_USERS_COMMAND } from '#apps/server/search/user-command.js';
 import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
 import { LIMITS_COMMAND } from './limits-command.js';
 
-/** Direct storage access is loaded only by the commands that use it. */
 const withDecisions: WithDecisions = async (place, output, work) => {
   const oneShot = await import('./one-shot.js');
   return oneShot.withDecisions(place, output, work);

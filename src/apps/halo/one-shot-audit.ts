@@ -46,7 +46,10 @@ export const withChain: WithChain = async (where, key, output, work) => {
   }
 };
 
-/** `halo audit redo` takes an export that ends with this event for complete. */
+/**
+ * For `--final`: appends `store.retired`, once nothing else writes. `halo audit redo` takes an
+ * export that ends with this event for complete.
+ */
 async function retire(
   store: Store,
   { recorder, published, allow }: AuditChainerEnvironment['chaining'],
@@ -115,8 +118,9 @@ function fieldsOf({ seq, ref, text }: ChainedRecord): Fields {
 }
 
 /**
- * Appends pending events first, because there may be no server to do so. Events that cannot be
- * appended are reported and stay in the outbox, so that they do not block an export.
+ * Appends and publishes the signed checkpoint that ends an export. It chains pending events first,
+ * because there may be no server to do so. Events that cannot be chained are reported and stay in
+ * the outbox, so that they do not block an export.
  */
 async function checkpoint(
   store: EvidenceStore,

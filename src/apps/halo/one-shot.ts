@@ -1,8 +1,8 @@
 /**
- * Commands that access storage directly: they run the production actor and store in this process
- * for the duration of one command. On PostgreSQL a server may run concurrently, but a running
- * server has exclusive use of its data directory. A command tries to chain its audit events before
- * it exits.
+ * Runs commands such as `halo check` without a server. It opens storage directly, and runs the
+ * production actors in this process for the duration of one command. On PostgreSQL a server may run
+ * concurrently, but a running server has exclusive use of its data directory. A command tries to
+ * chain its audit events before it exits.
  */
 
 import { requirePublished } from '#actors/audit-chain/verification/published.js';
@@ -109,7 +109,7 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   }
 };
 
-/** `settings` are filled in when the policy becomes active. */
+/** Starts loading the policy. The returned `settings` are filled in when it becomes active. */
 function watchPolicy(policyDir: string | undefined) {
   const settings = new AcceptedSettings();
   const leave = ({ digest, ready }: CheckedPolicy): void =>

@@ -1,11 +1,14 @@
-/** Reads a folder of a Git branch. Nothing is checked out, so nothing in the repository can run. */
+/**
+ * For `halo policy sync`: reads a folder of a Git branch. Nothing is checked out, so nothing in the
+ * repository can run.
+ */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { withoutCredentials } from '#command-line/program/console.js';
 
-/** A shallow fetch of a policy repository takes seconds. */
+/** The timeout of a Git command. A shallow fetch of a policy repository takes seconds. */
 const GIT_MS_MAX = 120_000;
-/** Of a file or a listing. A policy file has at most 1 MiB, which its check reports. */
+/** The largest file or listing. A policy file has at most 1 MiB, which its check reports. */
 const OUTPUT_BYTES_MAX = 8 * 1_048_576;
 const REF = 'refs/halos/policy';
 const REGULAR_MODES = ['100644', '100755'];
@@ -23,7 +26,7 @@ export class PolicyBranch {
   /** `cache` is a bare repository, which `fetch` creates. */
   constructor(private readonly cache: string) {}
 
-  /** Returns the branch's commit. A forced push is followed like any other. */
+  /** Fetches the branch, and returns its commit. A forced push is followed like any other. */
   async fetch(repository: string, branch: string): Promise<string> {
     await this.git('init', '--bare', '--quiet');
     const options = ['--quiet', '--depth=1', '--no-tags', '--no-recurse-submodules'];
@@ -31,7 +34,7 @@ export class PolicyBranch {
     return String(await this.git('rev-parse', '--verify', `${REF}^{commit}`)).trim();
   }
 
-  /** Includes subfolders. `folder` is empty for the repository's root. */
+  /** Lists a folder and its subfolders. `folder` is empty for the repository's root. */
   async list(commit: string, folder: string): Promise<Entry[]> {
     const listing = String(await this.git('ls-tree', '-r', '-l', '-z', `${commit}:${folder}`));
     return listing.split('\0').flatMap((line) => {

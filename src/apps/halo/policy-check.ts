@@ -22,7 +22,10 @@ export interface PolicyCheck {
   readonly output: CommandOutput;
 }
 
-/** Ignores trials. */
+/**
+ * Checks the active policy, without the files on trial. With a server, `observe` and `fetchServed`
+ * supply the names and models for additional warnings.
+ */
 export async function checkPolicy(
   directory: string,
   observe: () => Promise<ObservedNames | undefined> = async () => undefined,

@@ -1,6 +1,7 @@
 /**
- * `halo policy check` and `test`, which need no server and suit a policy repository's CI, `sync`,
- * and `show`, which retrieves the policy behind a decision in the audit log.
+ * Declares `halo policy`. `check`, `test`, `starter` and `sync` need no server, and the first two
+ * suit a policy repository's CI. `trial` and `show` query a server. Implementations are loaded on
+ * demand.
  */
 
 import { join, resolve } from 'node:path';
@@ -96,7 +97,6 @@ const SHOW: CommandSpec = {
     },
 };
 
-/** In help order. */
 export const POLICY_COMMANDS: CommandGroup = {
   name: 'policy',
   description: 'Validate policies before deployment, and show accepted policies',

@@ -18,7 +18,10 @@ import { isRecord } from '#runtime/json.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 
-/** Empty without a server. The check of names has already reported one that cannot be reached. */
+/**
+ * Fetches the gateways' models, or none without a server. A failure is silent, because the check of
+ * names has already reported it.
+ */
 export async function fetchServedModels(
   openApi: () => Promise<Api | undefined>,
 ): Promise<ServedModels> {
@@ -69,7 +72,10 @@ export async function unusedBudgetIssues(
   });
 }
 
-/** Undefined unless the file can be read and has models. `halo-gateway check` validates it. */
+/**
+ * Returns the budgets that `gateway.yaml` names, or undefined unless it can be read and has models.
+ * `halo-gateway check` validates the file.
+ */
 async function listedBudgets(path: string): Promise<unknown[] | undefined> {
   try {
     const { models, budgets } = parse(decodeText(await readFile(path)), { logLevel: 'error' });

@@ -1,4 +1,7 @@
-/** The part of `halo policy check` that looks for names that match nothing. */
+/**
+ * The part of `halo policy check` that warns of names in the policy, such as a misspelled team or
+ * user, that match nothing that the policy defines or the server has seen.
+ */
 
 import { observedNames } from '#apps/server/names/schemas.js';
 import { matches } from '#client/admissions/hold-plan.js';
@@ -10,7 +13,10 @@ import { NameCheck, type ObservedNames, unknownNameText } from '#policy/names/na
 import { isNameKind, type PolicyNames } from '#policy/names/references.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 
-/** Undefined without a server. One that cannot be reached does not fail the check. */
+/**
+ * Fetches the names that the server has seen. Undefined without a server, or after a warning if it
+ * cannot be reached.
+ */
 export async function fetchObservedNames(
   openApi: () => Promise<Api | undefined>,
   output: Output,

@@ -1,4 +1,8 @@
-/** Extends `halo policy check` and `test` to the policy that a directory's trials propose. */
+/**
+ * Extends `halo policy check` and `test` to trials. A trial is a `NAME.cedar.trial` file, which the
+ * server evaluates on real calls without enforcing it. The proposed policy is the active one with
+ * its trials applied.
+ */
 import { existsSync } from 'node:fs';
 import { checkFiles } from '#apps/server/policy/check-files.js';
 import { readTrials } from '#apps/server/policy/policy-directory.js';
@@ -14,7 +18,7 @@ import type { PolicyCheck } from './policy-check.js';
 import { issueLine } from './policy-issues.js';
 import { withNameIssues } from './policy-names.js';
 
-/** Undefined without a trial, or if the policy itself is invalid. */
+/** Checks the proposed policy. Undefined without a trial, or if the active policy is invalid. */
 export async function checkProposed(
   directory: string,
   active: PolicyCheck,
@@ -45,7 +49,10 @@ export async function checkProposed(
   };
 }
 
-/** Leaves out the examples of rules that only a trial has. The trial need not be valid. */
+/**
+ * Tests the active policy, without the examples of rules that only a trial has. The trial need not
+ * be valid.
+ */
 export function testActive(
   policy: Policy,
   tests: string,
@@ -56,6 +63,7 @@ export function testActive(
   return testPolicy(policy, tests, onTrial);
 }
 
+/** Tests the active policy, and then the proposed one, with `tests.yaml.trial` if that exists. */
 export async function testBoth(
   directory: string,
   active: PolicyCheck,
@@ -72,6 +80,7 @@ export async function testBoth(
   return withTrial(own, { ...trial, text: `\n${proposed.output.text}${trial.text}` });
 }
 
+/** Appends the trial's result to a command's output. A failure of either fails the command. */
 export function withTrial(own: CommandOutput, trial: CommandOutput | undefined): CommandOutput {
   if (trial === undefined) return own;
   return {

@@ -46,7 +46,7 @@ import { checkProposed, testActive } from './policy-proposed.js';
 const LINK = 'current';
 const TESTS = 'tests.yaml';
 const TESTS_BY_ANOTHER_SPELLING = /^tests\.ya?ml$/i;
-/** Enough for the first errors, which the console shows. */
+/** The longest failure that is saved. It is enough for the console to show the first errors. */
 const REASON_LENGTH_MAX = 2_000;
 
 export interface Source {
@@ -96,7 +96,10 @@ async function syncLocked(directory: string, source: Source): Promise<CommandOut
   }
 }
 
-/** Throws the reason if the commit's policy is not acceptable. Returns the report on its trials. */
+/**
+ * Writes, checks and tests the commit's policy, and then moves the link. Throws the reason if the
+ * policy is not acceptable. Returns the report on its trials.
+ */
 async function deploy(
   directory: string,
   git: PolicyBranch,
@@ -133,7 +136,7 @@ async function deploy(
   return omitted + report;
 }
 
-/** Never fails. Returns a line for each trial that it leaves out. */
+/** Writes the trial files, which never fails a deployment. Returns a line for each one left out. */
 async function writeTrials(
   version: string,
   git: PolicyBranch,
@@ -157,7 +160,7 @@ async function writeTrials(
   return omitted;
 }
 
-/** Leaves out all other files. Throws if one that looks like part of the policy cannot be taken. */
+/** Selects the policy's files. Throws if one that looks like part of the policy cannot be taken. */
 function policyEntries(all: readonly Entry[]): Entry[] {
   const paths = new Set(all.map(({ path }) => path));
   const own = all.filter(({ path }) => !path.includes('/'));
@@ -180,7 +183,10 @@ function policyEntries(all: readonly Entry[]): Entry[] {
   return wanted;
 }
 
-/** Next to `tests.yaml`, a similar name can be another file, for `halo policy test DIR FILE`. */
+/**
+ * Whether the file looks like a misnamed `tests.yaml`. Next to that file, a similar name can be
+ * intended, for `halo policy test DIR FILE`.
+ */
 function isMisnamedTests(path: string, all: ReadonlySet<string>): boolean {
   if (intendedFileName(path, all, [TESTS]) !== TESTS) return false;
   return !all.has(TESTS) || TESTS_BY_ANOTHER_SPELLING.test(path);
@@ -194,7 +200,9 @@ async function removeOldVersions(directory: string): Promise<void> {
   for (const name of old) await rm(join(directory, name), { recursive: true, force: true });
 }
 
-/** Omits the repository, whose URL can contain a password. */
+/**
+ * Records which commit a version is from. The repository's URL can have a password, so is omitted.
+ */
 function saveOrigin(version: string, origin: Omit<PolicyOrigin, 'checkedAtMs'>): Promise<void> {
   const { branch, folder, commit, digest, failure } = origin;
   const saved = { branch, folder, commit, digest, failure, checkedAtMs: systemClock.wallMs() };

@@ -1,4 +1,7 @@
-/** `halo policy trial`: what the files on trial would have changed. */
+/**
+ * `halo policy trial`: shows the calls whose result would change under the `*.cedar.trial` files,
+ * which the server evaluates on real calls without enforcing them.
+ */
 import { policyTrial } from '#apps/server/policy/schemas.js';
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import type { CommandSpec } from '#command-line/program/command.js';
@@ -58,7 +61,7 @@ function linesOf(trial: Trial, only: string | undefined): string[] {
   ];
 }
 
-/** A server of release 1.3 does not report `matched`. */
+/** Explains a rule that changes no result. A server of release 1.3 does not report `matched`. */
 function unchangedText(matched: number | undefined): string {
   if (matched === undefined) return 'No hook call would change. Other calls are not tried.';
   if (matched === 0) return 'Not tried: this rule decided no call, so its effect is unknown.';

@@ -6,7 +6,9 @@ import { UsageError } from '#command-line/program/exit-codes.js';
 import { downloadPriceSource, readPriceText } from '#pricing/price-source.js';
 import { isProtected } from '#pricing/source-url.js';
 
-/** A `server.env` in `setupDir` can name a proxy and a private CA. */
+/**
+ * Returns the source's text. For a download, `server.env` in `setupDir` can name a proxy and a CA.
+ */
 export async function readPriceSource(source: string, setupDir: string): Promise<string> {
   if (!/^https?:\/\//i.test(source)) {
     return readPriceText(createReadStream(parsePath('--from', source))).catch((error: unknown) => {

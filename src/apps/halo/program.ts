@@ -1,3 +1,9 @@
+/**
+ * The `halo` command line. It declares every command, finds the server's URL and admin token for
+ * those that need them, prints results as text or JSON, and turns errors into exit codes. Most
+ * commands are a `CommandSpec` that a server module provides (`module-commands.ts`).
+ */
+
 import { existsSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { declareVerify } from '#apps/verify/program.js';
@@ -157,6 +163,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   return program;
 }
 
+/** Declares a command, whose action validates its input, runs it, and prints its result. */
 function addCommand(parent: Command, spec: CommandSpec, console: Console, end: ExitStatus): void {
   const command = parent
     .command(spec.usage, { isDefault: spec.isDefault ?? false })
@@ -207,7 +214,7 @@ function rejectExtraArguments(group: Command, { args: [word], parent }: Command)
   );
 }
 
-/** An empty argument is usually `"$ID"` with the variable unset. */
+/** Rejects an empty argument, which is usually `"$ID"` with the variable unset. */
 function rejectEmptyArguments({ registeredArguments, args }: Command): void {
   const empty = registeredArguments.find(
     (one, index) => one.required && args[index]?.trim() === '',
@@ -270,7 +277,10 @@ async function openNamedServer(
   return isNamed ? Api.open(readApiOptions(given)) : undefined;
 }
 
-/** A token that the user did not name is sent only to the server that it belongs to. */
+/**
+ * Returns the local server's token file if `url` is that server. A token that the user did not name
+ * is sent only to the server that it belongs to.
+ */
 function defaultTokenFile(url: string): string | undefined {
   const local = findLocalServer();
   const origin = url.replace(/\/$/, '').replace('//localhost:', '//127.0.0.1:');
@@ -288,7 +298,10 @@ function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {
   return url;
 }
 
-/** In a setup, an error about the development server's token would point the wrong way. */
+/**
+ * Throws if a setup is here but does not run. An error about the development server's token would
+ * point the wrong way.
+ */
 function rejectStoppedSetup(): void {
   const setup = findLocalServer() === undefined ? findSetupDirectory() : undefined;
   if (setup === undefined) return;

@@ -7,7 +7,7 @@ export type Problem = Readonly<Record<string, unknown>>;
 
 const INDENT = '  ';
 
-/** An overview that cannot be read is itself a problem, so that it never looks like none. */
+/** Fetches the overview. A failure is itself a problem, so that it never looks like none. */
 export async function fetchOverview(api: Api): Promise<{ readonly problems: readonly Problem[] }> {
   let detail = 'The response lists no problems.';
   try {
@@ -24,7 +24,7 @@ export async function fetchOverview(api: Api): Promise<{ readonly problems: read
   return { problems: [{ code: 'check_failed', severity: 'warning', title, detail, nextStep }] };
 }
 
-/** In a pipe, the first line of each is not wrapped, so that `grep` finds all of it. */
+/** Formats problems. In a pipe, each one's first line is not wrapped, so `grep` finds all of it. */
 export function problemsText(problems: readonly Problem[]): string {
   const lines = problems.flatMap(({ severity, title, detail, nextStep }) => [
     paragraphText(`${severity}: ${title}. ${detail}`).trimEnd(),

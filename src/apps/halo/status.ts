@@ -1,3 +1,9 @@
+/**
+ * `halo status`: shows a replica's readiness, leadership, audit log, actors and problems. A
+ * terminal gets a summary on one screen (`status-summary.ts`). A pipe gets every field, including
+ * those that only a newer server returns.
+ */
+
 import { type Api, notHalos } from '#command-line/api/api.js';
 import { formatDuration } from '#command-line/options/option-values.js';
 import type { CommandOutput } from '#command-line/program/command.js';
@@ -20,8 +26,8 @@ const SUMMARY_FIELDS = new Set(['ready', 'replica', 'version', 'backend', 'leade
 const UP_TO_DATE = 'up to date';
 
 /**
- * A pipe also gets the fields that only a newer server returns. Fails unless the replica is ready
- * and its audit log is intact. Other problems are printed, but a health check must survive them.
+ * Fails unless the replica is ready and its audit log is intact. Other problems are only printed,
+ * because a health check must survive them.
  */
 export async function showStatus(api: Api): Promise<CommandOutput> {
   // The status has more fields than its route declares, and all of them are printed.
@@ -99,7 +105,10 @@ function actorSummary(rows: readonly Row[]): (readonly [string, string])[] {
   return [['actors', `${running} of ${rows.length} running`], ...notable];
 }
 
-/** Its own section, because a digest fills a line. Names only the threads that use another. */
+/**
+ * Formats the policy in a section of its own, because a digest fills a line. It names only the
+ * threads that use another digest.
+ */
 function policyText(policy: unknown): string {
   if (!isRecord(policy) || policy['digest'] === null) return '';
   const { threads, ...rest } = policy;
@@ -138,7 +147,9 @@ function deliveryFact(status: DeliveryStatus): readonly [string, string] {
   return [destination, lastError === undefined ? waiting : `${waiting}; failing: ${lastError}`];
 }
 
-/** Shown first, because the rest can look healthy during a database outage. */
+/**
+ * Returns the `ready` field. It comes first, as the rest can look healthy during a database outage.
+ */
 function readinessFacts(readiness: unknown): Record<string, unknown> {
   if (!isRecord(readiness)) return {};
   const { ready, reasons } = readiness;
@@ -187,7 +198,7 @@ const OMITTED = new Set([
   'threadRestarts',
 ]);
 
-/** An actor also restarts with its thread. */
+/** Adds the restarts of an actor's thread to its own, because it restarts with the thread. */
 function withThreadRestarts(row: Row): Row {
   const { restarts, threadRestarts } = row;
   if (typeof restarts !== 'number' || typeof threadRestarts !== 'number') return row;
@@ -214,7 +225,9 @@ function actorFacts(row: Row): readonly [string, string] {
   return [oneLine(row['name']), oneLine(Object.fromEntries(facts))];
 }
 
-/** Empty values and all-zero counters are omitted to keep lines short. */
+/**
+ * Whether a value is empty or has only zero counters. Such values are omitted to keep lines short.
+ */
 function isAllZero(fact: unknown): boolean {
   if (fact === '' || (Array.isArray(fact) && fact.length === 0)) return true;
   return isRecord(fact) && Object.values(fact).every((count) => count === 0);

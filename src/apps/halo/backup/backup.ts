@@ -1,4 +1,8 @@
-/** `halo backup`: copies a setup and its data to a new folder, and verifies the copy. */
+/**
+ * `halo backup`: copies a setup, which is the directory that `halo init` wrote, and its data to a
+ * new folder, also while the server runs. The copy is written under a hidden draft name, verified,
+ * flushed, and only then renamed. Keys are left out unless `--with-keys` is given.
+ */
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -30,7 +34,10 @@ export interface BackupRequest {
   readonly withKeys: boolean;
 }
 
-/** With these, only the files that they name are copied, because any other could be a key. */
+/**
+ * The settings that are always copied. Other files are copied only if the settings name them,
+ * because any other could be a key.
+ */
 const SETTINGS = [
   ENVIRONMENT_FILE,
   'gateway.yaml',
@@ -69,7 +76,7 @@ export async function planBackup(request: BackupRequest, console: Console): Prom
   return { setup, folder, named, withKeys: request.withKeys };
 }
 
-/** `gapSuffix` is added to the folder's name if the backup lacks a file. */
+/** Writes and verifies the backup. `gapSuffix` is added to the folder's name if it lacks a file. */
 export async function makeBackup(plan: BackupPlan, gapSuffix = ''): Promise<Backup> {
   const { setup, named, withKeys } = plan;
   const present = named.filter(({ path }) => existsSync(path));
@@ -101,7 +108,7 @@ export async function makeBackup(plan: BackupPlan, gapSuffix = ''): Promise<Back
   }
 }
 
-/** Returns the exit code. */
+/** Prints the result, and returns the exit code: 1 if the backup lacks a file. */
 export function reportBackup({ folder, head, gaps, notes }: Backup, console: Console): number {
   const done = `Backed up to ${folder}, and verified through audit record ${numberText(head.seq)}.`;
   console.out([done, ...notes].map((line) => `${printable(line)}\n`).join(''));
@@ -109,6 +116,9 @@ export function reportBackup({ folder, head, gaps, notes }: Backup, console: Con
   return gaps.length === 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
+/**
+ * Throws unless the setup has data, and `folder` is empty and outside everything that is copied.
+ */
 async function requireUsable(
   folder: string,
   setup: Setup,
@@ -140,7 +150,10 @@ function isReplaceable(folder: string): boolean {
   return found.isDirectory() && found.dev === statSync(dirname(folder)).dev;
 }
 
-/** They are not removed, because one can belong to a backup that runs on another machine. */
+/**
+ * Returns a note for each unfinished backup. Drafts are not removed, because one can belong to a
+ * backup that runs on another machine.
+ */
 async function draftNotes(parent: string): Promise<string[]> {
   const drafts = (await namesIn(parent)).filter((name) => finishedName(name) !== undefined);
   return drafts

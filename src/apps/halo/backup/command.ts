@@ -14,7 +14,7 @@ const BACKUP_OPTIONS = [
       'the overview',
   },
 ] as const;
-/** Ten years of daily backups. */
+/** The bounds of `--keep`. The maximum is ten years of daily backups. */
 const KEPT = { min: 1, max: 3_650 };
 
 const RESTORE_OPTIONS = [

@@ -1,4 +1,7 @@
-/** File copies for backups. They are private, and belong to the owner of their folder. */
+/**
+ * File operations for backups and restores: copying, listing and flushing. Every copy is private,
+ * and belongs to the owner of its folder, also when root runs the command.
+ */
 import { constants } from 'node:fs';
 import { chmod, copyFile, open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
@@ -8,15 +11,17 @@ import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
 import { fsyncHandle } from '#runtime/files/fsync.js';
 import { makeFolder } from '#runtime/files/make-folder.js';
 
-/** Halos reads neither, and only root can read a volume's `lost+found`. */
+/**
+ * Folders that are skipped. Halos reads neither, and only root can read a volume's `lost+found`.
+ */
 const NOT_COPIED = ['.git', 'lost+found'];
 
-/** Also true for the folder itself. */
+/** Whether `path` is inside `folder`, or is the folder itself. */
 export function isBelow(path: string, folder: string): boolean {
   return (path + sep).startsWith(folder + sep);
 }
 
-/** Empty if the folder does not exist. */
+/** Lists a folder. A missing folder counts as empty. */
 export async function namesIn(folder: string): Promise<string[]> {
   return readdir(folder).catch((error: unknown) => {
     if (hasCode(error, 'ENOENT')) return [];
@@ -24,7 +29,7 @@ export async function namesIn(folder: string): Promise<string[]> {
   });
 }
 
-/** Returns false if the source does not exist, which a running server can cause at any time. */
+/** Copies a file. Returns false if it is missing, which a running server can cause at any time. */
 export async function copyOne(from: string, to: string): Promise<boolean> {
   makeFolder(dirname(to));
   try {

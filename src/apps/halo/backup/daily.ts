@@ -1,4 +1,7 @@
-/** `halo backup --keep`: adds a backup to a series, and reports the outcome to the overview. */
+/**
+ * `halo backup --keep`, for a daily timer: adds a dated backup to a series, and deletes the oldest.
+ * It writes the outcome to a status file, from which the server's overview reports a failure.
+ */
 import { dirname, join, resolve } from 'node:path';
 import {
   BACKUP_STATUS_FILE,
@@ -21,7 +24,9 @@ import { type Backup, type BackupRequest, makeBackup, planBackup, reportBackup }
 import { requireSpace } from './free-space.js';
 import { INCOMPLETE, Series } from './series.js';
 
-/** Enough for the first missing files, which the console shows. */
+/**
+ * The longest failure that is saved. It is enough for the console to show the first missing files.
+ */
 const FAILURE_LENGTH_MAX = 1_000;
 
 /** Returns the exit code. */

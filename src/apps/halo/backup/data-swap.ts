@@ -1,6 +1,13 @@
 /**
- * Puts restored data in place of a data directory. After a crash at any step, `recover` leaves
- * either the old data or the new, and until then `halo up` finds one of them or no data at all.
+ * The last step of `halo restore`: puts the restored data in place of the data directory.
+ *
+ * The new data is prepared in `restoring`. The old data moves to `replacing`, the new data takes
+ * its place, and the old data is kept as `replaced-TIME`. These folders are next to the data
+ * directory. If that cannot be renamed, as a mount point, they are inside it, and the entries move
+ * one by one; renaming `restoring` to `incoming` then marks that all old entries have moved out.
+ *
+ * After a crash at any step, `recover` leaves either the old data or the new, and until then
+ * `halo up` finds one of them or no data at all.
  */
 import {
   accessSync,
@@ -41,7 +48,7 @@ export class DataSwap {
     this.staged = this.folder('restoring');
   }
 
-  /** The data that restores have replaced. */
+  /** Lists the folders with the data that restores have replaced, or were replacing. */
   async replaced(): Promise<string[]> {
     const prefix = this.folder('replac');
     const paths = (await namesIn(dirname(prefix))).map((name) => join(dirname(prefix), name));
@@ -60,7 +67,7 @@ export class DataSwap {
     await this.keepReplaced();
   }
 
-  /** Returns where the replaced data is, if there was any. */
+  /** Swaps the data. Returns where the replaced data is, if there was any. */
   async swap(): Promise<string | undefined> {
     const { dataDir, staged } = this;
     const replacing = this.folder('replacing');
@@ -98,7 +105,10 @@ export class DataSwap {
   }
 }
 
-/** The audit segments are first, because `halo up` does not start without them. */
+/**
+ * Lists what moves. The audit segments come first, so that they leave first and arrive last:
+ * `halo up` does not start without them.
+ */
 async function entriesOf(folder: string): Promise<string[]> {
   const chain = basename(chainDirectory(folder));
   const names = (await namesIn(folder)).filter((name) => !STAYING.test(name));
@@ -112,7 +122,9 @@ async function moveDurably(from: string, to: string): Promise<void> {
   for (const folder of new Set([dirname(from), dirname(to)])) await syncFolder(folder);
 }
 
-/** Also follows a link whose target is lost, provided that the target's volume is there. */
+/**
+ * Resolves links, including one whose target is lost, provided that the target's volume is there.
+ */
 function withoutLinks(path: string): string {
   if (isPresent(path)) return realpathSync(path);
   if (!lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return path;
@@ -132,7 +144,7 @@ function canRename(folder: string): boolean {
   return statSync(folder).dev === statSync(dirname(folder)).dev && !isBindMount(folder);
 }
 
-/** Such a mount can have the device of its parent. Only Linux lists them. */
+/** Whether Linux lists the folder as a mount point. A bind mount can have its parent's device. */
 function isBindMount(folder: string): boolean {
   const table = '/proc/self/mountinfo';
   const written = folder.replaceAll(

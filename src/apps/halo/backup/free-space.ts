@@ -6,14 +6,21 @@ import { dataFiles } from './live-copy.js';
 import type { Setup } from './setup.js';
 
 const MEGABYTE = 1_000_000;
-/** The spare space also covers the settings, and what the server writes during the backup. */
+/**
+ * The share of the disk that must stay free. It also covers the settings, and what the server
+ * writes during the backup.
+ */
 const SPARE_SHARE = 0.1;
-/** Weeks of a company's records. A share alone would reject a large disk that has ample space. */
+/**
+ * The most spare space that is required, which holds weeks of a company's records. A share alone
+ * would reject a large disk that has ample space.
+ */
 const SPARE_BYTES_MAX = 10_000 * MEGABYTE;
 
 /**
- * Rejects with `disk_full`. It applies to every disk, because volumes with different device
- * numbers can share their free space with the data, as on Btrfs and ZFS.
+ * Rejects with `disk_full` unless a backup fits into `folder` with space to spare. This applies to
+ * every disk, because volumes with different device numbers can share their free space with the
+ * data, as on Btrfs and ZFS.
  */
 export async function requireSpace(setup: Setup, folder: string): Promise<void> {
   let needed = 0;

@@ -22,7 +22,10 @@ import { findDataFiles, logPath, snapshotPath } from '#storage/file/directory/la
 import { copyNew, copyOne, namesIn } from './copy-files.js';
 import type { Setup } from './setup.js';
 
-/** An attempt takes about a second, and the server replaces its files every few minutes at most. */
+/**
+ * How often the copy is tried. An attempt takes about a second, and the server replaces its files
+ * every few minutes at most.
+ */
 const ATTEMPTS_MAX = 20;
 const BLOCK_NAME = /^[0-9a-f]+$/;
 
@@ -54,7 +57,10 @@ export async function dataFiles({ dataDir, archiveDir }: Setup): Promise<string[
   ];
 }
 
-/** Returns false if the server replaced a file meanwhile. */
+/**
+ * Copies the segments, the snapshot and the commit logs. Returns false if the server replaced a
+ * file meanwhile.
+ */
 async function copyMoment(dataDir: string, to: string): Promise<boolean> {
   const paths = storedFiles(dataDir);
   let isWhole = await mirrorSegments(dataDir, to);
@@ -72,7 +78,10 @@ function storedFiles(dataDir: string): string[] {
   return snapshot === undefined ? newest : [snapshotPath(dataDir, snapshot), ...newest];
 }
 
-/** Segments only grow, so one of the same size is the same. Returns false if one disappears. */
+/**
+ * Updates the copy of the audit segments. They only grow, so one of the same size is skipped.
+ * Returns false if one disappears.
+ */
 async function mirrorSegments(dataDir: string, to: string): Promise<boolean> {
   const source = chainDirectory(dataDir);
   const target = chainDirectory(to);

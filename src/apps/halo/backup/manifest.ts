@@ -40,7 +40,10 @@ export async function writeManifest(
   return written;
 }
 
-/** Rejects with `damaged` unless every listed file is unchanged. Other files are never restored. */
+/**
+ * Reads the manifest, and rejects with `damaged` unless every listed file is unchanged. Files that
+ * it does not list are never restored.
+ */
 export async function readVerified(folder: string): Promise<Manifest> {
   const path = join(folder, NAME);
   const text = await readFile(path, 'utf8').catch((error: unknown) => {

@@ -1,4 +1,7 @@
-/** Gives a setup the settings and the policy that it lacks, from a backup. It replaces nothing. */
+/**
+ * For `halo restore`, as on a new machine: copies the settings and the policy that a setup lacks
+ * from the backup. It never replaces a file that exists.
+ */
 import { existsSync, lstatSync, readlinkSync } from 'node:fs';
 import { chmod, rename, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -13,8 +16,8 @@ import { namedFiles, RETIRED_KEY_ID } from './named-files.js';
 import type { Setup } from './setup.js';
 
 /**
- * Returns the names that it added. A folder that exists is left alone, so that a removed policy
- * file does not return.
+ * Adds the setup's missing top-level files and folders, and returns their names. A folder that
+ * exists is left alone, so that a removed policy file does not return.
  */
 export async function addMissingSettings(
   folder: string,
@@ -31,7 +34,10 @@ export async function addMissingSettings(
   return added;
 }
 
-/** For a policy outside `policy/`, which the server needs to get ready. True if it is added. */
+/**
+ * Adds a missing policy outside `policy/`, which the server needs to become ready. Returns whether
+ * it was added.
+ */
 export async function addMissingPolicy(
   folder: string,
   manifest: Manifest,
@@ -40,7 +46,8 @@ export async function addMissingPolicy(
   if (!filesIn(manifest, POLICY).includes(ORIGIN_FILE)) {
     return addMissing(folder, manifest, POLICY, policyDir);
   }
-  // `halo policy sync` can replace only a link. One whose folder is lost is its own to replace.
+  // A policy from `halo policy sync` is restored as a link, because that command can replace only a
+  // link. A dangling link is replaced only if that command created it.
   if (existsSync(policyDir)) return false;
   const version = `${VERSION_PREFIX}restored`;
   if (isTaken(policyDir) && !readlinkSync(policyDir).startsWith(VERSION_PREFIX)) return false;
@@ -73,7 +80,10 @@ export async function addMissingFiles(
   return added;
 }
 
-/** A file or folder appears whole, so that a restore which follows a crash takes no part for it. */
+/**
+ * Copies a file or folder unless it exists. It appears atomically, so that a restore after a crash
+ * does not take a part for the whole.
+ */
 async function addMissing(
   folder: string,
   manifest: Manifest,
@@ -93,7 +103,7 @@ async function addMissing(
   return true;
 }
 
-/** A link is a setting too, even while its target is not mounted. */
+/** Whether anything is at the path. A link counts, even while its target is not mounted. */
 function isTaken(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }

@@ -1,4 +1,8 @@
-/** Finds the files that a setup's settings name, by the naming convention of options and keys. */
+/**
+ * Finds the files that a setup's settings refer to, such as keys and certificates, so that a backup
+ * can copy them and a restore can put them back. It relies on a naming convention: options end in
+ * `-file` or `-dir`, and YAML keys in `File`.
+ */
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { type Document, isAlias, isPair, isScalar, parseDocument, type Scalar, visit } from 'yaml';
@@ -9,21 +13,21 @@ import { isBelow, namesIn } from './copy-files.js';
 import type { Setup } from './setup.js';
 
 export interface NamedFile {
-  /** What names it. It stays the same if the setup moves. */
+  /** The option or key that names the file. It stays the same if the setup moves. */
   readonly id: string;
   /** A file or a folder. */
   readonly path: string;
   readonly isSecret: boolean;
-  /** Halos creates it, or works without it. */
+  /** Whether the file may be missing, because Halos creates it or works without it. */
   readonly isOptional?: boolean;
 }
 
 export const SECRETS = 'secrets';
 export const SIGNING_KEY_ID = 'signing-key-file';
-/** Followed by the key's ID. */
+/** The prefix of a retired signing key's `id`, which the key's own ID follows. */
 export const RETIRED_KEY_ID = 'retired key ';
 
-/** These name data or output, which a backup copies in its own way or not at all. */
+/** The options that name data or output, which a backup copies in its own way or not at all. */
 const NOT_SETTINGS = [
   'data-dir',
   'audit-archive-dir',
@@ -31,7 +35,7 @@ const NOT_SETTINGS = [
   'ready-file',
   'policy-dir',
 ];
-/** Every other option and key is taken to name a secret, so that a new one is safe. */
+/** The options and keys that name no secret. All others count as secrets, so a new one is safe. */
 const NOT_SECRET = [
   'forge-file',
   'audit-sinks-file',
@@ -44,7 +48,7 @@ const NOT_SECRET = [
 export const FILE_KEY = /File$/;
 export const WEBHOOK_SECRET_KEY = /^(secret|previousSecret)File$/;
 
-/** A file is read only after it has been yielded, so a restore can put it in place first. */
+/** Yields the named files. Each is read only after it is yielded, so a restore can add it first. */
 export async function* namedFiles(setup: Setup): AsyncGenerator<NamedFile> {
   const secrets = join(setup.directory, SECRETS);
   for await (const file of allNamed(setup)) {
@@ -81,7 +85,7 @@ async function* allNamed({ directory, server, paths }: Setup): AsyncGenerator<Na
   };
   for (const name of existsSync(policyDir) ? await namesIn(policyDir) : []) {
     if (!name.endsWith('.yaml')) continue;
-    // The others can hold keys that are not Halos's, and name only the secrets of webhooks.
+    // Other policy files can hold keys that are not Halos's, and name only webhook secrets.
     const keys = name in folders ? FILE_KEY : WEBHOOK_SECRET_KEY;
     yield* namedIn(name, join(policyDir, name), folders[name] ?? null, keys);
   }
@@ -105,14 +109,14 @@ export async function sinkFiles(sinksFile: string | null): Promise<string[]> {
   return paths.map(([, path]) => resolve(dirname(sinksFile), path));
 }
 
-/** The keys with a text value, at any depth. A mistake elsewhere in the file does not hide them. */
+/** Lists a YAML file's keys with a text value, at any depth, even if the file has a mistake. */
 export async function entriesOf(file: string): Promise<[key: string, value: string][]> {
   const document = parseDocument(await readText(file).catch(() => ''));
   return textEntries(document).map(({ key, node }) => [key, node.value]);
 }
 
 export interface TextEntry {
-  /** For each entry of a map such as `headerFiles`, it is `headerFile`. */
+  /** The YAML key. For each entry of a map such as `headerFiles`, it is `headerFile`. */
   readonly key: string;
   readonly node: Scalar<string>;
 }

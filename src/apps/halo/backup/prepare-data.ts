@@ -1,4 +1,8 @@
-/** Makes restored data safe to serve, before any client can reach it. */
+/**
+ * Makes restored data safe to serve, before any client can reach it. It starts a new epoch, records
+ * the restore in the audit log, and repeats later changes such as kills through a private server
+ * that runs on the staged data.
+ */
 import { join, relative, resolve } from 'node:path';
 import { rewound } from '#actors/audit-chain/verification/published.js';
 import type { ServeOptions } from '#apps/server/options.js';
@@ -21,11 +25,15 @@ import type { RestorePlan } from './restore-plan.js';
 import type { Setup } from './setup.js';
 import type { SigningKeys } from './signing-keys.js';
 
-/** Loading a million devices takes about ten seconds. */
+/**
+ * How long the private server may take to start. Loading a million devices takes about ten seconds.
+ */
 const READY_WITHIN_MS = 120_000;
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
 
-/** The setup's server on `dataDir`, on a port that no client knows, and exporting nothing. */
+/**
+ * Returns options for the setup's server on `dataDir`, on an unknown port and exporting nothing.
+ */
 export function privateOptions(setup: Setup, dataDir: string, policyDir: string): ServeOptions {
   const { server } = setup;
   const moved = (path: string): string =>
@@ -103,6 +111,7 @@ export async function reapply(
   return outcomes;
 }
 
+/** The server that runs on the staged data for as long as `reapply` needs it. */
 class PrivateServer extends Server {
   private announceUrl: (url: string) => void = () => undefined;
   private readonly ready = new Promise<string>((resolve) => {

@@ -1,4 +1,7 @@
-/** What `halo restore` repeats and reports, from every audit log that the setup has. */
+/**
+ * Plans a `halo restore`. From every audit log that the setup has, it determines which later
+ * changes to repeat or report (see `redo/`), and which signing key the restored log continues with.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseFields } from '#actors/audit-chain/cli/source.js';
@@ -29,7 +32,7 @@ export interface PlanInput {
   readonly auditLogs: readonly string[];
   /** The data directories that earlier restores replaced. */
   readonly replaced: readonly string[];
-  /** Otherwise this process holds the lock of the data directory. */
+  /** Whether this is a dry run. Otherwise, this process holds the lock of the data directory. */
   readonly isDry: boolean;
   readonly head: ChainTail;
   readonly keys: SigningKeys;
@@ -40,7 +43,7 @@ export interface RestorePlan {
   readonly redos: readonly Redo[];
   /** The key that the backup's audit log continues with. */
   readonly keyId: string;
-  /** The key that it is handed over to, if that one has been replaced. */
+  /** The key to hand over to, if `keyId` has been replaced since the backup. */
   readonly nextKeyId: string | undefined;
 }
 
@@ -86,7 +89,10 @@ async function sourcesOf({ folder, setup, auditLogs, replaced, isDry }: PlanInpu
   return sources.flat();
 }
 
-/** Settings that are those of the backup, or will be, lack their later changes. */
+/**
+ * Determines whether the policy and the admin tokens are those of the backup, or will be after the
+ * restore. They then lack their later changes.
+ */
 async function oldSettings({ folder, manifest, setup }: PlanInput): Promise<Partial<RedoContext>> {
   const { policyDir, adminTokenFile } = setup.server;
   const digestOf = (path: string) => readPolicyDirectory(path).then(policyDigest, () => undefined);

@@ -1,6 +1,14 @@
 /**
- * `halo restore`. The data is prepared in a folder of its own, so the setup's data is unchanged
- * until the last step, and no client ever sees data that lacks a later kill.
+ * `halo restore`: replaces a stopped setup's data with a backup, without undoing later kills and
+ * revocations.
+ * 1. Verify the backup, and add the settings that the setup lacks.
+ * 2. Find the later changes in the audit logs (`restore-plan.ts`). Stop if some may be missing,
+ *    unless the operator accepts that.
+ * 3. Copy the data to a staging folder, and repeat the changes there (`prepare-data.ts`).
+ * 4. Swap that folder with the data directory (`data-swap.ts`).
+ *
+ * So the setup's data is unchanged until the last step, and no client ever sees data that lacks a
+ * later kill.
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -85,7 +93,9 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
   }
 }
 
-/** On a new machine, the keys are all that marks the working directory as the setup. */
+/**
+ * Finds the setup to restore. On a new machine, only the keys mark the working directory as one.
+ */
 function targetPath(named: string | undefined): string {
   const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync('secrets/signing-key.pem');
   return setupPath(named ?? (isHere ? '.' : undefined));
@@ -146,7 +156,7 @@ async function restoreData(restore: Restore): Promise<void> {
   print('Restored. Start Halos again.');
 }
 
-/** Throws if the restore would allow something that the operator has not accepted. */
+/** Prints the outcomes, and throws if the restore would allow something that was not accepted. */
 function report(restore: Restore, { history }: RestorePlan, outcomes: readonly RedoOutcome[]) {
   const { print } = restore;
   for (const outcome of outcomes) print(outcomeLine(outcome));
@@ -166,6 +176,7 @@ function report(restore: Restore, { history }: RestorePlan, outcomes: readonly R
   print('Every device that has enrolled or rotated its credential since then must enroll again.');
 }
 
+/** Reads the signing keys from the setup, or else from the backup. */
 async function signingKeysOf({ folder, manifest, setup }: Restore): Promise<SigningKeys> {
   const own = resolve(setup.server.signingKeyFile);
   const named = Object.entries(manifest.named ?? {});

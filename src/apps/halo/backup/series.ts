@@ -1,4 +1,7 @@
-/** One setup's daily backups in a folder, which can also hold other backups and files. */
+/**
+ * The series of dated backups that `halo backup --keep` writes for one setup. Their names include
+ * the series' ID, so that pruning never deletes the folder's other backups and files.
+ */
 import { createHash } from 'node:crypto';
 import { readFile, realpath, rename, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
@@ -18,7 +21,10 @@ export class Series {
     private readonly id: string,
   ) {}
 
-  /** The ID is not stored: it must outlive the data, and differ for a copy of the setup. */
+  /**
+   * Derives the ID from the machine and the setup's path. It is not stored, because it must outlive
+   * the data, and differ for a copy of the setup.
+   */
   static async of(setupDirectory: string, folder: string): Promise<Series> {
     const machine = (await readFile('/etc/machine-id', 'utf8').catch(() => '')) || hostname();
     const hash = createHash('sha256').update(`${machine}\0${await realpath(setupDirectory)}`);
@@ -38,8 +44,9 @@ export class Series {
   }
 
   /**
-   * Keeps `newest`, even if the clock was set back, and returns the deleted paths. An incomplete
-   * backup replaces no complete one, which may have the last copy of what it lacks.
+   * Deletes all but `keep` backups, and returns the deleted paths. `newest` stays even if the clock
+   * was set back. An incomplete backup replaces no complete one, which may have the last copy of
+   * what it lacks.
    */
   async prune(newest: string, keep: number): Promise<string[]> {
     const earlier = (await namesIn(this.folder))
@@ -57,7 +64,7 @@ export class Series {
     return surplus;
   }
 
-  /** Daily backups from another machine or directory, such as from before a move. */
+  /** Counts the daily backups of other machines or directories, such as from before a move. */
   async countOthers(): Promise<number> {
     const names = await namesIn(this.folder);
     return names.filter((name) => NAME.test(name) && !this.isOwn(name)).length;

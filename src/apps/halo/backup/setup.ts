@@ -1,4 +1,7 @@
-/** Where a setup keeps what a backup copies. */
+/**
+ * Reads where a setup, the directory that `halo init` wrote, keeps its data, archives and settings.
+ * Backup, restore and the move to PostgreSQL all start from this.
+ */
 import { join, resolve } from 'node:path';
 import type { ServeOptions } from '#apps/server/options.js';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
@@ -10,7 +13,7 @@ export interface Setup {
   readonly directory: string;
   readonly dataDir: string;
   readonly archiveDir: string;
-  /** The archives are not in their default place. */
+  /** Whether the archives are outside their default place. */
   readonly hasOwnArchiveDir: boolean;
   readonly server: ServeOptions;
   readonly paths: UpOptions['paths'];
@@ -18,7 +21,7 @@ export interface Setup {
 
 const NO_FLAGS = { text: () => undefined, origin: (name: string) => name, on: () => false };
 
-/** For a setup on either backend. */
+/** Returns the options with which `halo up` would run the server, on either backend. */
 export async function readServerOptions(
   path: string,
   environment: Console['environment'],
@@ -27,6 +30,7 @@ export async function readServerOptions(
   return (await readUpOptions(path, NO_FLAGS, { environment }, file)).server;
 }
 
+/** Reads a setup on the file backend. Throws `UsageError` for one on PostgreSQL. */
 export async function readSetup(path: string, console: Console, file?: string): Promise<Setup> {
   const { directory, server, paths } = await readUpOptions(path, NO_FLAGS, console, file);
   if (server.backend.kind !== 'file') {

@@ -1,4 +1,8 @@
-/** The current and the retired signing keys, and the handover from one to the other. */
+/**
+ * Finds the keys that sign a setup's audit log, both current and retired. Restored data can end
+ * with records of a key that has been retired since, and that key must sign one more record: the
+ * handover to its successor.
+ */
 
 import type { HandOver } from '#actors/audit-chain/cli/commands.js';
 import { parseFields } from '#actors/audit-chain/cli/source.js';
@@ -27,7 +31,10 @@ export class SigningKeys {
     private readonly blocks: ReadonlyMap<string, string>,
   ) {}
 
-  /** `copies` are a backup's files, whose keys count as retired unless the key file has them. */
+  /**
+   * Reads the key file and the retired keys. `copies` are a backup's files, whose keys count as
+   * retired unless the key file has them.
+   */
   static async read(file: string, copies: readonly string[] = []): Promise<SigningKeys> {
     const text = await readText(file).catch((error: unknown) => {
       const message = `cannot read a signing key from ${file} (${whyUnreadable(error)})`;
@@ -66,7 +73,7 @@ export class SigningKeys {
     return others.find((id) => !this.retired.has(id)) ?? others[0];
   }
 
-  /** A key file that has `needed`, and as many of the others as fit, `wanted` first. */
+  /** Builds a key file with `needed` and as many other keys as fit, `wanted` first. */
   pem(needed: string, wanted: readonly string[] = []): string {
     if (!this.blocks.has(needed)) {
       const message =
@@ -82,7 +89,9 @@ export class SigningKeys {
   }
 }
 
-/** `halo audit rotate-key` without a server, which cannot start while the log's key is retired. */
+/**
+ * Runs `halo audit rotate-key` without a server, which cannot start while the log's key is retired.
+ */
 export const handOver: HandOver = async (where, { signingKeyFile, checkpointFile }, to) => {
   const keys = await SigningKeys.read(signingKeyFile);
   const reading = await openData(where);

@@ -1,4 +1,7 @@
-/** The files that a restore moves into the new data directory, and out of it. */
+/**
+ * The file copies of `halo restore`: from the backup into the staging folder, and from there to the
+ * archive directory and the checkpoint file if the setup keeps those elsewhere.
+ */
 import { chownSync, existsSync, statSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -22,8 +25,9 @@ interface Staging {
 }
 
 /**
- * Settings that are inside the data directory win over the backup's. If the history `isKnown`, so
- * do the published checkpoints, which show which records are lost.
+ * Copies the backup's data to `staged`. Current settings inside the data directory win over the
+ * backup's. If the lost history `isKnown`, so do the published checkpoints, which show which
+ * records are lost.
  */
 export async function stageFiles(
   { folder, manifest, setup }: Staging,
@@ -79,7 +83,10 @@ export async function publishArchives(setup: Setup, staged: string): Promise<voi
   await rm(from, { recursive: true, force: true });
 }
 
-/** Until the data is replaced, a checkpoint file of its own still belongs to the old data. */
+/**
+ * Moves the restored checkpoints to a configured checkpoint file. Call this after the swap, because
+ * until then that file belongs to the old data.
+ */
 export async function publishCheckpoints({ dataDir, server }: Setup): Promise<void> {
   const staged = join(dataDir, CHECKPOINTS_NAME);
   if (resolve(server.checkpointFile) === staged || !existsSync(staged)) return;

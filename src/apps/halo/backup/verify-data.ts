@@ -30,7 +30,7 @@ export interface VerifiedData {
   readonly notes: readonly string[];
 }
 
-/** Rejects with a `CodedError`. */
+/** Verifies the backup in `folder`. Rejects with a `CodedError` if it cannot be restored. */
 export async function verifyData(
   folder: string,
   keys: SigningKeys,

@@ -1,4 +1,7 @@
-/** Converts a setup to a release of the Helm chart. */
+/**
+ * Converts a setup from `halo init` to a release of the Helm chart, for `halo chart`. Its settings
+ * become the chart's values, and its files become Secrets and ConfigMaps.
+ */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
@@ -12,7 +15,7 @@ import { addIngresses } from './ingresses.js';
 import { FileObject, Release, readSetupFile } from './release.js';
 import { addSettings } from './settings.js';
 
-/** Two remain while one is replaced. */
+/** With three replicas, two remain while one is replaced. */
 const SERVER_REPLICAS = 3;
 
 /** Throws `UsageError` for a setup that the chart cannot run. */

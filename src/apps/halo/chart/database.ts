@@ -1,4 +1,6 @@
-/** The Secrets with the database's URLs, and with the certificates that those name. */
+/**
+ * For `halo chart`: builds the Secrets with the database's URLs, and the certificates they name.
+ */
 import { resolve } from 'node:path';
 import { readDatabaseUrl } from '#command-line/files/private-file.js';
 import { warnOfLoopback } from './ingresses.js';
@@ -7,9 +9,10 @@ import { FileObject, type Release } from './release.js';
 /** Where the chart mounts either Secret. */
 export const DATABASE_MOUNT = '/halos/database';
 const URL_KEY = 'database-url';
+/** Matches the file path in a URL's `sslrootcert`, `sslcert` or `sslkey`, unless it is `system`. */
 const FILE_PARAMETER = /(?<=[?&]ssl(?:rootcert|cert|key)=)(?!system(?:&|$))[^&]+/g;
 
-/** Returns the servers' Secret. */
+/** Adds the Secrets of the servers and of the migration job, and returns the servers'. */
 export async function addDatabase(
   release: Release,
   files: { readonly serving: string; readonly owner: string | null },

@@ -1,4 +1,7 @@
-/** The gateway's ConfigMap and Secret, which a pod mounts in one directory. */
+/**
+ * For `halo chart`: converts `gateway.yaml` and the files that it names to a ConfigMap and a
+ * Secret, which a pod mounts in one directory.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CATALOG_FILE, catalogPath } from '#pricing/catalog-file.js';
@@ -9,7 +12,7 @@ import { FileObject, type Release, readSetupFile } from './release.js';
 const CONFIG_KEY = 'gateway.yaml';
 const TOKEN_KEY = 'gateway-token';
 
-/** Returns the gateway's public URL, if it has one. */
+/** Adds the gateway to the release, and returns its public URL, if it has one. */
 export async function addGateway(release: Release, directory: string): Promise<string | undefined> {
   const keys = new Set([CONFIG_KEY, TOKEN_KEY, CATALOG_FILE]);
   const config = new FileObject('ConfigMap', 'halos-gateway-config', keys);

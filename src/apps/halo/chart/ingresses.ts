@@ -1,4 +1,6 @@
-/** The Ingresses that take the place of a setup's Caddyfile. */
+/**
+ * For `halo chart`: sets the values for the Ingresses that take the place of a setup's Caddyfile.
+ */
 import { isIP } from 'node:net';
 import { isLoopback } from '#command-line/options/option-values.js';
 import { GATEWAY_PATHS } from '../init/gateway-paths.js';
@@ -41,7 +43,7 @@ function addIngress(
   });
 }
 
-/** The warning never quotes the URL, which can have a password. */
+/** Warns if a pod cannot reach the URL. It never quotes the URL, which can have a password. */
 export function warnOfLoopback(release: Release, subject: string, url: string): void {
   if (URL.canParse(url) && isLoopback(hostOf(new URL(url)))) {
     release.warnings.push(`${subject} has a loopback address, which a pod cannot reach.`);

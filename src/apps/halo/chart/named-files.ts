@@ -1,4 +1,7 @@
-/** Moves the files that a YAML file names into the one directory in which a pod has them all. */
+/**
+ * For `halo chart`: rewrites the file paths in a YAML file to keys of a Secret or ConfigMap,
+ * because a pod has all of those files in one directory.
+ */
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { UsageError } from '#command-line/program/exit-codes.js';
@@ -12,7 +15,7 @@ export interface Flattened {
   readonly entries: readonly TextEntry[];
 }
 
-/** `add` stores one named file, and returns its key. */
+/** Replaces each path with the key that `add` returns after it has stored that file. */
 export async function flatten(
   file: string,
   add: (path: string, field: string) => Promise<string>,

@@ -1,4 +1,7 @@
-/** What a Helm release needs: the chart's values, and the Secrets and ConfigMaps that they name. */
+/**
+ * The result of `halo chart` as it is built up: the chart's values, and the Secrets and ConfigMaps
+ * that they name. It prints both as YAML.
+ */
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -66,7 +69,9 @@ export class FileObject {
   }
 }
 
-/** Text that every YAML parser returns unchanged. The policy's digest depends on each byte. */
+/**
+ * Whether every YAML parser returns the content unchanged. The policy's digest covers each byte.
+ */
 function isPlainText(content: Buffer): boolean {
   return isUtf8(content) && !/[^\P{C}\n\t]|[\u2028\u2029]/u.test(content.toString());
 }
@@ -91,6 +96,7 @@ export class Release {
     this.change(path, () => value);
   }
 
+  /** Appends an item to the list at `path`. */
   append(path: string, item: unknown): void {
     this.change(path, (list = []) => [...(list as unknown[]), item]);
   }

@@ -1,4 +1,7 @@
-/** Gives each variable of `server.env` its place in the chart. */
+/**
+ * For `halo chart`: converts each variable of `server.env` to the chart's values. `PLACEMENTS` has
+ * a rule for each option that the chart knows, and any other becomes an extra argument.
+ */
 import { existsSync } from 'node:fs';
 import { lstat, readdir, stat } from 'node:fs/promises';
 import { basename, isAbsolute, join } from 'node:path';
@@ -21,17 +24,19 @@ interface Target {
   readonly directory: string;
 }
 
-/** A path in `value` is absolute. */
+/** Puts one option's value into the release. A path in `value` is absolute. */
 type Placement = (value: string, target: Target) => void | Promise<void>;
 
 const SECRETS_MOUNT = '/halos/secrets';
 const ARCHIVE_CLAIM = 'halos-archive';
 const POLICY_FILE = /^[^.].*\.(cedar|cedar\.trial|cedarschema|yaml)$/;
 
-/** The conversion reads these from the parsed options, or the pod has its own. */
+/**
+ * Skips an option, because the conversion reads it from the parsed options or the pod has its own.
+ */
 const elsewhere: Placement = () => undefined;
 
-/** By option. Any other option becomes an extra argument. */
+/** The placement of each option, by name. */
 const PLACEMENTS: Readonly<Record<string, Placement>> = {
   'signing-key-file': elsewhere,
   'admin-token-file': elsewhere,

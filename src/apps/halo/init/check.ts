@@ -30,7 +30,7 @@ import {
   ruleIds,
 } from './template-parts.js';
 
-/** Without `key`, the whole file is missing. */
+/** A file, or a part of one, that the setup lacks. Without `key`, the whole file is missing. */
 interface Missing extends Partial<MissingPart> {
   readonly file: string;
   readonly reason: string;
@@ -41,7 +41,7 @@ interface Missing extends Partial<MissingPart> {
 const EXAMPLE_DOMAIN = 'halo.example.com';
 const FILE_BACKEND_VARIABLES = new Set(['HALO_DATA_DIR', 'HALO_EXPECT_BACKUPS']);
 
-/** Returns the exit code: 1 if the setup lacks something. */
+/** Prints the findings, and returns the exit code: 1 if the setup lacks something. */
 export function checkSetup(
   directory: string,
   given: GivenOptions<string>,
@@ -124,7 +124,10 @@ function missingFrom(setup: ExistingSetup, files: readonly StarterFile[]): Missi
   });
 }
 
-/** Users append rules to the starter files, and no check fails if a new file drops one. */
+/**
+ * Lists the user's own rules in the files that need an update. Users append rules to the starter
+ * files, and no check fails if a new file drops one.
+ */
 function ownRulesAtRisk(
   setup: ExistingSetup,
   files: readonly StarterFile[],
@@ -155,7 +158,7 @@ function missingParts(
   return parts.filter(({ key }) => !setup.usesDatabase() || !FILE_BACKEND_VARIABLES.has(key));
 }
 
-/** A secret is never read. It can be wherever the variable that names it points. */
+/** Reports a missing secret without reading it. It can be wherever its variable points. */
 function missingSecret(
   setup: ExistingSetup,
   name: string,
@@ -174,7 +177,7 @@ function nameOf({ file, key }: Missing): string {
   return key === undefined ? file : `${file}: ${key}`;
 }
 
-/** Consecutive findings with one reason state it once. */
+/** Formats the findings. Consecutive findings with one reason state it once. */
 function* report(missing: readonly Missing[]): Generator<string> {
   for (const [index, { file, key, line, reason, isOutdated }] of missing.entries()) {
     yield `${file}: ${isOutdated ? 'outdated' : 'missing'} ${key ?? 'file'}`;

@@ -1,4 +1,7 @@
-/** Separate from `clouds.ts`, so that printing help loads no schema. */
+/**
+ * The cloud provider options of `halo init`. They are separate from `clouds.ts`, so that printing
+ * the help loads no schema.
+ */
 
 export const CLOUD_OPTIONS = [
   { name: 'aws-region', value: 'REGION', help: 'For bedrock, such as us-east-1 (required)' },

@@ -8,10 +8,10 @@ import { UsageError } from '#command-line/program/exit-codes.js';
 const GEOGRAPHY = /^(us-gov|us|eu)-/;
 const PROFILE_OPTION = 'aws-inference-profile';
 
-/** A line of each `providers` entry. */
+/** The line that sets the stall timeout in each `providers` entry. */
 export const STALL_LINE = '    stallTimeout: 1m # a stream without headers by then fails over\n';
 
-/** Undefined if the provider is not a cloud. Throws `UsageError`. */
+/** Returns a cloud's settings, or undefined for another provider. Throws `UsageError`. */
 export function readCloud(provider: string, given: GivenOptions<string>): Cloud | undefined {
   const type = CLOUD_TYPES.find((one) => one === provider);
   if (type === undefined) return undefined;
@@ -52,7 +52,10 @@ export async function geographyWarning(
   );
 }
 
-/** Not an error, because Bedrock adds profiles between releases of the catalog. */
+/**
+ * Returns a warning for a profile that the region or the catalog does not know. It is not an error,
+ * because Bedrock adds profiles between releases of the catalog.
+ */
 async function whyProfileIsDoubtful(region: string, profile: string): Promise<string | undefined> {
   const own = GEOGRAPHY.exec(region)?.[1];
   if (profile === own) return undefined;

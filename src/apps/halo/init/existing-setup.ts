@@ -16,7 +16,7 @@ import { PROVIDERS, type Provider, type ProviderName } from './files.js';
 
 const POLICY_FOLDER = 'policy/';
 
-/** Its methods throw an error that names the file if one cannot be read. */
+/** A setup's files. The methods throw an error that names the file if one cannot be read. */
 export class ExistingSetup {
   /** The variables of `server.env`. */
   readonly variables = new Map<string, string>();
@@ -51,7 +51,7 @@ export class ExistingSetup {
     return isPresent(resolve(this.directory, path));
   }
 
-  /** The user ID. Undefined if the path does not exist. */
+  /** Returns the user ID of a path's owner, or undefined if the path does not exist. */
   ownerOf(path: string): number | undefined {
     return this.has(path) ? statSync(resolve(this.directory, path)).uid : undefined;
   }
@@ -60,7 +60,7 @@ export class ExistingSetup {
     return Boolean(this.variables.get('HALO_DATABASE_URL_FILE'));
   }
 
-  /** Undefined if the file does not exist. */
+  /** Reads a file, or returns undefined if it does not exist. */
   text(path: string): string | undefined {
     const full = resolve(this.directory, path);
     try {
@@ -71,7 +71,7 @@ export class ExistingSetup {
     }
   }
 
-  /** The parser's message is withheld, because it quotes the text. */
+  /** Parses a YAML file. The parser's error message is withheld, because it quotes the text. */
   yaml(path: string): unknown {
     const document = parseDocument(this.text(path) ?? '', { merge: true });
     const [error] = document.errors;
@@ -88,13 +88,13 @@ export class ExistingSetup {
     return files.map((name) => this.text(join(folder, name))).join('\n');
   }
 
-  /** Undefined for a setup that serves only its own machine. */
+  /** Returns the public host name, or undefined for a setup that serves only its own machine. */
   domain(): string | undefined {
     const url = this.variables.get('HALO_PUBLIC_URL') ?? '';
     return url.startsWith('https://') && URL.canParse(url) ? new URL(url).host : undefined;
   }
 
-  /** Those of a kind that `halo init` can write, without their keys. */
+  /** Lists the providers in `gateway.yaml` that `halo init` could write, without their keys. */
   providers(): Provider[] {
     const config = this.yaml('gateway.yaml');
     const entries = [isRecord(config) && config['providers']].flat().filter(isRecord);

@@ -129,15 +129,16 @@ HALO_AUDIT_ARCHIVE_AFTER=7d
 `;
 }
 
-/** Of OpenAI's models, Bedrock has only the GPT family. */
+/** Whether the provider has these models. Of OpenAI's, Bedrock has only the GPT family. */
 function serves({ cloud }: Provider, pattern: string): boolean {
   return cloud?.type !== 'bedrock' || /^(claude|gpt)-/.test(pattern);
 }
 
 /**
- * A cloud may not offer web search. A call that offers the tool cannot fail over to one, which is
- * acceptable only if the coding agent searches in calls of their own. Embedding models allow the
- * tool too, because `halod setup` disables an agent's search unless all models do.
+ * Whether a model's entry allows the provider's web search, which a cloud may not offer. A call
+ * that offers the tool cannot fail over to a cloud, which is acceptable only if the coding agent
+ * searches in separate calls. Embedding models allow the tool too, because `halod setup` disables
+ * an agent's search unless all models do.
  */
 function allowsSearch(dialect: Provider['dialect'], serving: readonly Provider[]): boolean {
   const isInEveryCall = agentsCalling(dialect).some((agent) => PRODUCTS[agent].offersSearchAlways);

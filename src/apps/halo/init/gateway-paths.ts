@@ -1,4 +1,7 @@
-/** The paths that a proxy sends to the gateway, in Caddy's notation. */
+/**
+ * The paths that a reverse proxy sends to the gateway instead of the server, in Caddy's notation.
+ * The Caddyfile of `halo init` and the Ingress of `halo chart` both use them.
+ */
 import { MISSING_ROUTES } from '#client/missing-routes.js';
 
 export const SERVED_PATHS = [
@@ -12,10 +15,10 @@ export const SERVED_PATHS = [
   '/.well-known/oauth-protected-resource/*',
 ];
 
-/** For clients that add no `/v1` to Anthropic's base URL. */
+/** The messages route of clients that add no `/v1` to Anthropic's base URL. */
 export const UNVERSIONED_PATH = '/messages*';
 
-/** The gateway only reports who calls these. */
+/** Provider routes that the gateway does not serve. It only reports who calls them. */
 export const REPORTED_PATHS = MISSING_ROUTES.filter(
   (route) => !route.startsWith('/v1/messages/'),
 ).map((route) => `${route}*`);

@@ -1,4 +1,8 @@
-/** `halo init`: validates the choices, then writes every file or none. */
+/**
+ * `halo init`: writes a setup, which is a directory with the settings, policy and secrets that
+ * `halo up` runs. It validates the user's choices, and then writes every file or none. The
+ * templates are in `files.ts`.
+ */
 import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -103,7 +107,10 @@ export function readUser(given: Given): string {
   return user;
 }
 
-/** A provider in one geography does not keep calls there if their model has others too. */
+/**
+ * Warns of each regional provider whose models also run elsewhere, so calls can leave its
+ * geography.
+ */
 function failoverWarnings(providers: readonly Provider[]): string[] {
   return providers.flatMap(({ name, dialect, cloud }) => {
     const others = providers.filter((one) => one.dialect === dialect && one.name !== name);
@@ -113,6 +120,7 @@ function failoverWarnings(providers: readonly Provider[]): string[] {
   });
 }
 
+/** Reads the providers from the options. A cloud can yield two: one for each API dialect. */
 async function readProviders(given: Given, warnings: string[]): Promise<Provider[]> {
   const choices = [...Object.keys(PROVIDERS), ...CLOUD_TYPES];
   const chosen = given.text('provider')?.toLowerCase().split(/[\n,]/);
@@ -157,7 +165,7 @@ async function readProviders(given: Given, warnings: string[]): Promise<Provider
   return (await Promise.all(providers)).flat();
 }
 
-/** The message omits the path, which may be the key itself by mistake. */
+/** Reads a provider's key. An error omits the path, which may be the key itself by mistake. */
 async function readKey(file: string): Promise<string> {
   const key = await readText(file)
     .then(onlySecret)
@@ -187,7 +195,7 @@ async function promptSecret(question: string): Promise<string> {
   }
 }
 
-/** A dangling symbolic link counts too. */
+/** Whether anything is at the path, even a dangling symbolic link. */
 function exists(path: string): boolean {
   try {
     return lstatSync(path) !== undefined;

@@ -1,4 +1,7 @@
-/** Where and as whom a setup runs. The units and the container share one account. */
+/**
+ * Determines the paths and the account for the systemd units and the Compose file that `halo init`
+ * writes. The units and the container share one account.
+ */
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,12 +21,13 @@ export interface Installation extends Account {
 }
 
 /**
- * The manual creates it after `halo init`, and Compose needs its ID beforehand. Distributions
- * assign system IDs from either end of 100 to 999, so one in between is usually free.
+ * The account for a setup that root writes. The operator creates it after `halo init`, but Compose
+ * needs its ID beforehand. Distributions assign system IDs from either end of 100 to 999, so one in
+ * between is usually free.
  */
 const SERVICE_ACCOUNT: Account = { user: 'halos', owner: '683:683' };
 
-/** `uid` owns the setup's secrets. A service must not run as root, so root's gets an account. */
+/** Chooses the account: that of `uid`, which owns the setup's secrets, unless that is root. */
 export function installationIn(directory: string, uid = process.getuid?.() ?? 0): Installation {
   const own = uid === 0 ? undefined : (findAccount(String(uid)) ?? unnamedCaller(uid));
   return {
@@ -33,13 +37,15 @@ export function installationIn(directory: string, uid = process.getuid?.() ?? 0)
   };
 }
 
-/** A container's user often has no name, but must remain the owner of what it writes. */
+/**
+ * Returns an account for a caller without a name, as in a container, so that it keeps its files.
+ */
 function unnamedCaller(uid: number): Account | undefined {
   if (uid !== process.getuid?.()) return undefined;
   return { user: SERVICE_ACCOUNT.user, owner: `${uid}:${process.getgid?.()}` };
 }
 
-/** `id` also finds the accounts of a directory service, which `/etc/passwd` lacks. */
+/** Looks an account up with `id`, which also finds directory accounts that `/etc/passwd` lacks. */
 function findAccount(nameOrId: string): Account | undefined {
   const { stdout } = spawnSync('/usr/bin/id', [nameOrId], { encoding: 'utf8', env: {} });
   const [, uid, name = '', gid] = /^uid=(\d+)\((.*?)\) gid=(\d+)/.exec(stdout ?? '') ?? [];

@@ -1,6 +1,7 @@
 /**
- * How the starter rules have changed. A changed rule has a comment such as `// Revision 2`, which
- * users keep when they adapt the rule. A rule without that comment is at revision 1.
+ * The revisions of the starter policy's rules, with which `halo init --check` reports a setup's
+ * outdated rules. A changed rule has a comment such as `// Revision 2`, which users keep when they
+ * adapt the rule. A rule without that comment is at revision 1.
  */
 
 export interface Revision {
@@ -19,7 +20,7 @@ const NOT_FOR_TEST_DATABASES = {
   change: 'it does not apply to the test database of a CI job.',
 };
 
-/** By rule ID, oldest first. The first entry of a rule describes its revision 2. */
+/** The changes by rule ID, oldest first. The first entry of a rule describes its revision 2. */
 export const RULE_REVISIONS: ReadonlyMap<string, readonly Revision[]> = new Map(
   Object.entries({
     'confirm-change-system': [

@@ -1,4 +1,7 @@
-/** Finds values in a setup's service files that are known to fail, and folders of another owner. */
+/**
+ * For `halo init --check`: finds values in a setup's systemd units and Compose file that are known
+ * to fail, and folders that belong to another account.
+ */
 import { shellWord } from '#command-line/program/shell-word.js';
 import { isRecord } from '#runtime/json.js';
 import type { ExistingSetup } from './existing-setup.js';
@@ -15,7 +18,7 @@ const ONE_ACCOUNT = 'The units and the container must run as the owner of the da
 /** A path in a unit, which is quoted if it has a space. */
 const UNIT_WORD = /-?"[^"]*"|\S+/g;
 
-/** `names` are the files that `halo init` would write. */
+/** Yields the faults. `names` are the files that `halo init` would write for the setup. */
 export function* serviceFaults(
   setup: ExistingSetup,
   names: readonly string[],

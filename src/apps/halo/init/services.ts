@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import type { Installation } from './installation.js';
 
-/** A response with long thinking takes minutes. It is also the server's maximum. */
+/** The server's maximum grace period, because a response with long thinking takes minutes. */
 export const SHUTDOWN_GRACE = '5m';
 /** The grace period, and time to deliver the last usage and close storage. */
 const STOP_TIMEOUT_SECONDS = 330;
@@ -11,15 +11,15 @@ const DOCKER_STOP_TIMEOUT_SECONDS = STOP_TIMEOUT_SECONDS + 15;
 /** The path of the service and the timer, without their extensions. */
 export const BACKUP_UNITS = 'systemd/halos-backup';
 const BACKUP_FOLDER = '/var/backups/halos';
-/** A week, so that damage which is noticed after a long weekend has an intact backup before it. */
+/** A week of backups, so that damage noticed after a long weekend has an intact one before it. */
 const BACKUPS_KEPT = 7;
-/** About 400,000 model calls. */
+/** Limits a container's log to 250 MB, which is about 400,000 model calls. */
 const COMPOSE_LOGGING = `# Docker keeps logs without a limit by default.
     logging: {driver: json-file, options: {max-size: 50m, max-file: "5"}}`;
-/** Outside the ranges from which Docker assigns networks. */
+/** Fixed addresses, outside the ranges from which Docker assigns networks. */
 const COMPOSE_NETWORK = { subnet: '172.16.83.0/29', caddy: '172.16.83.2', halos: '172.16.83.3' };
 
-/** systemd expands `%` everywhere, and `$` in commands. */
+/** Quotes a word for a unit file. systemd expands `%` everywhere, and `$` in commands. */
 function unitWord(text: string, isInCommand = true): string {
   const escaped = text.replaceAll('%', '%%').replaceAll('$', isInCommand ? '$$$$' : '$$');
   return /^[\w./@:+-]+$/.test(escaped) ? escaped : JSON.stringify(escaped);
@@ -29,7 +29,7 @@ function command(...words: string[]): string {
   return words.map((word) => unitWord(word)).join(' ');
 }
 
-/** The service can write only to these folders, which are absolute or in the setup. */
+/** Returns a unit's sandbox settings. It can write only to `folders`, absolute or in the setup. */
 function hardening({ directory, user }: Installation, ...folders: string[]): string {
   const paths = folders.map((folder) => resolve(directory, folder));
   const script = `for f; do test -e "$$f" || install -d -o ${user} -m 0700 "$$f"; done`;

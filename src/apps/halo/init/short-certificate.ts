@@ -1,6 +1,6 @@
 /**
- * Warns of a certificate that is too short-lived for sign-ins. Claude Code pins the certificate
- * that it first saw, so each new one signs every engineer out.
+ * For `halo init --check`: warns of a TLS certificate that is too short-lived for sign-ins. Claude
+ * Code pins the certificate that it first saw, so each new one signs every engineer out.
  */
 import { X509Certificate } from 'node:crypto';
 import { isRecord } from '#runtime/json.js';
@@ -13,7 +13,7 @@ const INTERNAL_ISSUER = /^\s*(?:tls internal|issuer internal|local_certs)\b/m;
 const LIFETIME = /^\s*lifetime\s+(\d+)([dh])\s*$/m;
 const CERTIFICATE_FILE = /^\s*tls\s+(?:"([^"]+)"|(\S+))[ \t]+[^\s{]/m;
 
-/** Empty unless sign-ins are on, and the setup's `Caddyfile` shows a short lifetime. */
+/** Returns the warning's lines, if sign-ins are on and the `Caddyfile` shows a short lifetime. */
 export function shortCertificateWarning(setup: ExistingSetup): string[] {
   const portal = setup.yaml(setup.pathOf('policy/portal.yaml'));
   const enrollment = isRecord(portal) ? portal['enrollment'] : undefined;
@@ -30,7 +30,7 @@ export function shortCertificateWarning(setup: ExistingSetup): string[] {
   ];
 }
 
-/** Undefined for a public CA's certificate, and for a file that this account cannot read. */
+/** Returns the certificate's lifetime. Undefined for a public CA's, and for an unreadable file. */
 function lifetimeMsIn(caddyfile: string, setup: ExistingSetup): number | undefined {
   if (INTERNAL_ISSUER.test(caddyfile)) {
     const [, amount, unit] = LIFETIME.exec(caddyfile) ?? [];

@@ -21,7 +21,10 @@ export function readHookSchema(): string {
   return `\n${readStarterFile('hooks.cedarschema')}`;
 }
 
-/** The other files protect secrets or Halos itself, or have a rule on which these depend. */
+/**
+ * The rule files that allow exceptions. The others protect secrets or Halos itself, or have a rule
+ * on which these depend.
+ */
 const EXCEPTABLE_SUBJECTS = ['cloud', 'data', 'deletes', 'git', 'machine'];
 
 /** The IDs of the rules to which a new setup allows exceptions. */

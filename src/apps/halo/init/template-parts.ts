@@ -1,5 +1,6 @@
 /**
- * Finds the parts of a file from `halo init` that a setup's own version lacks. Values are the
+ * For `halo init --check`: finds the parts of a template, such as variables, keys and rules, that a
+ * setup's own version of the file lacks. There is one function per file format. Values are the
  * user's choice and are never compared. A part's reason is its comment in the template.
  */
 
@@ -12,7 +13,7 @@ export interface MissingPart {
   readonly key: string;
   /** The template's line. */
   readonly line: string;
-  /** It can have several lines. */
+  /** Why the part is needed. It can have several lines. */
   readonly reason: string;
 }
 
@@ -20,7 +21,7 @@ const COMMENT = /^\s*(?:#|\/\/) ?(.*)$/;
 const TRAILING_COMMENT = /\s+# (.*)$/;
 /** A setting that is commented out, which explains nothing. */
 const EXAMPLE = /^(\s*- |HALO_\w+=|@id|forbid )/;
-/** A rule's revision number is no reason to add that rule. */
+/** A rule's revision comment, which is left out of the reason for adding that rule. */
 const REVISION_LINE = /(^|\n)Revision \d+$/;
 const ASSIGNMENT = /^\s*(?:export\s+)?([A-Za-z_]\w*)=/;
 const RULE_ID = /^\s*@id\(\s*"([^"]+)"\s*\)/;
@@ -61,7 +62,7 @@ function ownComment(lines: readonly string[], index: number): string {
   return TRAILING_COMMENT.exec(lines[index] ?? '')?.[1] ?? commentAbove(lines, index);
 }
 
-/** Without a comment of its own, a line has that of its paragraph, or else that of its file. */
+/** Describes a line. Its reason is its own comment, or else that of its paragraph or its file. */
 function partAt(lines: readonly string[], index: number, key: string): MissingPart {
   let reason = ownComment(lines, index);
   for (let at = index - 1; reason === '' && at >= 0 && lines[at] !== ''; at -= 1) {
@@ -85,12 +86,14 @@ function missingNames(template: string, own: string, pattern: RegExp): MissingPa
   });
 }
 
-/** For `server.env` and systemd units. */
+/** Finds the missing `NAME=value` lines of `server.env` or a systemd unit. */
 export function missingAssignments(template: string, own: string): MissingPart[] {
   return missingNames(template, own, ASSIGNMENT);
 }
 
-/** `own` is the text of all policy files, because a rule can be in any of them. */
+/**
+ * Finds the missing rules. `own` is the text of all policy files, as a rule can be in any of them.
+ */
 export function missingRules(template: string, own: string): MissingPart[] {
   return missingNames(template, own, RULE_ID);
 }
@@ -105,7 +108,7 @@ export function outdatedRules(template: string, own: string): MissingPart[] {
   });
 }
 
-/** By rule ID. */
+/** Returns the revision of each rule in a policy, by rule ID. */
 export function revisionsOf(text: string): Map<string, number> {
   const lines = text.split(/\r?\n/);
   const revisions = new Map<string, number>();
@@ -120,7 +123,9 @@ export function ruleIds(text: string): string[] {
   return namesIn(text, RULE_ID);
 }
 
-/** For other formats: the lines with a word that the setup's file does not have anywhere. */
+/**
+ * Finds the lines with a word that the setup's file does not have anywhere. It suits any format.
+ */
 export function missingLines(template: string, own: string): MissingPart[] {
   const active = own.split(/\r?\n/).filter((line) => !COMMENT.test(line));
   const present = new Set(active.join('\n').match(WORD));
@@ -131,7 +136,10 @@ export function missingLines(template: string, own: string): MissingPart[] {
   });
 }
 
-/** Specifies where each line goes, because Caddy rejects a matcher that is defined twice. */
+/**
+ * Finds a Caddyfile's missing lines, and specifies where each goes, because Caddy rejects a matcher
+ * that is defined twice.
+ */
 export function missingCaddyLines(template: string, own: string): MissingPart[] {
   const lines = template.split('\n');
   const depthOf = (line: string): number => line.search(/\S/);
@@ -151,7 +159,7 @@ export function missingCaddyLines(template: string, own: string): MissingPart[] 
   });
 }
 
-/** For a schema, in which a field of one action does not count for another. */
+/** Finds what a Cedar schema lacks. A field of one action does not count for another. */
 export function missingDeclarations(template: string, own: string): MissingPart[] {
   const ofActions = [...template.matchAll(ACTION)].flatMap(([declaration, head = '']) => {
     const [name = ''] = head.split(' ');
@@ -166,7 +174,7 @@ export function missingDeclarations(template: string, own: string): MissingPart[
   return [...others, ...ofActions.map((part) => ({ ...part, line: part.key }))];
 }
 
-/** `own` is the parsed file. Entries of a list are matched by name. */
+/** Finds a YAML file's missing keys. `own` is the parsed file. List entries are matched by name. */
 export function missingKeys(template: string, own: unknown): MissingPart[] {
   const lines = template.split('\n');
   const indexOf = (node: Node): number => template.slice(0, node.range?.[0]).split('\n').length - 1;

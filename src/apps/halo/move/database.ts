@@ -1,4 +1,7 @@
-/** What a move can do to the database while Halos still runs, so that mistakes cost no downtime. */
+/**
+ * The first step of `halo move-to-postgres`: creates the tables, and checks both database roles. It
+ * runs while Halos still serves from its files, so that mistakes cost no downtime.
+ */
 import { CodedError } from '#runtime/failure.js';
 import type { DatabaseAccess } from '#storage/postgres/connection/client-config.js';
 import { inspectDestination } from '#storage/postgres/import/destination.js';
@@ -30,7 +33,7 @@ export async function prepareDatabase(
   }
 }
 
-/** A move reads two URLs, so an error must name the one to correct. */
+/** Returns a handler that adds the URL's file to an error, because a move reads two URLs. */
 function naming({ urlFile }: Role): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof CodedError)) throw error;

@@ -1,6 +1,8 @@
 /**
- * Imports a setup's data and retires its directory. A note of what was being imported lets a later
- * run tell its own finished import from a database with other data, or with an outdated copy.
+ * The import step of `halo move-to-postgres`, which is safe to repeat. It imports a setup's data,
+ * and retires its directory so that no server starts on it. A note of what was being imported lets
+ * a later run tell its own finished import from a database with other data, or with an outdated
+ * copy.
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -36,6 +38,7 @@ export class ImportOnce {
     this.noteFile = join(setup.directory, NOTE_FILE);
   }
 
+  /** Locks the data directory, which fails while Halos runs. */
   async lock(): Promise<DirectoryLock> {
     try {
       return await lockUntilRetired(this.setup.dataDir);
@@ -46,7 +49,7 @@ export class ImportOnce {
     }
   }
 
-  /** Requires the lock. */
+  /** Imports the data unless an earlier run has, and retires the directory. Requires the lock. */
   async run(print: (line: string) => void): Promise<void> {
     const { dataDir, server } = this.setup;
     const note = existsSync(this.noteFile) ? parseObject(await readText(this.noteFile)) : undefined;
@@ -72,6 +75,7 @@ export class ImportOnce {
     await retire(dataDir);
   }
 
+  /** Removes the note, once the move is complete. */
   async forget(): Promise<void> {
     await rm(this.noteFile, { force: true });
   }

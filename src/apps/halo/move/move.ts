@@ -1,6 +1,9 @@
 /**
- * `halo move-to-postgres`. Every step can be repeated, and `server.env` changes last. Until then,
- * `halo up` either runs on the complete files or refuses to start.
+ * `halo move-to-postgres`: moves a setup from the file backend to a database. It prepares the
+ * database, imports the data, carries over the checkpoints and archives, and rewrites `server.env`.
+ *
+ * Every step can be repeated, and `server.env` changes last. Until then, `halo up` either runs on
+ * the complete files or does not start.
  */
 import { existsSync } from 'node:fs';
 import { link, rm } from 'node:fs/promises';
@@ -26,7 +29,7 @@ export interface MoveRequest {
   readonly insecureTls: boolean;
 }
 
-/** Another volume, or a file system without hard links. */
+/** The errors of a hard link to another volume, or on a file system without hard links. */
 const CANNOT_LINK = ['EXDEV', 'EPERM', 'ENOTSUP'];
 const ALREADY_MOVED = 'This setup already uses PostgreSQL.';
 const STOP_ADVICE =
@@ -82,14 +85,17 @@ async function move(request: MoveRequest, console: Console): Promise<void> {
   for (const line of settings.advice()) print(line);
 }
 
-/** A file from an earlier move that was undone describes another audit log. */
+/**
+ * Copies a file. Without a source, it removes the target, which an earlier move that was undone can
+ * have left, and which describes another audit log.
+ */
 async function carryFile(from: string, to: string): Promise<void> {
   if (from === to) return;
   if (await copyOne(from, to)) await syncFile(to);
   else await rm(to, { force: true });
 }
 
-/** Links take no space, and leave the old directory complete. */
+/** Hard-links the archives, which takes no space and leaves the old directory complete. */
 async function carryArchives(from: string, to: string): Promise<void> {
   if (from === to) return;
   makeFolder(to);

@@ -1,4 +1,7 @@
-/** The `server.env` with which a setup runs on PostgreSQL. */
+/**
+ * For `halo move-to-postgres`: rewrites `server.env` for PostgreSQL. The lines that no longer apply
+ * are commented out, and the new ones are appended.
+ */
 import { existsSync } from 'node:fs';
 import { chmod, mkdtemp, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -34,7 +37,7 @@ export class NewSettings {
   checkpointFile = '';
   private readonly text: string;
   private readonly hasSso: boolean;
-  /** By option. */
+  /** The path of each file that the new settings name, by option. */
   private readonly paths: Readonly<Record<string, string>>;
 
   private constructor(
@@ -74,7 +77,9 @@ export class NewSettings {
     this.hasSso = !!environment[issuer] || assignments.some(({ name }) => name === issuer);
   }
 
-  /** Throws `UsageError` unless `halo up` would accept the result. Changes nothing. */
+  /**
+   * Computes the new file without writing it. Throws `UsageError` unless `halo up` would accept it.
+   */
   static async plan(setup: Setup, database: Database, console: Console): Promise<NewSettings> {
     const { environment } = console;
     if (environment[DATA_DIR]) {
@@ -120,14 +125,14 @@ export class NewSettings {
     ];
   }
 
-  /** Relative if it is in the setup, so that the setup can be copied to other machines. */
+  /** Makes a path in the setup relative, so that the setup can be copied to other machines. */
   private shown(path: string): string {
     const { directory } = this.setup;
     return isBelow(path, directory) ? relative(directory, path) : path;
   }
 }
 
-/** The issuer of the agent tokens so far. */
+/** Returns the listen address as a URL, which has been the issuer of agent tokens so far. */
 function listenUrl({ server: { listen } }: Setup): string {
   const host = listen.host.includes(':') ? `[${listen.host}]` : listen.host;
   return reachableUrl(`http://${host}:${listen.port}`);

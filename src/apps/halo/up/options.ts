@@ -1,4 +1,7 @@
-/** The options of `halo up`: its flags, then the environment, then the setup's `server.env`. */
+/**
+ * Reads the options of `halo up`, and derives those of its server and its gateway. A flag takes
+ * precedence over the environment, and that over the setup's `server.env`.
+ */
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
@@ -25,7 +28,9 @@ const SPECS = [
   { name: 'egress-listen', value: 'HOST:PORT', help: '' },
   { name: 'expect-backups', help: '' },
 ];
-/** No other gateway takes new calls meanwhile, so a longer wait is the setup's choice. */
+/**
+ * The default grace period. No other gateway takes new calls meanwhile, so a longer one is opt-in.
+ */
 const LONE_GATEWAY_GRACE = '25s';
 const VARIABLES = new Set(SPECS.map(({ name }) => environmentName(name)));
 /** What replaces the variables with which other programs are given a proxy or a private CA. */
@@ -58,7 +63,7 @@ export function setupPath(named: string | undefined): string {
   return named ?? (isHere ? '.' : DEFAULT_SETUP_DIR);
 }
 
-/** `file` can be a backup's copy of the setup's `server.env`. */
+/** Reads the options of the setup at `path`. `file` can be a backup's copy of its `server.env`. */
 export async function readUpOptions(
   path: string,
   flags: GivenOptions<string>,
@@ -122,7 +127,9 @@ export async function readUpOptions(
   };
 }
 
-/** By variable, with absolute paths. */
+/**
+ * Returns the variables of `server.env`, with absolute paths. Rejects one that is not an option.
+ */
 export async function readEnvironmentFile(
   path: string,
   directory: string,

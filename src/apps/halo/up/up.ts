@@ -1,4 +1,8 @@
-/** `halo up`: a server that registers a gateway and runs it on another thread. */
+/**
+ * `halo up`: runs a setup's server and gateway in one process. Once the server is ready, it
+ * registers a gateway, starts that on another thread, writes the file through which `halo` and
+ * `halod setup` find the server, and prints a banner.
+ */
 
 import { mkdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -42,8 +46,8 @@ import { readUpOptions, setupPath, type UpOptions } from './options.js';
 const GATEWAY_NAME = 'local';
 const SAVED_POLICY_FILE = 'data/checked-policy';
 /**
- * Node 24's default of 192 MiB lets a busy gateway keep over 100 MB of garbage, and with it the
- * buffers that this garbage refers to.
+ * The size of the gateway's young heap generation. Node 24's default of 192 MiB lets a busy gateway
+ * keep over 100 MB of garbage, and with it the buffers that this garbage refers to.
  */
 const GATEWAY_YOUNG_GENERATION_MIB = 24;
 const DISK_FULL_WARNING =
@@ -68,7 +72,9 @@ export async function runUp(
 
 const NEW_STORAGE_ADVICE = 'To start without any earlier device, key or kill, add --new-storage.';
 
-/** Empty storage has no kills and no revocations. */
+/**
+ * Throws if a setup that has run before has no data. Empty storage has no kills and no revocations.
+ */
 function requireStorage({ directory, server }: UpOptions): void {
   const { backend } = server;
   if (!('dataDir' in backend) || isPresent(chainDirectory(backend.dataDir))) return;
@@ -80,7 +86,10 @@ function requireStorage({ directory, server }: UpOptions): void {
   );
 }
 
-/** A database can be inspected only once the server runs. Every setup has created a gateway. */
+/**
+ * The same check for a database, which can be inspected only once the server runs. Every setup that
+ * has run has created a gateway.
+ */
 async function requireDatabase(admin: Api): Promise<void> {
   if ((await admin.call('GET /api/v1/gateways')).items.length > 0) return;
   const query = { kind: 'gateway.created', limit: 1 };
@@ -94,7 +103,7 @@ async function requireDatabase(admin: Api): Promise<void> {
 
 class UpServer extends Server {
   private worker: Worker | undefined;
-  /** Undefined unless its thread is alive. */
+  /** The gateway's control interface, while its thread is alive. */
   private gateway: Remote<GatewayControl> | undefined;
   private readonly written: string[] = [];
   private isStopping = false;
@@ -200,8 +209,8 @@ class UpServer extends Server {
 }
 
 /**
- * Keeps a token that the server accepts, so that restarts use one gateway. Otherwise the gateway's
- * token is rotated, or the gateway is created.
+ * Ensures that `tokenFile` has a valid gateway token. One that the server accepts is kept, so that
+ * restarts use one gateway. Otherwise the token is rotated, or the gateway is created.
  */
 async function registerGateway(
   admin: Api,
@@ -235,7 +244,7 @@ async function firstAdministrator(policyDir: string | null): Promise<string | un
   return [...ofUsers].find(([, roles]) => roles.includes('admin'))?.[0];
 }
 
-/** Undefined if the user has left, or if storage cannot record the link, as on a full disk. */
+/** Creates a sign-in link. Undefined if the user has left, or if storage cannot record it. */
 async function signInLink(api: Api, user: string): Promise<string | undefined> {
   try {
     return (await api.call('POST /api/v1/login-links', { body: { user } })).url;

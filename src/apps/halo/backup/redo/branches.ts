@@ -1,6 +1,11 @@
 /**
- * Follows audit records back by their hashes. Each restore forks the log, so the sources form a
- * tree in which a sequence number can belong to several records.
+ * Traces where a history of audit records forks from the restored audit log.
+ *
+ * Each restore forks the log: the restored data continues from the backup's last record, and the
+ * records that the old data wrote after it become a lost branch. So the sources form a tree, in
+ * which a sequence number can belong to several records. The log that the restored data has is the
+ * "kept" log. `Branches.trace` starts at the end of a run (`runs.ts`), and follows the hashes back
+ * until it reaches a kept record. It reports any stretch that no source has as a gap.
  */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import type { ReadRecord } from '#audit/verifier/record-line.js';
@@ -9,13 +14,13 @@ import { fingerprintAt, fingerprintOf, type Run, timeOf } from './runs.js';
 export interface KeptRecord {
   readonly seq: number;
   readonly hash: string;
-  /** Empty if it is unknown. */
+  /** When the record was chained. Empty if that is unknown. */
   readonly time: string;
 }
 
 /** The audit log of the restored data: a backup's, or that of a server which runs on it. */
 export interface KeptLog {
-  /** Whether it can have records from after the restore. */
+  /** Whether a server runs on the data, so that the log can have records from after the restore. */
   readonly isServing: boolean;
   readonly head: KeptRecord;
   /** The oldest record that `at` returns. The ones before it must come from the sources. */
@@ -29,7 +34,10 @@ export interface KeptLog {
   eventsAfter(seq: number): Promise<Fields[]>;
 }
 
-/** The records before a backup's last are read from its files, as one of the sources. */
+/**
+ * Returns the kept log of a backup. It knows only the last record, because the earlier ones are
+ * read from the backup's files, as one of the sources.
+ */
 export function backupLog(head: KeptRecord, keys: KeptLog['keys']): KeptLog {
   return {
     isServing: false,
@@ -45,15 +53,16 @@ export function backupLog(head: KeptRecord, keys: KeptLog['keys']): KeptLog {
 /** The records that lead from the kept log to the end of one run. */
 export interface Branch {
   readonly end: Run;
-  /** The last record that it shares with the kept log, as far as that is known. */
+  /** The last record that the branch shares with the kept log, as far as that is known. */
   readonly forkSeq: number;
   readonly events: readonly ReadRecord[];
-  /** Each names a part that the sources lack. */
+  /** A sentence for each part of the branch that the sources lack. */
   readonly gaps: readonly string[];
-  /** It starts with another first record. */
+  /** Whether the branch has another first record, and so belongs to another audit log. */
   readonly isForeign: boolean;
 }
 
+/** The part of a run up to `toSeq`. */
 interface Piece {
   readonly run: Run;
   readonly toSeq: number;
@@ -91,6 +100,9 @@ export class Branches {
     return [...older.map(({ fields }) => fields), ...newer];
   }
 
+  /**
+   * Follows the hashes back from `end` to the kept log. At a gap, it resumes with an earlier run.
+   */
   async trace(end: Run): Promise<Branch> {
     const pieces: Piece[] = [];
     const gaps: string[] = [];
@@ -129,6 +141,7 @@ export class Branches {
     return this.runs.find((run) => run.fingerprints[seq - run.first.seq] === fingerprint);
   }
 
+  /** Finds the newest lost run that ends before `record`, with which a trace bridges a gap. */
   private async lostBefore(record: ReadRecord): Promise<Run | undefined> {
     for (const run of this.ends) {
       const isBefore = run.last.seq < record.seq && timeOf(run.last) <= timeOf(record);
@@ -146,6 +159,7 @@ export class Branches {
     return seq === undefined ? undefined : kept.at(seq);
   }
 
+  /** Returns the number of the piece's last record that the kept log has too, if there is one. */
   private lastKept({ run, toSeq }: Piece): Promise<number | undefined> {
     const lowest = Math.max(run.first.seq - 1, this.knownFrom);
     return lastWhere(lowest, Math.min(toSeq, this.kept.head.seq), (seq) => this.isKept(run, seq));

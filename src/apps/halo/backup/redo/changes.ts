@@ -1,4 +1,8 @@
-/** Applies the restore rules of the event kinds to audit records. Pure. */
+/**
+ * Turns audit records into the changes that a restore must repeat or report. Each kind of event
+ * declares its own restore rule: it is harmless to lose, it is repeated through the API, or it is
+ * reported to the operator. Pure.
+ */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
 import { KIND_CHECKPOINT, KIND_KEY_ROTATED } from '#audit/format/format.js';
@@ -15,9 +19,10 @@ const EPOCH_KINDS: readonly string[] = [
   'store.restored',
 ] satisfies AuditEventKindName[];
 const OWN_KINDS = /^chain\./;
-/** Yields every change that another context can. */
+/** The context in which the rules yield every change that they can in any other. */
 const WIDEST = { nowMs: 0, isLost: () => false, backupPolicy: '', isBackupToken: () => true };
 
+/** Returns the text at a dotted path, such as `data.until`, or '' if there is none. */
 export function textAt(value: unknown, path: string): string {
   const field = (parent: unknown, name: string) => (isRecord(parent) ? parent[name] : undefined);
   return textOf(path.split('.').reduce(field, value)) ?? '';
@@ -38,7 +43,9 @@ export function isRelevant(record: Fields): boolean {
   return hasExpiration || changesOf(record, WIDEST).length > 0;
 }
 
-/** A grant that is harmless to lose is a report without advice. */
+/**
+ * Applies the record's restore rule. A grant that is harmless to lose is a report without advice.
+ */
 export function changesOf(record: Fields, context: RedoContext): readonly Redo[] {
   const kind = textAt(record, 'kind');
   const data = isRecord(record['data']) ? record['data'] : {};

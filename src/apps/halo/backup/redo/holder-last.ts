@@ -1,4 +1,8 @@
-/** Orders a redo that has only one admin token, and must kill or deprovision its holder. Pure. */
+/**
+ * Handles a special case of `halo audit redo`: among the changes to repeat is a kill or
+ * deprovisioning (a "block") of the user who holds the only admin token. The token stops working at
+ * that block, so the holder's changes are rewritten to end with it. Pure.
+ */
 import { operation } from '#client/api/operations.js';
 import {
   endsRestriction,
@@ -8,14 +12,20 @@ import {
   requestAt,
 } from '#storage/writes/redo.js';
 
-/** Allows for the request's duration, because a kill that has already expired is rejected. */
+/**
+ * How long a repeated kill lasts if the original has ended. It must outlast the request, because a
+ * kill that has already expired is rejected.
+ */
 const BRIEF_KILL_MS = 5_000;
 
 function isPut(call: RedoCall): boolean {
   return requestAt(call, 0).method === 'PUT';
 }
 
-/** An expired kill counts as a grant, but it is repeated as a kill and a lift. */
+/**
+ * Whether repeating a change blocks its user, even briefly. An expired kill counts as a grant, but
+ * it is repeated as a kill and a lift.
+ */
 export function blocksUser({ grants, calls }: Repeat): boolean {
   return !grants || calls.some(isPut);
 }
@@ -44,12 +54,13 @@ export function withOneBlock(own: readonly Repeat[], clockAheadMs: number): Redo
   return [...before, ...(deprovisioning ? [omitted(deprovisioning)] : []), ...last];
 }
 
+/** Turns a block that cannot be repeated into a report. */
 function omitted({ target, what }: Repeat): Redo {
   const advice = 'would stop this token before the redo is complete: redo with another token';
   return { target, what, advice, needsAcceptance: true };
 }
 
-/** An ended kill still voids mandates. This one expires, so no lift is needed. */
+/** Repeats an ended kill, which still voids mandates, as one that expires and so needs no lift. */
 function briefly(kill: Repeat, clockAheadMs: number): Repeat {
   const calls = kill.calls.filter(isPut).map((call) => (nowMs: number) => {
     const request = requestAt(call, nowMs);

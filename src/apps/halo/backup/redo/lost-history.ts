@@ -1,4 +1,12 @@
-/** Finds what a restore loses, and whether the sources have all of it. */
+/**
+ * Finds the audit records that a restore loses, and whether the sources have all of them.
+ *
+ * The sources (`sources.ts`) are read as runs of records, and the runs that a trusted key has
+ * signed are traced back to the restored, or "kept", log (`branches.ts`). The branch that was
+ * current before the restore holds the changes to repeat. Anything that suggests missing records,
+ * such as a gap, a damaged source or no proof of where the log ended, becomes a "doubt" that the
+ * operator must accept.
+ */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_CHECKPOINT, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
 import { isRecord } from '#runtime/json.js';
@@ -16,7 +24,7 @@ import {
 } from './runs.js';
 import type { LogSource } from './sources.js';
 
-/** An older final export is more likely left over from an earlier restore. */
+/** How long a final export is trusted. An older one is more likely from an earlier restore. */
 const FINAL_FOR_MS = DAY_MS;
 
 export interface LostHistory {
@@ -29,11 +37,14 @@ export interface LostHistory {
   readonly unchained: readonly Fields[];
   /** When the last record that is not lost was written; empty if that is unknown. */
   readonly restorePoint: string;
-  /** Each is a reason why changes may be missing. */
+  /** The reasons why changes may be missing. */
   readonly doubts: readonly string[];
 }
 
-/** `publishedSeq` is a record that the lost history is known to have reached. */
+/**
+ * Reads the sources, and returns the lost history. `publishedSeq` is a record that it is known to
+ * have reached.
+ */
 export async function findLostHistory(
   kept: KeptLog,
   sources: readonly LogSource[],
@@ -49,7 +60,7 @@ export async function findLostHistory(
     for (const source of batch) read.push(await readSource(source));
     // A record beyond the head counts as lost, so the head must be newer than what was read.
     await kept.catchUp();
-    const search = new Search(kept, read, nowMs);
+    const search = new HistorySearch(kept, read, nowMs);
     const latest = await search.latest();
     if (older.length === 0 || !latest?.gaps.length) return search.finish(latest, publishedSeq);
     batch = older.splice(0, read.length);
@@ -69,7 +80,10 @@ function isFinal({ events, end: { last } }: Branch, nowMs: number): boolean {
   return isAtEnd && nowMs - Date.parse(timeOf(last)) <= FINAL_FOR_MS;
 }
 
-/** Each restore starts one epoch, so a second one after a final export is from a later restore. */
+/**
+ * Whether another restore has followed the one that this final export was for. Each restore starts
+ * one epoch, so a second new epoch reveals it.
+ */
 function isRestoredAgain({ events, end }: Branch, keptEvents: readonly Fields[]): boolean {
   const retired = textAt(events.at(-1)?.fields, 'data.epoch');
   const later = keptEvents.filter((fields) => textAt(fields, 'at') > end.servedUntil);
@@ -77,7 +91,8 @@ function isRestoredAgain({ events, end }: Branch, keptEvents: readonly Fields[])
   return new Set(epochs).size > 1;
 }
 
-class Search {
+/** One evaluation of the sources that have been read so far. */
+class HistorySearch {
   private readonly branches: Branches;
   /** The signed runs, newest first. */
   private readonly ends: Run[] = [];
@@ -106,6 +121,7 @@ class Search {
     this.branches = new Branches(kept, runs, this.ends);
   }
 
+  /** Finds the branch that was current just before the restore. */
   async latest(): Promise<Branch | undefined> {
     const whole = this.read.find(({ source, fault }) => source.isWhole && !fault)?.runs.at(-1);
     const preferred = this.ends.filter((run) => run === whole);
@@ -142,6 +158,7 @@ class Search {
     };
   }
 
+  /** Finds the other lost branches that can be traced without a gap. */
   private async abandoned(latest: Branch | undefined): Promise<Branch[]> {
     const found: Branch[] = [];
     const traced = latest === undefined ? [] : [latest.end];
@@ -157,7 +174,10 @@ class Search {
     return found;
   }
 
-  /** Data that a new setup has created in place of the lost data usually forbids nothing. */
+  /**
+   * Adds a doubt for an unusable run, if the operator named its source or it is current data with
+   * changes. Data that a new setup has created in place of the lost data usually forbids nothing.
+   */
   private reject({ source, events }: Run, why: string): void {
     const context = { nowMs: 0, isLost: () => true };
     const hasChanges = events.some(({ fields }) => changesOf(fields, context).some(isRepeat));
@@ -166,7 +186,7 @@ class Search {
     }
   }
 
-  /** Damage at a source's end does not matter if the history is known beyond it. */
+  /** Adds a doubt for each damaged source, unless the history is known beyond the damage. */
   private checkSources(latest: Branch | undefined): void {
     for (const { source, runs, fault } of this.read) {
       if (fault === undefined || !isRelied(source)) continue;
@@ -177,6 +197,7 @@ class Search {
     }
   }
 
+  /** Adds a doubt unless the branch is known to reach the end of the lost history. */
   private async checkEnd(latest: Branch, keptEvents: readonly Fields[], publishedSeq: number) {
     const { kept } = this;
     const { source, last } = latest.end;

@@ -1,4 +1,7 @@
-/** Repeats changes through the API, and words the results. */
+/**
+ * Repeats the changes that a restore has lost, through the API, and describes the results to the
+ * operator. `halo restore` and `halo audit redo` share it.
+ */
 import { type Api, ApiError } from '#command-line/api/api.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { isRepeat, type Redo, type Repeat, requestAt } from '#storage/writes/redo.js';
@@ -8,7 +11,7 @@ import { timeOf } from './runs.js';
 export interface RedoOutcome {
   readonly what: string;
   readonly outcome: string;
-  /** Something that was forbidden is allowed again. */
+  /** Set if something that was forbidden is allowed again. */
   readonly needsAcceptance?: true;
 }
 
@@ -23,7 +26,7 @@ const ENDED = new Set([
 
 export const ACCEPT = '--accept-lost-changes';
 
-/** Without `api`, it only reports what would be done. */
+/** Repeats or reports one change. Without `api`, it only describes what would be done. */
 export async function redoOne(redo: Redo, api?: Api): Promise<RedoOutcome> {
   const { what, advice } = redo;
   if (!isRepeat(redo)) {
@@ -32,7 +35,9 @@ export async function redoOne(redo: Redo, api?: Api): Promise<RedoOutcome> {
   return api === undefined ? { what, outcome: advice ?? 'would be done' } : repeat(redo, api);
 }
 
-/** Returns an error response as the outcome, so that the remaining changes still run. */
+/**
+ * Sends a change's calls. An error response becomes the outcome, so that later changes still run.
+ */
 async function repeat(redo: Repeat, api: Api): Promise<RedoOutcome> {
   const { what, advice, ifGone } = redo;
   try {
@@ -64,7 +69,7 @@ export function historyLines({ latest, restorePoint }: LostHistory): string[] {
   return [`The audit log has the later changes until ${timeOf(latest.end.last)}.`, spend];
 }
 
-/** What the operator has to accept. Undefined if the rule holds. */
+/** Describes the risks that the operator has to accept, or returns undefined if there are none. */
 export function riskText(
   { doubts }: LostHistory,
   outcomes: readonly RedoOutcome[],

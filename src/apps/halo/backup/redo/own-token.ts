@@ -1,4 +1,8 @@
-/** Lets a redo complete although the holder of its admin token is deprovisioned or killed. */
+/**
+ * Lets `halo audit redo` complete although it must kill or deprovision the user who holds its own
+ * admin token, which stops that token. It moves those changes to the end, or switches to another
+ * token from the same file.
+ */
 import { receipt } from '#actors/directory/schemas.js';
 import { killListDocument } from '#actors/kill-list/schemas.js';
 import { Api, ApiError } from '#command-line/api/api.js';
@@ -11,7 +15,7 @@ import { blocksUser, withOneBlock } from './holder-last.js';
 
 const HOLDER_BLOCKED = ['token_holder_deprovisioned', 'token_holder_killed'];
 
-/** `api`, or if its token has ended, one with another token from the same file. */
+/** Returns `api`, or a client with another token from the same file if its holder is blocked. */
 export async function workingApi(api: Api): Promise<Api> {
   try {
     await api.call('GET /api/v1/me');
@@ -25,7 +29,7 @@ export async function workingApi(api: Api): Promise<Api> {
   }
 }
 
-/** Another working token of the same file, whose holder `redos` leave alone. Unnamed ones first. */
+/** Finds another working token in the file whose holder `redos` leave alone, unnamed ones first. */
 async function withSpareToken(api: Api, redos: readonly Redo[] = []): Promise<Api | undefined> {
   const { url, tokenFile } = api;
   const candidates = [...parseTokens(await readText(tokenFile))]

@@ -1,4 +1,10 @@
-/** Decides which lost changes a restore repeats, and which it reports. Pure. */
+/**
+ * Turns the history that a restore loses into a list of changes to repeat or to report. Without
+ * them, restoring a backup would undo every later kill and revocation.
+ *
+ * Each lost record yields its changes (`changes.ts`). Restrictions that an earlier restore lost are
+ * added, duplicates are dropped, and so is whatever the restored server has already done. Pure.
+ */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import {
   endsRestriction,
@@ -18,7 +24,10 @@ export interface PlanOptions extends Omit<RedoContext, 'isLost'> {
 
 type ChangesIn = (records: readonly Fields[]) => Redo[];
 
-/** Every change is repeated in its order, because an undone one can leave a permanent effect. */
+/**
+ * Returns the changes in their original order. Even one that was undone later is repeated, because
+ * it can leave a permanent effect.
+ */
 export function planRedo(history: LostHistory, options: PlanOptions): Redo[] {
   const { latest, keptEvents, unchained } = history;
   const afterFork = keptEvents.filter(({ seq }) => Number(seq) > (latest?.forkSeq ?? Infinity));
@@ -75,7 +84,7 @@ function abandonedRestrictions(
   });
 }
 
-/** A backup can have grants that an earlier restore, to an older backup, took away. */
+/** Reports the backup's grants that an earlier restore, to an older backup, had taken away. */
 function revivedGrants(revived: readonly Redo[], changes: readonly Redo[]): Redo[] {
   const changed = targetsOf(changes.filter(isRepeat));
   const last = new Map(revived.map((redo) => [redo.target, redo]));
@@ -97,7 +106,10 @@ function condensed(redos: readonly Redo[]): Redo[] {
   });
 }
 
-/** Makes a second run safe: it skips what the first did, and undoes no later decision. */
+/**
+ * Drops the changes that were already repeated, and the grants whose target has changed since the
+ * restore. So a second run is safe, and undoes no later decision.
+ */
 function withoutDone(redos: readonly Redo[], since: readonly Redo[]): Redo[] {
   const waiting = new Map<string, Repeat[]>();
   for (const redo of redos.filter(isRepeat)) {

@@ -1,4 +1,8 @@
-/** `halo audit redo`: applies the restore rule to a server that already runs on restored data. */
+/**
+ * `halo audit redo`: repeats the kills, revocations and other changes that a restore has lost, on a
+ * server that already runs on the restored data, such as after a PostgreSQL restore or failover. It
+ * finds them in exports and archives of the old audit log (`lost-history.ts`).
+ */
 import { join } from 'node:path';
 import type { RedoRequest } from '#actors/audit-chain/cli/redo-command.js';
 import { serverSource } from '#actors/audit-chain/cli/source.js';
@@ -29,8 +33,8 @@ import { type ServerLog, withServerLog } from './server-log.js';
 import { fileSource, folderSources, type LogSource, namedSources } from './sources.js';
 
 /**
- * The restore has already happened, so restrictions are repeated even if the operator has not
- * accepted what is missing. Grants wait for that.
+ * Runs the command. The restore has already happened, so restrictions are repeated even if the
+ * operator has not accepted that records may be missing. Grants wait for that acceptance.
  */
 export async function runRedo(
   { paths, isDry, acceptsLoss }: RedoRequest,
@@ -72,7 +76,7 @@ export async function runRedo(
   return { value: outcomes, text: `${lines.join('\n')}\n`, hasFailed };
 }
 
-/** A replaced signing key must not go on signing. */
+/** Returns the key rotation to repeat, if one was lost, so that a replaced key stops signing. */
 function lostRotation({ latest, keptEvents }: LostHistory, kept: ServerLog): Redo[] {
   const rotation = latest?.events.findLast(({ kind }) => kind === KIND_KEY_ROTATED);
   if (rotation === undefined) return [];

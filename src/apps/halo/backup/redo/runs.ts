@@ -1,6 +1,8 @@
 /**
- * Reads sources as runs: stretches of records in which each names the hash of the one before it.
- * A run takes eight bytes of memory for a record, in addition to the few that a restore acts on.
+ * Reads a source of audit records as runs: unbroken stretches in which each record names the hash
+ * of the one before it. A restore joins the runs of all sources to reconstruct the history that it
+ * loses. A run keeps an eight-byte fingerprint of each record, and in full only the few records
+ * that a restore acts on.
  */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { DEPTH_MAX } from '#audit/format/format.js';
@@ -12,9 +14,11 @@ import { fromJson, parseObject } from '#runtime/json.js';
 import { isBookkeeping, isRelevant, textAt } from './changes.js';
 import type { LogSource } from './sources.js';
 
-/** A sink starts a run when it resends. Joining runs takes time that is quadratic in them. */
+/**
+ * The most runs per source, since joining them takes quadratic time. A resending sink starts one.
+ */
 const RUNS_MAX = 5_000;
-/** 52 bits, which a number holds exactly. */
+/** The hex digits of a hash that form its fingerprint: 52 bits, which a number holds exactly. */
 const FINGERPRINT_DIGITS = 13;
 
 export interface Run {
@@ -23,8 +27,9 @@ export interface Run {
   last: ReadRecord;
   /** When its newest event happened, apart from those of an export. Empty if it has none. */
   servedUntil: string;
-  /** Of each record's hash. */
+  /** The fingerprint of each record's hash, in order. */
   readonly fingerprints: number[];
+  /** The records that a restore has to look at. */
   readonly events: ReadRecord[];
 }
 
@@ -41,7 +46,7 @@ export function fingerprintOf(hash: string): number {
   return Number.parseInt(hash.slice(0, FINGERPRINT_DIGITS), 16);
 }
 
-/** Also known for the record before the first. */
+/** Returns the fingerprint of a record in the run, or of the one just before its first. */
 export function fingerprintAt({ first, fingerprints }: Run, seq: number): number | undefined {
   return seq === first.seq - 1 ? fingerprintOf(first.prevHash) : fingerprints[seq - first.seq];
 }
@@ -50,7 +55,9 @@ export function timeOf({ fields }: { readonly fields: Fields }): string {
   return textAt(fields, 'chained_at');
 }
 
-/** Never rejects, because a restore often follows damage. */
+/**
+ * Reads a source. Damage becomes its `fault` and never an error, as a restore often follows damage.
+ */
 export async function readSource(source: LogSource): Promise<ReadSource> {
   const runs: Run[] = [];
   const unchained: Fields[] = [];
@@ -82,7 +89,7 @@ export async function readSource(source: LogSource): Promise<ReadSource> {
   return { source, runs, unchained, fault };
 }
 
-/** Returns the number of runs. */
+/** Adds a record to the last run, or starts a new one. Returns the number of runs. */
 function extend(runs: Run[], record: ReadRecord, source: LogSource): number {
   let run = runs.at(-1);
   if (run?.last.hash !== record.prevHash || run.last.seq !== record.seq - 1) {
@@ -129,7 +136,10 @@ export class TrustedKeys {
     return { ...run, last, servedUntil: timeOf(last), fingerprints, events };
   }
 
-  /** A server that has archived its first record cannot show its key, so hashes must suffice. */
+  /**
+   * Whether a trusted key has signed the record. A server that has archived its first record cannot
+   * show its key, so without any known key the hashes must suffice.
+   */
   private isSigned({ keyId, hash, signature }: ReadRecord): boolean {
     const publicKey = this.keys.get(keyId);
     if (publicKey === undefined) return this.keys.size === 0;

@@ -1,4 +1,7 @@
-/** The audit log of a running server, as the log that a restore has kept. */
+/**
+ * Reads a running server's audit log through the API, so that `halo audit redo` can compare it with
+ * the lost history. It implements `KeptLog` of `branches.ts`.
+ */
 import type { AuditSource, Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_GENESIS, KIND_KEY_ROTATED } from '#audit/format/format.js';
 import { ApiError } from '#command-line/api/api.js';
@@ -6,7 +9,9 @@ import type { KeptLog, KeptRecord } from './branches.js';
 import { enteredEpoch, isRelevant, keyIdAfter, textAt } from './changes.js';
 import { timeOf } from './runs.js';
 
-/** A restored server archives all that is due within moments, and then seldom. */
+/**
+ * How often the read is tried. A restored server archives what is due within moments, then seldom.
+ */
 const ATTEMPTS_MAX = 10;
 const EMPTY = 'the server’s audit log is empty: is this the restored data?';
 
@@ -17,7 +22,7 @@ export interface ServerLog extends KeptLog {
 
 type Pages = Pick<AuditSource, 'page'>;
 
-/** A record that has gone must not be taken for one that the restore lost. */
+/** A record was archived during the read. It must not be taken for one that the restore lost. */
 class ArchivedMeanwhile extends ApiError {
   constructor() {
     super('the server is archiving its audit log: try again');
@@ -94,7 +99,10 @@ async function lastRecord(source: Pages): Promise<Fields> {
   return last;
 }
 
-/** Empty if the first key is unknown, because lost records can be signed by it. */
+/**
+ * Lists the keys that have signed the log. Empty if the first key is unknown, because lost records
+ * can be signed by it.
+ */
 async function publicKeys(source: Pages, first: Fields): Promise<Map<string, string>> {
   const keys = new Map<string, string>();
   if (first['kind'] !== KIND_GENESIS) return keys;

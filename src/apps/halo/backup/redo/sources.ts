@@ -1,4 +1,7 @@
-/** Finds the files that can hold audit records. */
+/**
+ * Lists the sources in which a restore looks for the audit records that the backup lacks: exports,
+ * sink files, archives, and the segments and commit logs of a data directory.
+ */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -22,7 +25,7 @@ export interface LogSource {
    * - `kept`: a file of the backup.
    */
   readonly role: 'current' | 'named' | 'sink' | 'part' | 'kept';
-  /** It is known to end with the newest record. */
+  /** Whether the source is known to end with the newest record. */
   readonly isWhole?: boolean;
   /** The sequence number of the next file, if there is one. */
   readonly endsBefore?: number | undefined;
@@ -39,7 +42,10 @@ export function fileSource(path: string, role: LogSource['role']): LogSource {
   return { name: path, role, lines: () => linesOf(path) };
 }
 
-/** An export, a sink's file, an archive, a folder of segments or archives, or a data directory. */
+/**
+ * Lists the sources at a path that the operator named: an export, a sink's file, an archive, a
+ * folder of segments or archives, or a data directory.
+ */
 export async function namedSources(path: string): Promise<LogSource[]> {
   const found = await stat(path).catch(() => undefined);
   if (!found?.isDirectory()) return [fileSource(path, 'named')];
@@ -48,7 +54,7 @@ export async function namedSources(path: string): Promise<LogSource[]> {
   return sources.length > 0 ? sources : [fileSource(path, 'named')];
 }
 
-/** The newest segment gets `role`. An archive is never the end of a log. */
+/** Lists a folder's log files. Only the newest segment gets `role`: an archive never ends a log. */
 export async function folderSources(folder: string, role: LogSource['role']): Promise<LogSource[]> {
   const names = (await namesIn(folder).catch(() => [])).sort();
   const files = names.filter((name) => LOG_FILE.test(name));
@@ -63,7 +69,9 @@ export async function folderSources(folder: string, role: LogSource['role']): Pr
   return [...sources, ...replaced.map((name) => fileSource(join(folder, name), partRole))];
 }
 
-/** A directory that no longer loads still has its segments, and the intact commits. */
+/**
+ * Lists a data directory's sources. If it no longer loads, its segments and intact commits count.
+ */
 export async function dataSources(
   dataDir: string,
   role: LogSource['role'],
@@ -91,7 +99,9 @@ export async function dataSources(
   return [...archives, ...segments, end];
 }
 
-/** After a power loss, the newest audit records can be only in the commit logs. */
+/**
+ * Yields the audit records in the commit logs. After a power loss, the newest can be only there.
+ */
 async function* committed(dataDir: string): AsyncGenerator<string> {
   for (const name of (await namesIn(dataDir)).filter((one) => COMMIT_LOG.test(one)).sort()) {
     for await (const line of textLines(join(dataDir, name))) {
