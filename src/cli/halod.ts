@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /**
- * The `halod` program, which starts the bundle of `halod/main.ts`. A coding agent waits for
+ * The `halod` program, which starts the bundle of `apps/halod/main.ts`. A coding agent waits for
  * `halod hook` before every tool call, and most of that time would be spent compiling. So a hook
- * first looks for a resident process. Without one, Node's modules load on first use, and the hook
- * keeps its compiled code in the state directory.
+ * first offers its call to a resident process, which has the code loaded. Without one, Node's
+ * modules load on first use, and the hook keeps its compiled code in the state directory.
  */
 import { attempt } from '#apps/halod/attempt.js';
 import { PROGRAM_COPY, PROGRAM_LINK } from '#apps/halod/file-names.js';
@@ -16,8 +16,8 @@ declare const HALOD_DIGEST: string;
 type Load = <Module>(name: string) => Module;
 
 /**
- * Avoids `require` and static imports, so that this file is valid both as CommonJS and as an ES
- * module. `getBuiltinModule` needs Node 20.16.
+ * Returns a loader for Node's modules. It avoids `require` and static imports, so that this file is
+ * valid both as CommonJS and as an ES module. `getBuiltinModule` needs Node 20.16.
  */
 async function builtIns(): Promise<Load> {
   if (typeof process.getBuiltinModule === 'function') return process.getBuiltinModule as Load;
@@ -72,8 +72,9 @@ async function start(load: Load): Promise<void> {
 }
 
 /**
- * A process that can listen in the state directory can also replace a program that starts there.
- * Any other program, such as root's on a managed machine, trusts no process of the user's.
+ * Whether this program was started from the state directory, and so may trust a resident process
+ * there: a process that can listen there can also replace the program. Any other program, such
+ * as root's on a managed machine, trusts no process of the user's.
  */
 function isLaunchedFrom(statePath: string): boolean {
   return [PROGRAM_LINK, PROGRAM_COPY].some(

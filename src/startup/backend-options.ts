@@ -36,8 +36,8 @@ export interface PostgresBackendOptions {
 export type BackendOptions = FileBackendOptions | PostgresBackendOptions;
 
 /**
- * A coarse check. `divideConnections` enforces the real minimum: 3 or 4 connections, plus 2 for
- * each actor thread.
+ * Coarse bounds of `--database-max-conns`. `divideConnections` enforces the real minimum: 3 or 4
+ * connections, plus 2 for each actor thread.
  */
 const CONNECTION_BOUNDS = { min: 4, max: 1_000 };
 

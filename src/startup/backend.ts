@@ -1,10 +1,13 @@
-/** A server's storage lifecycle: opened and checked once, passed to threads, probed and closed. */
+/**
+ * Opens a server's storage on the main thread, with either backend. The result is passed to the
+ * other threads, probed for readiness, and closed at shutdown.
+ */
 import { describe } from '#runtime/failure.js';
 import { startStorageThread } from '#storage/file/client/storage-thread.js';
 import type { BackendOptions, FileBackendOptions } from './backend-options.js';
 import type { ServerStorage, ServerStorageEnvironment } from './storage.js';
 
-/** Throws a `CodedError` with an actionable message. */
+/** Opens and checks the storage. Throws a `CodedError` with an actionable message. */
 export async function openServerStorage(
   options: BackendOptions,
   environment: ServerStorageEnvironment,

@@ -22,7 +22,10 @@ export class ClockWatch {
     this.faults = new FaultSeries(log, clock);
   }
 
-  /** `storeMs` was read from the database between `sentAtMs`, on the system clock, and now. */
+  /**
+   * Measures the skew. `storeMs` was read from the database between `sentAtMs`, on the system
+   * clock, and now, so only a value outside that interval counts as skew.
+   */
   compare(sentAtMs: number, storeMs: number): void {
     const nowMs = this.clock.wallMs();
     this.aheadMs = Math.max(0, sentAtMs - storeMs) + Math.min(0, nowMs - storeMs);

@@ -15,13 +15,16 @@ export interface Machine {
   read(path: string): string;
 }
 
-/** At least 1. */
+/** Returns the cores that the CPU quota and the memory allow, and at least 1. */
 export function usableCores(machine: Machine = thisMachine()): number {
   const byMemory = Math.floor(machine.memoryBytes / MEMORY_BYTES_PER_CORE);
   return Math.max(1, Math.min(machine.cores, Math.ceil(cpuQuota(machine)), byMemory));
 }
 
-/** Node 20 ignores CPU quotas. The lowest one of the process's cgroup and its ancestors applies. */
+/**
+ * Returns the lowest CPU quota, in cores, of the process's cgroup (v1 or v2) and its ancestors.
+ * Node 20 ignores these quotas.
+ */
 function cpuQuota({ read }: Machine): number {
   const quotas = read('/proc/self/cgroup')
     .split('\n')
@@ -40,7 +43,7 @@ function cpuQuota({ read }: Machine): number {
   return Math.min(...quotas.filter((cores) => cores > 0));
 }
 
-/** From the group itself to the root, which is written as ''. */
+/** Lists the groups from `path` up to the root, which is written as ''. */
 function ancestors(path: string): string[] {
   return path === '/' ? [''] : [path, ...ancestors(posix.dirname(path))];
 }

@@ -1,9 +1,16 @@
+/** Sizes the heap of each server thread from the memory of the machine or container. */
+
 import { totalmem } from 'node:os';
 import type { ThreadCounts } from '#runtime/threads/placement.js';
 
-/** The rest is left for the main thread, off-heap buffers and the operating system. */
+/**
+ * The share of memory for all threads' heaps. The rest is left for the main thread, off-heap
+ * buffers and the operating system.
+ */
 const HEAPS_SHARE = 0.75;
-/** A smaller heap could not load the code; a larger one would make GC pauses too long. */
+/**
+ * The bounds of a heap. A smaller one could not load the code, and a larger one has long GC pauses.
+ */
 const HEAP_MIN_MIB = 256;
 const HEAP_MAX_MIB = 4_096;
 const BYTES_PER_MIB = 1_048_576;

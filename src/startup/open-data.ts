@@ -12,7 +12,7 @@ import { openStore, type StoreEvidence } from '#storage/open-store.js';
 import { check } from '#storage/postgres/migration/migrate.js';
 import type { Store } from '#storage/store.js';
 
-/** One for catch-up reads, and a pool of three for everything else. */
+/** The PostgreSQL connections: one for catch-up reads, and a pool of three for everything else. */
 const CONNECTIONS = 4;
 
 /** Lets a command record audit events and append them to the audit log. */
@@ -22,7 +22,7 @@ export interface OneShotEvidence {
 }
 
 /**
- * Without `evidence`, writes that record audit events are rejected.
+ * Opens the store. Without `evidence`, writes that record audit events are rejected.
  *
  * Throws `directory_held` if a server is using the directory, and `data_missing` if it has no data:
  * an empty store would have no kills and so would allow everything.

@@ -1,3 +1,8 @@
+/**
+ * Opens a server's storage on PostgreSQL. It checks the database, divides the connections among the
+ * threads, and sets up the main thread's own: the readiness probe and the leases.
+ */
+
 import { readDatabaseUrl } from '#command-line/files/private-file.js';
 import { describe } from '#runtime/failure.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';

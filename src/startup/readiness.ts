@@ -21,16 +21,22 @@ export interface ReadinessSources {
   readonly onCheck: (readiness: Readiness) => Promise<void>;
 }
 
-/** With the probe's 2 s timeout, an unwritable database is reported within 3 s. */
+/**
+ * The time between checks. With the probe's 2 s timeout, an unwritable database shows within 3 s.
+ */
 const POLL_PERIOD_MS = 500;
-/** For the file backend, whose probe has no timeout. Long, because a busy disk can take seconds. */
+/**
+ * When a probe counts as hung. The file backend's has no timeout, and a busy disk can take seconds.
+ */
 const PROBE_MAX_MS = 10_000;
 /** Checks are more frequent during startup, so that the replica serves as soon as it can. */
 const STARTING_PERIOD_MS = 25;
 /** After this long, the reasons for not being ready yet are logged. */
 const START_MAX_MS = 5_000;
 
-/** The probe has its own connection, so it can succeed while an actor thread has none. */
+/**
+ * Reports an actor thread that lacks a connection. The probe has its own, so it would miss that.
+ */
 export function connectionProblems(storeFacts: Readonly<Record<string, number>>): string[] {
   const isMissing = (storeFacts['dbMissingConnections'] ?? 0) > 0;
   return isMissing ? ['a database connection that requests need cannot be opened'] : [];

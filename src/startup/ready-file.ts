@@ -10,7 +10,7 @@ export interface ReadyFacts {
   readonly backend?: 'file' | 'postgres';
 }
 
-/** Readers never see a partial file, and a FIFO without a reader does not block. */
+/** Writes the file atomically. A FIFO without a reader does not block. */
 export async function writeReadyFile(path: string, facts: ReadyFacts): Promise<void> {
   const file = await replaceFile(path, 0o666, constants.O_NONBLOCK);
   try {
@@ -22,7 +22,7 @@ export async function writeReadyFile(path: string, facts: ReadyFacts): Promise<v
   }
 }
 
-/** Idempotent. */
+/** Removes the file. A failure, such as for a missing file, is ignored. */
 export async function removeReadyFile(path: string): Promise<void> {
   await removeReplaced(path).catch(() => undefined);
 }

@@ -9,11 +9,11 @@ import type { StoreSource } from '#storage/open-store.js';
 
 /** Held by the main thread; the other threads open their own stores from `storeSource`. */
 export interface ServerStorage {
-  /** Called each time a thread starts. */
+  /** Returns what a thread needs to open its store. It is called each time a thread starts. */
   storeSource(): { source: StoreSource; transferList: readonly TransferListItem[] };
-  /** For the elector. On PostgreSQL it has its own connection. */
+  /** The elector's lease store. On PostgreSQL it has its own connection. */
   readonly leases: LeaseStore;
-  /** Only with the file backend. */
+  /** The disk space that is held back for a full disk. Only the file backend has it. */
   readonly reserve?: DiskReserve;
   /** Resolves after a successful write. Has a timeout only on PostgreSQL. */
   probe(): Promise<void>;

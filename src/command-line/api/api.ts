@@ -1,3 +1,8 @@
+/**
+ * The HTTP client with which commands call a Halos server: it reads the token file, retries
+ * requests, and turns every failure into an `ApiError` with advice.
+ */
+
 import {
   type ApiRequest,
   type BodyOf,
@@ -42,9 +47,13 @@ export interface ApiOptions {
   readonly onWarning?: (sentence: string) => void;
 }
 
-/** Longer than the server's own deadlines, so an attempt's response must be lost by then. */
+/**
+ * The timeout of one attempt. It exceeds the server's own deadlines, so the response must be lost.
+ */
 const ATTEMPT_MS_MAX = 15_000;
-/** A slow request that a frozen replica has swallowed still gets a second attempt. */
+/**
+ * The timeout of a request, which allows a second attempt if a frozen replica swallows the first.
+ */
 const REQUEST_MS_MAX = 2 * ATTEMPT_MS_MAX;
 const FORM = 'application/x-www-form-urlencoded';
 const UNORDERED_SECRET =
@@ -154,6 +163,7 @@ export class Api {
     }
   }
 
+  /** Sends a request with its retries, and reports if a write's outcome remains unknown. */
   private async exchange<T>(
     request: ApiRequest,
     read: (response: Response) => Promise<T>,
@@ -182,7 +192,7 @@ export class Api {
     return result;
   }
 
-  /** The timeout covers both the request and `read`. */
+  /** Sends one attempt. Its timeout covers both the request and `read`. */
   private async sendOnce<T>(
     { method, body }: ApiRequest,
     key: string | undefined,
@@ -263,7 +273,7 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
   });
 }
 
-/** For a response that is not in the API's format, which usually means a wrong URL. */
+/** Creates the error for a response that is not in the API's format, as from a wrong URL. */
 export function notHalos({ url }: Api, what: string): ApiError {
   return new ApiError(`${what} from ${url}: is this a Halos server? Specify another with --url`);
 }
@@ -272,7 +282,9 @@ export function textOf(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** Prefers the system error code, because the message of `fetch` is generic. */
+/**
+ * Returns why a request failed. It prefers the system error code to the generic message of `fetch`.
+ */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   if (error instanceof OutboundError) return error.message;

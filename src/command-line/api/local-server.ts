@@ -6,12 +6,15 @@ import { isLoopback } from '../options/option-values.js';
 
 export const DEFAULT_SETUP_DIR = 'halos';
 export const ENVIRONMENT_FILE = 'server.env';
-/** Relative to the setup directory. It exists from when `halo up` is ready until it has drained. */
+/**
+ * The file in which `halo up` announces itself, relative to the setup's directory. It exists from
+ * when the server is ready until it has drained.
+ */
 export const RUNNING_FILE = 'data/up.json';
 
 /** Where `halo-server serve --dev` keeps its admin token, and where `halo` looks for one. */
 export const DEV_TOKEN_FILE = '.halos/admin-token';
-/** Beside that token, it names the server that the token belongs to. */
+/** The file next to that token that names the server which the token belongs to. */
 const DEV_RUNNING_NAME = 'server.json';
 
 export interface LocalServer {
@@ -23,7 +26,7 @@ export interface LocalServer {
   readonly user?: string | undefined;
 }
 
-/** Looks in `directory`, or else in `./halos` and in the working directory. */
+/** Finds a running `halo up` in `directory`, or else in `./halos` or the working directory. */
 export function findLocalServer(directory?: string): LocalServer | undefined {
   const directories = directory === undefined ? [DEFAULT_SETUP_DIR, '.'] : [directory];
   return directories.map((one) => running(join(one, RUNNING_FILE))).find(Boolean);
@@ -40,7 +43,7 @@ export function findDevServerUrl(): string | undefined {
   return running(join(dirname(DEV_TOKEN_FILE), DEV_RUNNING_NAME))?.url;
 }
 
-/** Does nothing unless the server's admin token is one that `halo` uses by default. */
+/** Records the server's URL next to its admin token, if `halo` would use that token by default. */
 export function announceDevServer(adminTokenFile: string, url: string): void {
   if (!resolve(adminTokenFile).endsWith(join('/', DEV_TOKEN_FILE))) return;
   const facts = JSON.stringify({ pid: process.pid, url: reachableUrl(url) });
@@ -52,8 +55,8 @@ export function announceDevServer(adminTokenFile: string, url: string): void {
 }
 
 /**
- * The file decides where an admin token is sent. It must therefore be private, which a file from a
- * git checkout is not, and name a live process and a loopback address.
+ * Reads a running server's file. The file decides where an admin token is sent, so it must be
+ * private, which a file from a Git checkout is not, and name a live process and a loopback address.
  */
 function running(path: string): LocalServer | undefined {
   try {
@@ -67,7 +70,7 @@ function running(path: string): LocalServer | undefined {
   }
 }
 
-/** A listener on every interface is reached through loopback. */
+/** Replaces the address of a listener on every interface with loopback. */
 export function reachableUrl(url: string): string {
   return url.replace('//0.0.0.0:', '//127.0.0.1:').replace('//[::]:', '//[::1]:');
 }

@@ -1,3 +1,8 @@
+/**
+ * Paging for commands that list things: the `--limit` option, fetching pages up to that limit, and
+ * the note that more results exist.
+ */
+
 import { type ApiRequest, withQuery } from '#client/api/operations.js';
 import type { GivenOptions, OptionSpec } from '../options/option-table.js';
 import { parseWholeNumber } from '../options/option-values.js';
@@ -11,7 +16,7 @@ import {
   type Widened,
 } from './read-response.js';
 
-/** High enough for a script to request everything. */
+/** The bounds of `--limit`. The maximum is high enough for a script to request everything. */
 const LIMIT_BOUNDS = { min: 1, max: 1_000_000 };
 const LIMIT_DEFAULT = '100';
 

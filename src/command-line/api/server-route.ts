@@ -2,7 +2,10 @@
 import type { OutboundClient } from '#http/outbound/client.js';
 import { isLoopback } from '../options/option-values.js';
 
-/** Undefined if no `HALO_OUTBOUND_…` variable applies. The client is loaded only if one does. */
+/**
+ * Returns a client with the `HALO_OUTBOUND_…` settings, or undefined if none applies to this
+ * address. The client's code is loaded only if one does.
+ */
 export async function outboundTo(address: string): Promise<OutboundClient | undefined> {
   const { env } = process;
   if (!(env['HALO_OUTBOUND_PROXY'] || env['HALO_OUTBOUND_CA_FILE'])) return undefined;

@@ -1,11 +1,16 @@
-/** Asks the server about names that match nothing. An error must never fail the command. */
+/**
+ * Fetches the server's warnings about names that match nothing, such as a misspelled team. These
+ * are only hints, so an error never fails the command.
+ */
 import { type ApiRequest, operation } from '#client/api/operations.js';
 import { isNameKind } from '#policy/names/references.js';
 import { printable } from '../program/console.js';
 import { type Api, ApiError } from './api.js';
 import type { Widened } from './read-response.js';
 
-/** Undefined if the server cannot tell, for example because it is an older release. */
+/**
+ * Returns the warnings for one name, or undefined if the server cannot tell, as an older release.
+ */
 export async function nameWarnings(
   api: Api,
   kind: string | undefined,

@@ -27,6 +27,7 @@ export function warnOfUnknownUser(output: Pick<Output, 'err'>, user: string): vo
   output.err(`halo: warning: ${printable(unknownUserText(user))}\n`);
 }
 
+/** Wraps a command, so that it is followed by a warning if the server does not know the user. */
 export function forKnownUser(user: string | undefined, work: ServerCommand): ServerCommand {
   return async (api, output) => {
     const result = await work(api, output);

@@ -3,13 +3,13 @@ import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { encodingOf } from '#runtime/text/decode-text.js';
 
-/** A bundle with all public roots has about 250 KB. */
+/** The largest file that is read. A bundle with all public roots has about 250 KB. */
 const FILE_MEBIBYTES_MAX = 4;
 const BEGIN = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/;
 /** The object identifier of PKCS 7 signed data, which is near the start of a binary `.p7b` file. */
 const PKCS7 = Buffer.from('2a864886f70d010702', 'hex');
 
-/** Each certificate as plain PEM. Throws an error whose message names the cause. */
+/** Returns each certificate as plain PEM. Throws an error whose message names the cause. */
 export async function readCaFile(path: string): Promise<string[]> {
   if ((await stat(path)).size > FILE_MEBIBYTES_MAX * 1024 * 1024) {
     throw new Error(`it is larger than ${FILE_MEBIBYTES_MAX} MiB`);

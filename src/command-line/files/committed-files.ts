@@ -15,7 +15,10 @@ export interface CommittedFiles {
   readonly files: readonly { readonly name: string; readonly text: string }[];
 }
 
-/** Omits subdirectories. Undefined outside a checkout, or if Git is missing or fails. */
+/**
+ * Reads the wanted files of a directory, without subdirectories, as of `HEAD`. Undefined outside a
+ * checkout, or if Git is missing or fails.
+ */
 export async function committedFiles(
   directory: string,
   isWanted: (name: string) => boolean,
@@ -57,7 +60,7 @@ export async function commitWith(
   return commits.size === 1 ? [...commits][0] : undefined;
 }
 
-/** Saves starting a process where there is no checkout. */
+/** Looks for `.git`, which saves starting a process where there is no checkout. */
 async function isInCheckout(directory: string): Promise<boolean> {
   if (await stat(join(directory, '.git')).catch(() => undefined)) return true;
   return dirname(directory) !== directory && isInCheckout(dirname(directory));

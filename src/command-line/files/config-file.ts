@@ -4,7 +4,7 @@ import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { UsageError } from '../program/exit-codes.js';
 import { readText, whyUnreadable } from './private-file.js';
 
-/** Each kind of file has its own error code. */
+/** Creates a loader's errors, because each kind of file has its own error code. */
 export interface ConfigErrors {
   readonly unreadable: (path: string, why: string) => Error;
   readonly invalid: (issue: ConfigIssue) => Error;
@@ -14,21 +14,21 @@ export interface ConfigFileKind<Settings> {
   /** Returns undefined only after reporting an error to `yaml`. */
   readonly parse: (yaml: YamlReader) => Settings | undefined;
   readonly errors: ConfigErrors;
-  /** Without it, a warning rejects the file. */
+  /** Receives warnings. Without it, a warning rejects the file. */
   readonly warn?: (message: string) => void;
   /** Whether to withhold the parser's messages, which can quote the file. */
   readonly hasSecrets?: boolean;
   readonly read?: (path: string) => Promise<string>;
 }
 
-/** For a file that a command takes as its argument. */
+/** The errors for a file that a command takes as its argument. */
 export const USAGE_ERRORS: ConfigErrors = {
   unreadable: (path, why) => new UsageError(`cannot read ${path} (${why})`),
   invalid: ({ file, line, column, message }) =>
     new UsageError(`${file}:${line}:${column}: ${message}`),
 };
 
-/** For a file that a service reads at startup. */
+/** Returns the errors for a file that a service reads at startup. */
 export function startupErrors(invalid: (path: string, why: string) => Error): ConfigErrors {
   return {
     unreadable: (path, why) => invalid(path, `it cannot be read (${why})`),
@@ -36,7 +36,7 @@ export function startupErrors(invalid: (path: string, why: string) => Error): Co
   };
 }
 
-/** Throws one of the kind's errors for the first mistake. */
+/** Reads and parses a file. Throws one of the kind's errors for the first mistake. */
 export async function loadConfigFile<Settings>(
   path: string,
   { parse, errors, warn, hasSecrets = false, read = readText }: ConfigFileKind<Settings>,

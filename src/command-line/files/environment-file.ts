@@ -1,6 +1,7 @@
 /**
- * Reads `NAME=value` lines as a POSIX shell does: comments, `export`, quotes, backslashes, `~` and
- * variables. A line that a shell would run as a command is rejected, never read in another way.
+ * Parses `server.env`. It reads `NAME=value` lines as a POSIX shell does: comments, `export`,
+ * quotes, backslashes, `~` and variables. A line that a shell would run as a command is rejected,
+ * never read in another way.
  */
 
 type Variables = Readonly<Record<string, string | undefined>>;
@@ -24,11 +25,14 @@ const ASSIGNMENT = /^\s*(?:export\s+)?([A-Za-z_]\w*)=(.*)$/s;
 /** One part of a value: a string in single or double quotes, or unquoted text. */
 const PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|((?:[^\s'"\\;&|<>()]|\\.)+)/sy;
 const REST_OF_LINE = /^(?:\s*;)?(?:\s+#.*|\s*)$/s;
+/** Matches an escape, `$NAME`, `${NAME}`, or an expansion that is not supported. */
 const SPECIAL = /\\(.)|\$([A-Za-z_]\w*)|\$\{([A-Za-z_]\w*)\}|(`|\$[({\d@*#?$!-])/gs;
 /** Within double quotes, a backslash before any other character is kept. */
 const ESCAPED_IN_QUOTES = '$`"\\';
 
-/** A value can use `environment` and the earlier lines. Throws `EnvironmentFileError`. */
+/**
+ * Parses the text. Values can use `environment` and earlier lines. Throws `EnvironmentFileError`.
+ */
 export function readAssignments(text: string, environment: Variables): Assignment[] {
   const variables = new Map(Object.entries(environment));
   const assignments: Assignment[] = [];

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { isRecord, parseJson } from '#runtime/json.js';
 
-/** Rejects with a message that never quotes the file. */
+/** Returns the file's text if it is a JSON object. An error's message never quotes the file. */
 export async function readGoogleCredentials(path: string): Promise<string> {
   const text = await readFile(path, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
     throw new Error(`${path} cannot be read (${code})`);

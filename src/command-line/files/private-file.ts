@@ -81,7 +81,7 @@ const ERRNO_MESSAGES: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
 };
 
-/** A short reason that omits the path, which system error messages include. */
+/** Returns a short reason for a file error, without the path that system messages include. */
 export function whyUnreadable(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error';
   if (error instanceof CodedError || !('code' in error)) return error.message;
@@ -95,8 +95,8 @@ export async function othersCanRead(path: string): Promise<boolean> {
 }
 
 /**
- * The file may contain only the URL and comments. Throws `CodedError` `database_url_invalid`, which
- * names the file but never quotes it.
+ * Reads a file that has only a database URL and comments. Throws `CodedError`
+ * `database_url_invalid`, which names the file but never quotes it.
  */
 export async function readDatabaseUrl(path: string): Promise<string> {
   const text = await readText(path).catch((error: unknown) => {

@@ -1,3 +1,5 @@
+/** Lets commands that take a policy directory accept a setup from `halo init` too. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { decodeText } from '#runtime/text/decode-text.js';
@@ -26,7 +28,9 @@ export function policyDirectoryOf(path: string): string {
   return isAbsolute(named) ? named : join(path, named);
 }
 
-/** A directory with Cedar files of its own is a policy directory, whatever else it contains. */
+/**
+ * Whether the directory is a setup. One with Cedar files of its own is always a policy directory.
+ */
 function isSetup(path: string): boolean {
   try {
     const names = readdirSync(path);

@@ -26,19 +26,19 @@ export async function readPrivateKey(path: string): Promise<KeyObject> {
   throw new UsageError(`${path} is not an unencrypted Ed25519 private key in PKCS 8 PEM format`);
 }
 
-/** In base64url, as policy files list it. */
+/** Returns the public key in base64url, as policy files list it. */
 export function publicKeyOf(privateKey: KeyObject): string {
   return createPublicKey(privateKey).export({ format: 'jwk' }).x ?? '';
 }
 
-/** Uses the default mode, because signed content is public and a web server must read it. */
+/** Writes with the default mode, because signed content is public and a web server must read it. */
 export async function writeSignedFile(path: string, text: string): Promise<void> {
   await writeFile(path, text).catch((error: unknown) => {
     throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
   });
 }
 
-/** `where` names the file and the field that must list the public key. */
+/** Declares a `keygen` command. `where` names the file and field that must list the public key. */
 export function keygenCommand(where: string): CommandSpec {
   return {
     usage: 'keygen <file>',

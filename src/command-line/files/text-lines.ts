@@ -5,7 +5,7 @@ import { open } from 'node:fs/promises';
 /** The UTF-16LE byte-order mark, which PowerShell's `>` writes. */
 const UTF_16 = 'fffe';
 
-/** Strips line endings and the byte-order mark. Rejects with file system errors. */
+/** Yields lines without their endings or a byte-order mark. Rejects with file system errors. */
 export async function* textLines(path: string): AsyncGenerator<string> {
   const file = await open(path, 'r');
   const { buffer } = await file.read(Buffer.alloc(2), 0, 2, 0).finally(() => file.close());
@@ -17,7 +17,10 @@ export async function* textLines(path: string): AsyncGenerator<string> {
   }
 }
 
-/** Newer versions of `node:readline` also split at U+2028, which a JSON string can contain. */
+/**
+ * Splits at line feeds only. Newer versions of `node:readline` also split at U+2028, which a JSON
+ * string can contain.
+ */
 export async function* splitLines(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   let rest = '';
   for await (const chunk of chunks) {

@@ -7,8 +7,8 @@ const SECRET_LENGTH_MIN = 32;
 const VISIBLE_ASCII = /^[\x21-\x7e]+$/;
 
 /**
- * Throws `CodedError` `webhook_secret_invalid`. Its message is meant to follow the file name, and
- * never quotes the content.
+ * Reads the secret with which webhooks are signed. Throws `CodedError` `webhook_secret_invalid`,
+ * whose message is meant to follow the file name, and never quotes the content.
  */
 export async function readWebhookSecret(file: string): Promise<string> {
   const secret = await readText(file)

@@ -12,7 +12,10 @@ import { parsePath } from './option-values.js';
 
 /** The key file that a server generates in its data directory. */
 export const SIGNING_KEY_NAME = 'signing-key.pem';
-/** A file in the data directory or, with PostgreSQL, a suffix of the signing key's path. */
+/**
+ * The file of published checkpoints, in the data directory. With PostgreSQL, this is a suffix of
+ * the signing key's path.
+ */
 export const CHECKPOINTS_NAME = 'published-checkpoints.json';
 
 const GROUP = 'Without a server:';
@@ -31,7 +34,7 @@ export const KEY_OPTION = {
   help: 'Same as for `halo-server serve`',
 } as const satisfies OptionSpec<string>;
 
-/** For commands that evaluate policy and write audit records without a server. */
+/** The options of commands that evaluate policy and write audit records without a server. */
 export const ONE_SHOT_OPTIONS = [
   ...DATA_OPTIONS,
   KEY_OPTION,
@@ -48,7 +51,7 @@ export interface OneShotLocation {
   readonly policyDir: string | undefined;
 }
 
-/** Undefined if the command should call a server. */
+/** Returns the storage that the options name, or undefined if the command should call a server. */
 export function dataLocation(given: GivenOptions<string>): DataLocation | undefined {
   const dataDir = givenPath(given, 'data-dir');
   const urlFile = givenPath(given, 'database-url-file');
@@ -57,7 +60,7 @@ export function dataLocation(given: GivenOptions<string>): DataLocation | undefi
   return { urlFile, insecureTls: given.on('database-insecure-tls') };
 }
 
-/** Undefined if the command should call a server. */
+/** Returns the storage, key and policy to use, or undefined if the command should call a server. */
 export function oneShotLocation(given: GivenOptions<string>): OneShotLocation | undefined {
   const where = dataLocation(given);
   const keyFile = givenPath(given, 'signing-key-file');

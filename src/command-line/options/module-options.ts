@@ -36,8 +36,9 @@ export interface LateStartup {
 }
 
 /**
- * All functions run once, on the main thread. A thread receives only the result of the function
- * for its kind, which must be plain data. If one throws, the server does not start.
+ * A module's flags, and the steps from their values to each thread's settings. All functions run
+ * once, on the main thread. A thread receives only the result of the function for its kind, which
+ * must be plain data. If one throws, the server does not start.
  */
 export interface ModuleOptions<
   Name extends string = string,

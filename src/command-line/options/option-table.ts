@@ -21,6 +21,7 @@ export interface OptionSpec<Name extends string> {
 /** Option values from the command line, falling back to the environment. */
 export interface GivenOptions<Name extends string> {
   text(name: Name): string | undefined;
+  /** Whether a switch is on. */
   on(name: Name): boolean;
   /** How the user named it, for messages: `--listen` or `HALO_LISTEN`. */
   origin(name: Name): string;
@@ -42,8 +43,8 @@ export function declareOptions<Name extends string>(
 }
 
 /**
- * Throws `UsageError` if a switch's environment variable is neither true nor false. An empty
- * variable counts as unset.
+ * Reads a parsed command's options, and falls back to their `HALO_…` variables. An empty variable
+ * counts as unset. Throws `UsageError` if a switch's variable is neither true nor false.
  */
 export function gatherOptions<Name extends string>(
   command: Command,

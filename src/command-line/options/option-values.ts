@@ -44,7 +44,7 @@ export function parseListenAddress(origin: string, text: string): ListenAddress 
   return { host, port };
 }
 
-/** Accepts IPv6 with or without brackets. */
+/** Whether a host name or address is loopback. IPv6 can be with or without brackets. */
 export function isLoopback(host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1');
   if (name === 'localhost' || name.endsWith('.localhost')) return true;
@@ -93,7 +93,7 @@ export function formatDuration(ms: number): string {
   return `${ms}ms`;
 }
 
-/** The bounds are inclusive. */
+/** Parses an integer within inclusive bounds. */
 export function parseWholeNumber(
   origin: string,
   text: string,
@@ -145,7 +145,7 @@ export function parseChoice<Choice extends string>(
   throw new UsageError(`${origin} must be one of ${choices.join(', ')}`);
 }
 
-/** Rejects a URL without repeating it, because it may contain a password. */
+/** Validates a file name. A URL is rejected without repeating it, as it may contain a password. */
 export function parsePath(origin: string, text: string): string {
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) {
     throw new UsageError(
@@ -156,7 +156,7 @@ export function parsePath(origin: string, text: string): string {
   return text;
 }
 
-/** Undefined if the option is not given. */
+/** Returns an option's validated file name, or undefined if the option is not given. */
 export function readPath<Name extends string>(
   given: GivenOptions<Name>,
   name: Name,

@@ -44,7 +44,7 @@ export interface OutboundChoices {
   readonly caFile: string | undefined;
 }
 
-/** Throws `UsageError`. */
+/** Validates the options. Throws `UsageError`. */
 export function readOutboundOptions(given: Given): OutboundChoices {
   const pathOf = (name: Name): string | undefined => {
     const text = given.text(name);
@@ -60,13 +60,13 @@ export function readOutboundOptions(given: Given): OutboundChoices {
   return { proxyUrl, proxyKeyFile, exceptions: readExceptions(given), caFile };
 }
 
-/** For `halo`, which has no flags for them. */
+/** Reads the options from variables alone, for `halo`, which has no flags for them. */
 export function outboundOptionsIn(variables: Variables): OutboundChoices {
   const text = (name: Name) => variables[environmentName(name)] || undefined;
   return readOutboundOptions({ text, origin: environmentName });
 }
 
-/** The messages never repeat the value, which may contain a password. */
+/** Validates the proxy's URL. The messages never repeat it, because it may contain a password. */
 function readProxyUrl(given: Given): string | undefined {
   const text = given.text('outbound-proxy')?.trim();
   if (text === undefined) return undefined;

@@ -1,4 +1,7 @@
-/** Reads the files that the outbound options name, and creates a thread's client. */
+/**
+ * Reads the proxy password and CA files that the `--outbound-…` options name, and creates the
+ * client with which a thread sends requests to other hosts.
+ */
 import { OutboundClient } from '#http/outbound/client.js';
 import { CodedError } from '#runtime/failure.js';
 import { ignoredProxyNote } from '#runtime/proxy-environment.js';
@@ -14,7 +17,7 @@ export interface OutboundSettings extends OutboundChoices {
   readonly ignoredProxyNote: string | undefined;
 }
 
-/** Throws `CodedError` `usage`, which never quotes a file. */
+/** Reads the files. Throws `CodedError` `usage`, which never quotes a file. */
 export async function readOutboundSettings(
   choices: OutboundChoices,
   environment: Variables,
@@ -53,12 +56,14 @@ export function openOutbound(settings: OutboundSettings | undefined): OutboundCl
   return new OutboundClient({ proxy, ca, ignoredProxyNote: settings.ignoredProxyNote });
 }
 
-/** For `halo`, which takes the settings from `HALO_OUTBOUND_…` variables. */
+/** Creates the client of `halo`, which takes its settings from `HALO_OUTBOUND_…` variables. */
 export async function openOutboundFrom(variables: Variables): Promise<OutboundClient> {
   return openOutbound(await readOutboundSettings(outboundOptionsIn(variables), variables));
 }
 
-/** The password is taken literally, so only a whole line can be a comment. */
+/**
+ * Reads `user:password`. The password is taken literally, so only a whole line can be a comment.
+ */
 export async function readProxyKey(path: string): Promise<string> {
   const lines = (await readText(path)).split('\n').map((line) => line.trim());
   const [key = '', ...others] = lines.filter((line) => line !== '' && !line.startsWith('#'));
@@ -66,7 +71,10 @@ export async function readProxyKey(path: string): Promise<string> {
   throw new Error('it must contain one line, user:password');
 }
 
-/** Node 20 offers no way to list them. It has already warned if the file is unusable. */
+/**
+ * Reads `NODE_EXTRA_CA_CERTS`, because Node 20 offers no way to list those certificates. Node has
+ * already warned if the file is unusable.
+ */
 async function extraCertificates(environment: Variables): Promise<readonly string[]> {
   const path = environment['NODE_EXTRA_CA_CERTS'];
   return path ? await readCaFile(path).catch(() => []) : [];

@@ -13,7 +13,7 @@ export const OVERLAP: OptionSpec<string> = {
   help: 'How long the old secret stays valid, 0s to 1h',
 };
 
-/** Undefined selects the server's default. */
+/** Returns the overlap, or undefined for the server's default. */
 export function overlapSeconds(given: GivenOptions<string>): number | undefined {
   const text = given.text('overlap');
   return text === undefined ? undefined : parseDurationMs('--overlap', text, OVERLAP_BOUNDS) / 1000;

@@ -1,4 +1,7 @@
-/** The outbound client of a command that works on a setup, with the settings of its server. */
+/**
+ * Gives a command that works on a setup, such as `halo prices update`, the same proxy and private
+ * CA as the setup's server.
+ */
 import { join, resolve } from 'node:path';
 import type { OutboundClient } from '#http/outbound/client.js';
 import { ENVIRONMENT_FILE } from '../api/local-server.js';
@@ -13,7 +16,9 @@ export interface SetupOutbound {
   readonly note: string | undefined;
 }
 
-/** As for `halo up`, the environment overrides `server.env`. */
+/**
+ * Reads the `HALO_OUTBOUND_…` variables. As for `halo up`, the environment overrides `server.env`.
+ */
 export async function setupOutbound(
   directory: string,
   environment: Variables,

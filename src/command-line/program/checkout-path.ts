@@ -1,4 +1,7 @@
-/** A checkout's programs are in its `bin` folder, which is not on a new terminal's `PATH`. */
+/**
+ * Tells users how to put a checkout's programs on their `PATH`. Those are in its `bin` folder,
+ * which a new terminal does not search.
+ */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { programFile } from '#runtime/program-file.js';

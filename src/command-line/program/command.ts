@@ -1,3 +1,9 @@
+/**
+ * The interface of a `halo` command. A module declares a `CommandSpec`, whose `prepare` validates
+ * the input and returns the work: a `ServerCommand`, which gets an API client, or an `Offline`.
+ * `apps/halo/program.ts` runs the work and prints its `CommandOutput`.
+ */
+
 import type { Api } from '../api/api.js';
 import type { GivenOptions, OptionSpec } from '../options/option-table.js';
 import type { Console } from './console.js';
@@ -21,7 +27,7 @@ export interface Invocation {
 /** Thrown when the reader of a long output has gone. The command ends successfully. */
 export class OutputClosed extends Error {}
 
-/** For commands that write output incrementally. */
+/** The output of a command that writes incrementally, or prompts the user. */
 export interface Output {
   readonly isJson: boolean;
   err(text: string): void;

@@ -1,3 +1,9 @@
+/**
+ * Terminal input and output for all Halos programs: the `Console` that commands write to, and the
+ * formatting of tables, name-value lists ("facts") and paragraphs. Text adapts to the width of a
+ * terminal, and keeps its full layout in a pipe.
+ */
+
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { isatty } from 'node:tty';
@@ -6,7 +12,10 @@ import { eastAsianWidth } from 'get-east-asian-width';
 import { EXIT_DONE, EXIT_FAILED } from './exit-codes.js';
 import { setTerminalWidth, terminalWidth } from './terminal-width.js';
 
-/** Results go to `out`, everything else to `err`. Tests pass their own implementation. */
+/**
+ * A program's environment and output. Results go to `out`, and everything else to `err`. Tests pass
+ * their own implementation.
+ */
 export interface Console {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Writes text verbatim, without adding a newline. */
@@ -39,8 +48,9 @@ export interface Column<Row> {
 const READER_CLOSED_CODES = new Set(['EPIPE', 'EIO', 'ECONNRESET']);
 
 /**
- * If the reader closes stdout, as `head` does, the command continues and keeps its exit code, which
- * may be all that the caller wants. Any other write error, such as a full disk, is a failure.
+ * Returns the console of this process. If the reader closes stdout, as `head` does, the command
+ * continues and keeps its exit code, which may be all that the caller wants. Any other write error,
+ * such as a full disk, is a failure.
  */
 export function processConsole(): Console {
   let drained = Promise.resolve(true);
@@ -69,7 +79,7 @@ export function processConsole(): Console {
   };
 }
 
-/** Anything but "y" or "yes" means no, including end of input. */
+/** Asks a question. Anything but "y" or "yes" means no, including end of input. */
 async function confirm(question: string): Promise<boolean> {
   process.stderr.write(`${question} [y/N] `);
   const lines = createInterface({ input: process.stdin, terminal: false });
@@ -96,7 +106,7 @@ export function applyConsole(command: Command, console: Console): Command {
     .showHelpAfterError('(run with --help for usage)');
 }
 
-/** Omits `[options]`, which every command has, to leave more of the line for the description. */
+/** Formats a command for the help. `[options]`, which all have, is omitted to save space. */
 function commandTerm(command: Command): string {
   const words = command.registeredArguments.map((one) => {
     const name = one.name() + (one.variadic ? '...' : '');
@@ -120,9 +130,9 @@ export function minor<Row>(column: Column<Row>): Column<Row> {
 }
 
 /**
- * On a terminal that is too narrow, omits empty columns and then minor ones, from the right. If
- * that is not enough, the `below` columns move under their row, widest first. As a last resort,
- * each row becomes a block with all of its values. No value is ever cut.
+ * Formats a table. On a terminal that is too narrow, it omits empty columns and then minor ones,
+ * from the right. If that is not enough, the `below` columns move under their row, widest first. As
+ * a last resort, each row becomes a block with all of its values. No value is ever cut.
  */
 export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
   const most = terminalWidth();
@@ -178,7 +188,7 @@ function packedText(facts: Facts, most: number): string {
   return lines.map((line) => `${line}\n`).join('');
 }
 
-/** Includes the gap that follows the column. */
+/** Returns a column's width, including the gap that follows it. */
 function columnWidth<Row>({ heading, value }: Column<Row>, rows: readonly Row[]): number {
   return GAP.length + rows.reduce((most, row) => Math.max(most, width(value(row))), width(heading));
 }
@@ -198,6 +208,7 @@ function gridText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]
 
 type Facts = ReadonlyArray<readonly [name: string, value: string]>;
 
+/** Formats names and values as two aligned columns. */
 export function factsText(facts: Facts): string {
   const widest = Math.max(...facts.map(([name]) => width(name)));
   return facts
@@ -248,7 +259,7 @@ export function paragraphText(text: string): string {
   return `${wrappedLines(text, terminalWidth() ?? Number.POSITIVE_INFINITY).join('\n')}\n`;
 }
 
-/** On a terminal, a long line continues below, indented further. Not for text that users copy. */
+/** Wraps a line on a terminal, and indents its continuation. Not for text that users copy. */
 export function hangingLines(line: string): string[] {
   const most = terminalWidth();
   if (most === undefined || width(line) <= most) return [line];

@@ -3,7 +3,7 @@ import type { Console } from './console.js';
 
 const PROGRESS_INTERVAL_MS = 250;
 
-/** Create this only if standard error is a terminal. */
+/** A progress line that overwrites itself. Create it only if standard error is a terminal. */
 export class ProgressLine {
   private shownAtMs = -Infinity;
 
@@ -13,7 +13,7 @@ export class ProgressLine {
     private readonly prefix = '',
   ) {}
 
-  /** `done` is a fraction from 0 to 1. */
+  /** Updates the line, at most four times a second. `done` is a fraction from 0 to 1. */
   show({ records, done }: { readonly records: number; readonly done: number }): void {
     const nowMs = systemClock.monotonicMs();
     if (nowMs - this.shownAtMs < PROGRESS_INTERVAL_MS) return;

@@ -1,8 +1,10 @@
+/** Runs a Commander program, and turns its result or error into an exit code. */
+
 import { type Command, CommanderError } from 'commander';
 import { type Console, withoutCredentials } from './console.js';
 import { EXIT_DONE, EXIT_USAGE, exitCodeOf } from './exit-codes.js';
 
-/** A command reports a nonzero exit code through `setExitCode`. */
+/** Declares a program's commands, which report a nonzero exit code through `setExitCode`. */
 export type BuildProgram = (console: Console, setExitCode: (exitCode: number) => void) => Command;
 
 /** Returns the exit code. A command's error is printed, not thrown. */

@@ -1,3 +1,5 @@
+/** Shortens long listings to one screen on a terminal. A pipe always gets every item. */
+
 import { type Column, tableText } from './console.js';
 import { listingHeight } from './terminal-width.js';
 

@@ -1,7 +1,12 @@
+/**
+ * The size of the terminal on standard output. It is global, because a process has one terminal and
+ * every table needs it.
+ */
+
 /** The width of the terminal on standard output. A process has one, and every table needs it. */
 let current: number | undefined;
 
-/** Undefined for a pipe or a file, whose output scripts read and which therefore never adapts. */
+/** Returns the width, or undefined for a pipe or a file, whose layout never adapts, for scripts. */
 export function terminalWidth(): number | undefined {
   return current;
 }
@@ -17,7 +22,7 @@ export function listingHeight(): number | undefined {
   return height;
 }
 
-/** Leaves a line each for the command and for the next prompt. */
+/** Sets the terminal's height, less a line each for the command and for the next prompt. */
 export function setListingHeight(rows: number | undefined): void {
   height = rows === undefined ? undefined : rows - 2;
 }

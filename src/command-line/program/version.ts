@@ -14,7 +14,7 @@ export function packageVersion(): string {
   return manifest().version;
 }
 
-/** Dependencies are pinned, so this is the installed version. */
+/** Returns a dependency's declared version, which is the installed one because all are pinned. */
 export function dependencyVersion(name: string): string | undefined {
   const { dependencies, devDependencies } = manifest();
   return dependencies[name] ?? devDependencies[name];

@@ -2,15 +2,17 @@
 
 const PLAIN = /^[A-Za-z0-9_.:/-]+$/;
 const ABSOLUTE_PATH = /^([A-Za-z]:|\\)\\/;
-/** Git Bash or PowerShell interprets these inside double quotes. */
+/** The characters that Git Bash or PowerShell interprets inside double quotes. */
 const EXPANDED = /[$`\u201c-\u201e]/;
 
-/** Git Bash reads a backslash as an escape, and Windows accepts either slash. */
+/**
+ * Writes a path with slashes. Git Bash reads a backslash as an escape, and Windows accepts either.
+ */
 function withSlashes(text: string): string {
   return ABSOLUTE_PATH.test(text) ? text.replaceAll('\\', '/') : text;
 }
 
-/** PowerShell also ends a string at typographic single quotes. */
+/** Quotes a word for PowerShell, which also ends a string at typographic single quotes. */
 export function powerShellWord(text: string): string {
   return `'${text.replace(/['\u2018-\u201b]/g, '$&$&')}'`;
 }
@@ -20,14 +22,17 @@ export function cmdWord(text: string): string {
   return PLAIN.test(word) ? word : `"${word}"`;
 }
 
-/** For all three shells, except that a word with `$` or the like does not work in `cmd`. */
+/**
+ * Quotes a word for all three shells, except that one with `$` or the like does not work in `cmd`.
+ */
 export function windowsWord(text: string): string {
   return EXPANDED.test(text) ? `'${withSlashes(text)}'` : cmdWord(text);
 }
 
 /**
- * PowerShell runs a quoted program only after `&`, which the other shells reject. So the quotes
- * begin inside the path, as in `C:/"Program Files"/nodejs/node.exe`.
+ * Writes a command line for all three shells. PowerShell runs a quoted program only after `&`,
+ * which the others reject. So the quotes begin inside the path, as in `C:/"Program
+ * Files"/nodejs/node.exe`.
  */
 export function windowsLine([program = '', ...args]: readonly string[]): string {
   const parts = withSlashes(program).split('/');
