@@ -72,8 +72,8 @@ async function start(load: Load): Promise<void> {
 }
 
 /**
- * Whether this program was started from the state directory, and so may trust a resident process
- * there: a process that can listen there can also replace the program. Any other program, such
+ * Whether this program was started from the state directory, and so may trust a resident process: a
+ * process that can listen in that directory can also replace the program. Any other program, such
  * as root's on a managed machine, trusts no process of the user's.
  */
 function isLaunchedFrom(statePath: string): boolean {

@@ -50,7 +50,7 @@ export interface Workload {
   readonly folder: JobFolder | undefined;
   /** The options with which another process, in any directory, is the same workload. */
   readonly options: readonly string[];
-  /** Each call does a new exchange, so repeating it renews the token. */
+  /** Returns an agent token from a new exchange, so repeating the call renews the token. */
   token(audiences: readonly string[], scope?: string): Promise<string>;
   /** Obtains the issuer's token. */
   subject(): Promise<string>;

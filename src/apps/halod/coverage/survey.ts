@@ -49,7 +49,7 @@ const TRIALS = { all: 'now', changed: 'if-due', none: 'never' } as const;
 export interface AgentStatus {
   readonly agent: CodingAgent;
   readonly state: CoverageState;
-  /** Null if its program is not found, as for an editor's own copy. */
+  /** The agent's version. Null if its program is not found, as for an editor's own copy. */
   readonly version: string | null;
   readonly isTested: boolean | null;
   readonly lastHookAt: string | null;
