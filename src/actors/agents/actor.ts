@@ -1,9 +1,10 @@
 /**
- * The agents actor.
+ * The agents actor decides whether an agent gets an access token, and whether a token is still
+ * valid. It also resolves a caller's teams. The HTTP threads sign and verify the tokens.
  *
- * Owns the `revocations` stream and the replay rows of workload tokens. One catch-up read covers
- * everything that can end a token. A batch of exchanges is one commit, with its audit records.
- * After a crash the state is replayed; issued tokens are not stored.
+ * Owns the `revocations` stream, and the rows that stop a workload token from being replayed. One
+ * catch-up read covers everything that can end a token. A batch of exchanges is one commit, with
+ * its audit records. After a crash the state is replayed; issued tokens are not stored.
  */
 
 import { packAuthentication, stillAllowed } from '#identity/auth-cache.js';
@@ -162,6 +163,7 @@ function snapshotOf(state: AgentsState, { storeTimeMs }: ReadContext<StorageType
   return { state, revocations: state.revocations, nowMs: storeTimeMs };
 }
 
+/** Lists every agent that `workloads.yaml` or the file of agent owners names, sorted by name. */
 function summaries(at: Snapshot, settings: AcceptedSettings): readonly AgentSummary[] {
   const { workloads, personal } = settings.of(workloadsFile);
   const owners = settings.of(agentOwnersFile);
@@ -202,6 +204,7 @@ function draftOf(
   };
 }
 
+/** Revokes a token. If it is already revoked, returns that revocation and records nothing. */
 function revoke(draft: AgentsDraft, { jti, reason, by }: Revoke): Revocation {
   const { unit, nowMs, revocations } = draft;
   const before = revocations.get(jti);

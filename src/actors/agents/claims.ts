@@ -1,4 +1,10 @@
-/** The claims of Halos access tokens (RFC 9068), and what they mean to gateways and policies. */
+/**
+ * The claims of Halos access tokens (RFC 9068), and what they mean to gateways and policies.
+ *
+ * A workload, device or session (the root) obtains the first token. A token can be exchanged for a
+ * narrower one, or for a sub-agent's. Each exchange adds a link to the token's chain, so the token
+ * names all its ancestors, and revoking any of them ends it.
+ */
 
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { KillTarget } from '#client/kill-list/frames.js';
@@ -22,7 +28,9 @@ export interface Root {
   readonly signedOut: number;
   /** Part of the thumbprint of a workload's holder key. It identifies one replica across tokens. */
   readonly holder?: string;
-  /** Only in a token for Halos's own audiences, so that no other service learns it. */
+  /**
+   * The CI job or pod. Set only in a token for Halos's audiences, so no other service learns it.
+   */
   readonly run?: Run;
 }
 
@@ -43,7 +51,7 @@ export interface Link {
   readonly actor?: ActorProof;
 }
 
-/** RFC 8693 §4.1. Informational: authorization reads `halo`. */
+/** The `act` claim (RFC 8693 §4.1). It is informational: authorization reads `halo`. */
 export interface Act {
   readonly sub: string;
   readonly act?: Act;
@@ -65,11 +73,14 @@ export interface Claims {
     readonly chain: readonly Link[];
     /** The tag of the placeholders that the agent's hook denies. A derived token has none. */
     readonly guard?: string;
-    /** Only in a sign-in's own token: the secret that its settings give to its hook. */
+    /**
+     * Set only if a coding agent signed in directly: the secret that its settings give its hook.
+     */
     readonly hook?: string;
   };
 }
 
+/** Splits a space-separated list, and drops duplicates. */
 export function words(list: string | undefined): readonly string[] {
   return [...new Set((list ?? '').split(' '))].filter((word) => word !== '');
 }
@@ -78,7 +89,7 @@ export function userOf({ sub }: Pick<Claims, 'sub'>): string | undefined {
   return sub.startsWith('user:') ? sub.slice('user:'.length) : undefined;
 }
 
-/** The first agent, then each agent that was delegated to. */
+/** Returns the first agent, and then each agent that was delegated to. */
 export function actorsOf(chain: readonly Link[]): readonly string[] {
   return chain.filter(({ actor }, at) => at === 0 || actor !== undefined).map(({ agent }) => agent);
 }
@@ -108,8 +119,9 @@ export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
 }
 
 /**
- * Undefined unless a workload obtained the token itself, and only for `HOOKS_AUDIENCE`. A service
- * that received a token for several audiences could otherwise act as the run.
+ * Returns the job whose hook may use this token. There is none unless a workload obtained the token
+ * itself, and only for `HOOKS_AUDIENCE`. A service that received a token for several audiences
+ * could otherwise act as the run.
  */
 export function jobOf({ aud, halo, client_id: agent, scope, jti }: Claims): Job | undefined {
   const { type, id: workload, holder, run } = halo.root;

@@ -1,3 +1,5 @@
+/** The `halo token` commands, which exchange, issue, explain and revoke agent tokens. */
+
 import { readAs } from '#command-line/api/read-response.js';
 import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import { reasonOf } from '#command-line/options/reason-option.js';
@@ -15,7 +17,7 @@ const TOKEN_OPTIONS: ReadonlyArray<OptionSpec<string>> = [
   { name: 'watch', help: 'Keep running, and renew the token in --output before it expires' },
 ];
 
-/** Loaded on use, so that other commands do not load `jose`. */
+/** Loads the exchange client on use, so that other commands do not load `jose`. */
 const client = () => import('./cli/exchange-client.js');
 
 function audiencesOf(given: GivenOptions<string>): readonly string[] | undefined {

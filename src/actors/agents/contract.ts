@@ -26,7 +26,10 @@ export interface Grant {
   readonly ttlMs: number;
 }
 
-/** A verified proof of possession of a holder key. */
+/**
+ * A verified proof of a holder key: a key pair of the workload, with which it can exchange the same
+ * workload token again.
+ */
 export interface Holder {
   /** RFC 7638 thumbprint of the key. */
   readonly key: string;
@@ -48,7 +51,7 @@ export interface WorkloadToken extends Grant {
   readonly run?: Run | undefined;
 }
 
-/** An empty list selects the default. */
+/** What a caller wants in a token. An empty list selects the default. */
 export interface TokenRequest {
   readonly issuer: string;
   readonly audiences: readonly string[];
@@ -71,7 +74,7 @@ export interface IssuePersonal extends TokenRequest {
   readonly hook?: string;
 }
 
-/** Revoking a token again is a no-op. */
+/** A request to revoke a token. Revoking it again is a no-op. */
 export interface Revoke extends ByAdmin, Pick<Revocation, 'jti' | 'reason'> {}
 
 /** The claims that decide whether a token is still valid. */
@@ -89,7 +92,7 @@ export interface Identify {
 
 export type CallerStanding = Pick<Caller, 'teams'> & Pick<Identified, 'watch'>;
 
-/** On the thread of the devices and sessions actors, whose views it shares. */
+/** The actor runs on the thread of the devices and sessions actors, whose views it shares. */
 export const agents = actor(
   'agents',
   { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
@@ -107,9 +110,9 @@ export const agents = actor(
     personalScope: read<Record<'agent' | 'user' | 'device', string>, readonly string[] | null>(),
     /** The audiences of the agents that this user may run on a device. Ignores kills. */
     audiencesOf: read<string, readonly string[]>(),
-    /** The names of those agents. */
+    /** The names of the agents that this user may run on a device. */
     personalAgents: read<string, readonly string[]>(),
-    /** With a user: only that user's teams. In file order. */
+    /** Lists the teams in file order. With a user, it lists only that user's teams. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
     /** The users of each team that Halos knows or the file lists, by the team's name. */
     teamMembers: read<void, readonly (readonly [team: string, members: readonly TeamMember[]])[]>(),
@@ -131,9 +134,9 @@ export const agents = actor(
     >(),
     /** Whether cached results are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
-    /** Sorted by token ID. */
+    /** Lists the unexpired revocations, sorted by token ID. */
     revocations: read<KeyPage, readonly Revocation[]>(),
-    /** Sorted by name. `prefix` and `part` are in lowercase. */
+    /** Lists the agents, sorted by name. `prefix` and `part` are in lowercase. */
     list: read<
       KeyPage & { readonly prefix?: string; readonly part?: string },
       readonly AgentSummary[]

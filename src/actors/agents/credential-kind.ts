@@ -1,4 +1,7 @@
-/** How a module adds a kind of credential that callers present to gateways. */
+/**
+ * The interface with which a module adds a kind of credential that callers present to gateways,
+ * such as API keys. An admission selects the kind by the credential's prefix.
+ */
 import type { AdmissionRequest, Identified } from '#client/admissions/admission-types.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { ActorContract } from '#runtime/actors/contract.js';
@@ -15,7 +18,7 @@ export interface Identification extends Omit<Identified, 'budgets'> {
 export interface CredentialKind {
   /** The start of every credential of this kind. */
   readonly prefix: string;
-  /** Rejects with the credential's problem, or with that of a kill. */
+  /** Finds the credential's caller. Rejects with the credential's problem, or that of a kill. */
   readonly identify: (request: AdmissionRequest, context: RouteContext) => Promise<Identification>;
   /** The actors that `identify` reads. */
   readonly reads: readonly ActorContract[];

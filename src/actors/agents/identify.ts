@@ -1,4 +1,7 @@
-/** Returns the caller's teams, and every target whose kill would block the caller. */
+/**
+ * Identifies the caller of a gateway once its credential is authenticated: finds the caller's
+ * teams, and checks that neither they nor the owners of its agents are blocked.
+ */
 
 import type { Caller } from '#client/admissions/admission-types.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -14,6 +17,7 @@ import type { KillTarget } from '../kill-list/contract.js';
 import type { CallerStanding, Identify } from './contract.js';
 import { killOf, rejectionOf, revoked, type Snapshot, userRejection } from './standing.js';
 
+/** Returns the caller's teams, and every target whose kill would block the caller. */
 export function identify(
   at: Snapshot,
   settings: AcceptedSettings,
@@ -39,6 +43,7 @@ export function identify(
   return { teams, watch: [...targets, ...added] };
 }
 
+/** Returns the users and devices that own the chain's agents. A device's user counts too. */
 function ownersOf(
   { state }: Snapshot,
   settings: AcceptedSettings,

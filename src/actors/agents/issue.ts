@@ -1,4 +1,12 @@
-/** Decides exchanges, delegations and personal tokens. No token exceeds its grant or its parent. */
+/**
+ * Decides whether to issue an agent token, and with which claims. There are three ways to get one:
+ * - A workload exchanges a token from its own issuer, such as Kubernetes (`forWorkload`).
+ * - An agent exchanges its Halos token for a narrower one, or for a sub-agent's (`forChild`).
+ * - A device or session requests one for an agent that acts for its user (`issuePersonal`).
+ *
+ * Each way plans a token that exceeds neither its grant in `workloads.yaml` nor its parent. The
+ * planned token is checked like a presented one, and `issued` then writes the audit record.
+ */
 
 import type { Party } from '#audit/format/event.js';
 import { SIGN_IN_AUDIENCE } from '#identity/agent-sign-in.js';
@@ -31,6 +39,7 @@ import { checkReplay, type ReplayChecked, rejected } from './replay.js';
 import type { Personal, Workloads } from './settings.js';
 import { rejectionOf, type Snapshot } from './standing.js';
 
+/** The part of the actor's write batch that issuing a token needs. */
 export interface Issuing extends Snapshot {
   readonly unit: OpenUnitOfWork;
   readonly random: Random;
@@ -54,14 +63,14 @@ interface Step extends Pick<Grant, 'scope' | 'audiences'>, Pick<Planned, 'exp' |
 const HOLDER_LENGTH = 22;
 /** The audiences whose calls are recorded with their run. */
 const RUN_AUDIENCES = [HOOKS_AUDIENCE, 'halo:gateway', 'halo:egress'];
-/** The header, the signature and the dots, in base64url. */
+/** The size of a token's header, signature and dots, in base64url. */
 const ENVELOPE_BYTES = 200;
 
 export function isWorkload(token: WorkloadToken | Claims | undefined): token is WorkloadToken {
   return token !== undefined && 'workload' in token;
 }
 
-/** Throws `exchange_rejected`, `invalid_scope` or `invalid_target`. */
+/** Decides an exchange. Throws `exchange_rejected`, `invalid_scope` or `invalid_target`. */
 export function exchange(draft: Issuing, input: Exchange): Claims {
   const { subject } = input;
   const planned = isWorkload(subject)
@@ -75,7 +84,8 @@ export function exchange(draft: Issuing, input: Exchange): Claims {
 function forWorkload(draft: Issuing, token: WorkloadToken, request: TokenRequest): Planned {
   const checked = checkReplay(draft.unit, token, newId(draft));
   const { agent, workload, run } = token;
-  // Opting in to the hook does not change what a caller gets who names no audience.
+  // `HOOKS_AUDIENCE` is left out of the default, so that adding it to an entry does not change what
+  // a caller gets who names no audience.
   const others = token.audiences.filter((one) => one !== HOOKS_AUDIENCE);
   const allowed = request.audiences.length === 0 && others.length > 0 ? others : token.audiences;
   const aud = audiencesWithin(request, allowed, allowed.length === 1);
@@ -138,6 +148,7 @@ function delegation(draft: Issuing, actor: WorkloadToken | Claims): Step {
   return { link, audiences, scope, exp: seconds(draft.nowMs + ttlMs), checked };
 }
 
+/** Delegates to a sub-agent that proves its identity with its token for `ACTOR_AUDIENCE`. */
 function delegationByProof(draft: Issuing, actor: Claims): Step {
   const { nowMs, workloads } = draft;
   const { client_id: agent, halo } = actor;
@@ -161,7 +172,10 @@ function delegationByProof(draft: Issuing, actor: Claims): Step {
   };
 }
 
-/** Throws `principal_not_own`, `invalid_scope`, `invalid_target`, or why the token would fail. */
+/**
+ * Issues a token for an agent that acts for a user. Throws `principal_not_own`, `invalid_scope`,
+ * `invalid_target`, or the error with which the new token would be rejected.
+ */
 export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
   const { state, nowMs } = draft;
   const { agent, root } = input;
@@ -199,8 +213,8 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
   };
   const rejection = rejectionOf(draft, planned);
   if (input.hook !== undefined) {
-    // A client that gets no token shows only "session expired". With one, each of its calls is
-    // denied with the kill's reason, and the session continues after the lift.
+    // A killed sign-in still gets a token. Without one, the client shows only "session expired".
+    // With one, each call is denied with the kill's reason, and the session resumes after the lift.
     const isKilled = rejection?.failure === agentProblems.agent_killed.code;
     if (rejection !== undefined && !isKilled) throw toError(rejection);
     return issued(draft, input.issuer, forSignIn(planned, input.hook, nowMs));
@@ -209,7 +223,10 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
   return issued(draft, input.issuer, planned);
 }
 
-/** The token is short-lived, so that its `guard` soon follows a change of the policy. */
+/**
+ * Adapts a token to a coding agent's own sign-in. It is short-lived, so that its `guard` soon
+ * follows a change of the policy.
+ */
 function forSignIn(planned: Planned, hook: string, nowMs: number): Planned {
   const exp = Math.min(planned.exp, seconds(nowMs + TTL_DEFAULT_MS));
   return { ...planned, aud: [SIGN_IN_AUDIENCE], exp, halo: { ...planned.halo, hook } };
@@ -228,6 +245,7 @@ export function isListed(
   );
 }
 
+/** Completes the claims, writes the audit record, and marks any workload token as used. */
 function issued({ unit, nowMs }: Issuing, iss: string, planned: Planned): Claims {
   const { by, checked, ...claimed } = planned;
   const { root, chain } = claimed.halo;
@@ -260,6 +278,10 @@ function guardOf({ guard }: TokenRequest): Pick<Claims['halo'], 'guard'> {
   return guard === undefined ? {} : { guard };
 }
 
+/**
+ * Returns the requested audiences, or throws if they are not allowed. A request for none gets all
+ * allowed audiences if `hasDefault` is set.
+ */
 function audiencesWithin(
   { audiences }: TokenRequest,
   allowed: readonly string[],

@@ -1,3 +1,5 @@
+/** Declares the agents module: its settings, its stored data and the audit events of each write. */
+
 import { defineModule } from '#storage/writes/module.js';
 import { agentAuditEvents } from './audit-events.js';
 import { agents } from './contract.js';

@@ -1,3 +1,5 @@
+/** The server's flags for agent identity, and the loading of the keys that sign agent tokens. */
+
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 import {

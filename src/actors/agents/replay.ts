@@ -1,6 +1,7 @@
 /**
- * Replay protection across replicas. A holder proof is accepted once; a workload token is accepted
- * again only with the holder key of its first use.
+ * Keeps a stolen workload token from being exchanged again, on any replica. Its first exchange
+ * stores a row that lasts until the token expires. A later exchange is a renewal, and needs a fresh
+ * proof of the holder key that the first one named. Each proof is accepted only once.
  */
 import type { CodedError } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
@@ -15,6 +16,7 @@ export const REPLAY_KIND = 'token-replay';
 /** The tolerated clock skew of external issuers and clients. */
 const LEEWAY_MS = 60_000;
 const PROOF_AGE_MAX_MS = 60_000;
+/** A workload token that is valid for longer than this is rejected. */
 const REMAINING_MAX_MS = DAY_MS;
 
 /** The body of a workload token's replay row. */
@@ -36,6 +38,7 @@ export function rejected(detail: string): CodedError {
   return problemError(agentProblems.exchange_rejected, detail);
 }
 
+/** Returns the rows that a write must load before it calls `checkReplay`. */
 export function replayRows({ replayId, issuanceId, holder }: WorkloadToken): readonly RowKey[] {
   const row = { kind: REPLAY_KIND, id: replayId };
   const rows = issuanceId === undefined ? [row] : [row, { kind: REPLAY_KIND, id: issuanceId }];
@@ -43,7 +46,10 @@ export function replayRows({ replayId, issuanceId, holder }: WorkloadToken): rea
   return [...rows, newRow({ kind: REPLAY_KIND, id: holder.proofId })];
 }
 
-/** Throws `exchange_rejected`. `freshId` is the token ID for a first use. */
+/**
+ * Checks a workload token's times and earlier use. Throws `exchange_rejected`. `freshId` is the
+ * token ID for a first use; a renewal keeps the ID of the first.
+ */
 export function checkReplay(
   unit: OpenUnitOfWork,
   token: WorkloadToken,
@@ -72,8 +78,9 @@ export function checkReplay(
 }
 
 /**
- * Replicas of one workload can get tokens with equal claims. The first such token uses the row for
- * `replayId`, which older releases check too. Each further one uses the row for its `issuanceId`.
+ * Finds the token's replay row, and the use that it records. Replicas of one workload can get
+ * tokens with equal claims. The first such token uses the row for `replayId`, which older releases
+ * check too. Each further one uses the row for its `issuanceId`.
  */
 function earlierUse(unit: OpenUnitOfWork, { replayId, issuanceId }: WorkloadToken) {
   const read = (id: string): { row: RowKey; used: Used | undefined } => {

@@ -1,3 +1,5 @@
+/** The schemas of agent tokens, agents and teams, for HTTP and for messages between threads. */
+
 import { array, optional, string } from 'superstruct';
 import { GUARD_TAG } from '#coding-agents/hooks/secret-placeholder.js';
 import {

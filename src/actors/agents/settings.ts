@@ -8,11 +8,16 @@ import { flag, name, text } from '#runtime/yaml/yaml-values.js';
 import { ACTOR_AUDIENCE, TTL_DEFAULT_MS, TTL_MAX_MS, words } from './claims.js';
 import type { Grant } from './contract.js';
 
-/** RFC 6749 §3.3. Audiences have the same form, so that both lists can be space-separated. */
+/**
+ * The form of a scope (RFC 6749 §3.3). Audiences share it, so both lists can be space-separated.
+ */
 const WORD = /^[!#-[\]-~]{1,256}$/;
 const LOOPBACK = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])$/;
 
-/** Every customer of these issuers can obtain a token for any audience. */
+/**
+ * Issuers whose every customer can obtain a token for any audience. An entry for such an issuer
+ * must match one of the listed claims, which identify the customer.
+ */
 const SHARED_ISSUERS: ReadonlyArray<readonly [host: RegExp, claims: readonly string[]]> = [
   [
     /^token\.actions\.(?:githubusercontent\.com|[^.]+\.ghe\.com)$/,
@@ -46,7 +51,7 @@ const claimValue = define<string | number | boolean>(
     ['string', 'number', 'boolean'].includes(typeof value) || 'must be a string, number or boolean',
 );
 
-/** The kill list trims its targets and rejects control characters. */
+/** A name that can be killed. The kill list trims its targets and rejects control characters. */
 const killable = define<string>('name', (value) => {
   const isName = typeof value === 'string' && /^[^\p{Cc}\p{Cs}]{1,256}$/u.test(value);
   return (isName && value === value.trim()) || 'must be a name of 1 to 256 characters';
@@ -103,6 +108,7 @@ function urlOf(text: string): URL | undefined {
   return URL.canParse(text) ? new URL(text) : undefined;
 }
 
+/** Yields the mistakes in a workload's entry, each as a field name and a message. */
 function* workloadFaults(entry: Workload): Generator<readonly [string, string]> {
   const { jwksUrl, jwksFile } = entry;
   yield* grantFaults(entry);

@@ -17,12 +17,14 @@ export interface Snapshot {
   readonly nowMs: number;
 }
 
+/** Returns why the token is rejected now, or undefined if it is valid. */
 export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | undefined {
   if (at.nowMs >= exp * 1000) {
     return problemFailure(agentProblems.agent_token_expired, 'The token has expired.');
   }
   for (const { agent, jti, actor } of halo.chain) {
-    // Any recipient of the sub-agent's token could have derived such a proof.
+    // Older releases accepted a derived token as an actor proof, but any recipient of the
+    // sub-agent's token could have derived one.
     if (actor?.via !== undefined)
       return revoked(`Token ${jti} has a derived actor proof.`, 'token_revoked');
     const ids = actor === undefined ? [jti] : [jti, actor.jti];
@@ -34,11 +36,13 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
   return rootRejection(at, halo.root);
 }
 
+/** Returns the failure `agent_killed` if the target is on the kill list. */
 export function killOf(at: Snapshot, kind: string, id: string): Failure | undefined {
   if (!at.state.kills.isKilled(kind, id, at.nowMs)) return undefined;
   return problemFailure(agentProblems.agent_killed, `${kind}/${id} is on the kill list.`);
 }
 
+/** Returns why the workload, session or device that began a chain is no longer accepted. */
 function rootRejection(at: Snapshot, root: Root): Failure | undefined {
   const { devices, sessions, directory } = at.state;
   const { type, id } = root;
@@ -63,8 +67,9 @@ function rootRejection(at: Snapshot, root: Root): Failure | undefined {
 }
 
 /**
- * Checks kills under every linked name, because a kill is copied to a new name only later. A
- * deprovisioning is already stored for each name.
+ * Returns why a user's credentials are rejected, if they are. Kills are checked under every linked
+ * name, because a kill is copied to a new name only later. A deprovisioning is already stored for
+ * each name.
  */
 export function userRejection(
   at: Snapshot,
@@ -76,7 +81,10 @@ export function userRejection(
   return block && killOf(at, 'user', block.name);
 }
 
-/** After `token_revoked` a new token can be issued, so gateways tell the client to get one. */
+/**
+ * Returns the failure `agent_token_revoked`. After `token_revoked` a new token can be issued, so
+ * gateways tell the client to get one.
+ */
 export function revoked(detail: string, condition: Condition = 'holder_ended'): Failure {
   return { ...problemFailure(agentProblems.agent_token_revoked, detail), condition };
 }

@@ -22,7 +22,10 @@ import type { Revocation } from './contract.js';
 
 export const REVOCATIONS_STREAM = 'revocations';
 
-/** Outlasts the longest workload token (24 hours) plus the last token that it renews (12 hours). */
+/**
+ * How long a revocation is kept. It outlasts the longest workload token (24 hours) plus the last
+ * token that it renews (12 hours).
+ */
 export const REVOCATION_KEPT_MS = 48 * HOUR_MS;
 
 export const AGENT_VIEWS = [directoryView, bindingsView, devicesView, sessionsView, groupsView];

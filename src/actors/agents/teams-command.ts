@@ -1,3 +1,5 @@
+/** The `halo teams` command, which lists the teams of `teams.yaml`. */
+
 import { array } from 'superstruct';
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import type { CommandSpec } from '#command-line/program/command.js';

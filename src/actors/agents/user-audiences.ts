@@ -1,4 +1,6 @@
-/** What a user can reach through the `personal` entries of `workloads.yaml`. */
+/**
+ * Finds the agents that a user may run under `personal` in `workloads.yaml`, and their audiences.
+ */
 import { httpProblems } from '#http/problems/problems.js';
 import { agentOwnersFile } from '#policy/files/agent-owners.js';
 import { teamsFile } from '#policy/files/teams-file.js';
@@ -23,7 +25,10 @@ export function audiencesOf(
   ];
 }
 
-/** As for a device, the groups that only a sign-in claims count only through teams. */
+/**
+ * Returns the entries that list the user, or whose agent the user owns. As for a device, a group
+ * that only a sign-in claims counts only through teams.
+ */
 export function personalEntries(
   { groups, bindings: links, devices, directory }: AgentsState,
   settings: AcceptedSettings,

@@ -17,11 +17,13 @@ const PAUSE_MIN_MS = 1_000;
 const RETRY_PAUSE_MAX_MS = 30_000;
 const WAKE_CHECK_MS = 5_000;
 
+/** Gets a token with `request`, and prints or stores it. */
 export type Delivery = (
   request: () => Promise<unknown>,
   output: Output,
 ) => Promise<CommandOutput | undefined>;
 
+/** Returns the delivery that `--output` and `--watch` select. */
 export function deliveryOf(given: GivenOptions<string>): Delivery {
   const path = given.text('output');
   if (given.on('watch') && path === undefined) throw new UsageError('--watch requires --output');
@@ -42,8 +44,9 @@ export function deliveryOf(given: GivenOptions<string>): Delivery {
 }
 
 /**
- * Renews at half the lifetime. It retries an outage indefinitely, and a rejection while the last
- * token is still valid, because the source token may be about to rotate.
+ * Renews the token at half its lifetime, which `renew` returns in milliseconds. An outage is
+ * retried indefinitely. A rejection is retried while the last token is still valid, because the
+ * source token may be about to rotate.
  */
 export async function keepFresh(
   renew: () => Promise<number>,
@@ -78,7 +81,10 @@ export async function keepFresh(
   }
 }
 
-/** Timers stand still while a laptop sleeps, so the wall clock also ends the pause. */
+/**
+ * Waits for `pauseMs`. Timers stand still while a laptop sleeps, so the wall clock also ends the
+ * pause.
+ */
 async function pause(clock: Clock, pauseMs: number): Promise<void> {
   const untilMs = clock.wallMs() + pauseMs;
   for (let leftMs = pauseMs; leftMs > 0 && clock.wallMs() < untilMs; leftMs -= WAKE_CHECK_MS) {

@@ -1,3 +1,9 @@
+/**
+ * The client side of `halo token exchange`: reads tokens from files, and posts an RFC 8693 exchange
+ * to the server. With a holder key, it adds the signed proof that allows the same workload token to
+ * be exchanged again.
+ */
+
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { Api, ApiError, textOf } from '#command-line/api/api.js';
@@ -62,17 +68,19 @@ export async function requestExchange(request: ExchangeRequest): Promise<unknown
   return await api.send({ method: 'POST', url: TOKEN_PATH, body: form });
 }
 
+/** Returns the token's type for the form. Only Halos tokens have a `halo` claim. */
 function typeOf(token: string): string {
   return parseJws(token)?.payload['halo'] === undefined ? JWT_TYPE : ACCESS_TOKEN_TYPE;
 }
 
-/** The public URL, which may differ from the address that this client uses. */
+/** Fetches the server's public URL, which may differ from the address that this client uses. */
 async function issuerOf(api: Api): Promise<string> {
   const issuer = textOf((await api.call(`GET ${METADATA_PATH}`)).issuer);
   if (issuer === undefined) throw unexpectedResponse('/issuer');
   return issuer;
 }
 
+/** Signs a single-use proof that the client holds `key`, bound to this token and issuer. */
 function proofOf(key: KeyObject, token: string, issuer: string): Promise<string> {
   const nowMs = systemClock.wallMs();
   const claims = { aud: issuer, iat: Math.floor(nowMs / 1000), ath: digestOf(token) };

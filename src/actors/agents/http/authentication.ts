@@ -1,6 +1,10 @@
 /**
- * Forward authentication of agent tokens. The cache is keyed by the token's text instead of a
- * digest: a cache miss needs the text to verify the signature, and a hit then hashes nothing.
+ * Forward authentication of agent tokens: a reverse proxy sends each request's bearer token, and
+ * its query names the audience and scopes that the token needs. `http/forward-auth/` serves the
+ * route and caches the results; this file has the parts that are specific to agents.
+ *
+ * The cache is keyed by the token's text instead of a digest: a cache miss needs the text to verify
+ * the signature, and a hit then hashes nothing.
  */
 
 import { bearerCredential } from '#http/callers/authorization.js';
@@ -75,6 +79,7 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   private query = '';
   private required = NOTHING;
 
+  /** Returns the cache key, which is the token itself, or '' if the request cannot be served. */
   digest(request: HttpRequest): string {
     const query = request.query();
     if (query !== this.query) {
@@ -126,8 +131,8 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
 }
 
 /**
- * Parsing stops at `path=`, where Envoy appends the client's URL. An invalid query yields no
- * audiences, so the request is rejected.
+ * Parses the proxy's query. Parsing stops at `path=`, where Envoy appends the client's URL. An
+ * invalid query yields no audiences, so the request is rejected.
  */
 function requiredBy(query: string): Required {
   const audiences: string[] = [];

@@ -1,3 +1,5 @@
+/** Authenticates agent tokens on the API routes that agents call, such as those for hooks. */
+
 import type { BearerAuthenticator } from '#http/callers/authenticators.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { CodedError } from '#runtime/failure.js';
@@ -14,7 +16,7 @@ export const AGENT_CALLER_PROBLEMS: readonly Problem[] = [
   agentProblems.audience_mismatch,
 ];
 
-/** The token must have the route's `agentAudience`. */
+/** Returns an authenticator that accepts a token only if it has the route's `agentAudience`. */
 export function agentAuthenticator(tokens: Pick<AgentTokens, 'inspect'>): BearerAuthenticator {
   return {
     authenticate: (credential, { agentAudience, servesKilledAgent }) => {

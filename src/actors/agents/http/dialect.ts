@@ -4,13 +4,17 @@ import type { Dialect } from '#http/routes/dialect.js';
 import { deviceProblems } from '../../devices/problems.js';
 import { agentProblems } from '../problems.js';
 
+/** The OAuth error for a Halos error code. Other codes are mapped by their status. */
 const BY_CODE: Readonly<Record<string, string>> = {
   [agentProblems.grant_type_unsupported.code]: 'unsupported_grant_type',
   [agentProblems.response_type_unsupported.code]: 'unsupported_response_type',
   [agentProblems.invalid_scope.code]: 'invalid_scope',
   [agentProblems.invalid_target.code]: 'invalid_target',
 };
-/** RFC 8628 §3.5. After `invalid_grant`, a coding agent deletes its refresh token. */
+/**
+ * The errors of a coding agent's sign-in (RFC 8628 §3.5). After `invalid_grant`, the agent deletes
+ * its refresh token.
+ */
 const OF_SIGN_INS: Readonly<Record<string, { readonly status: number; readonly error: string }>> = {
   [deviceProblems.sign_in_pending.code]: { status: 400, error: 'authorization_pending' },
   [deviceProblems.sign_in_denied.code]: { status: 400, error: 'access_denied' },
@@ -25,10 +29,10 @@ const BY_STATUS: Readonly<Record<number, string>> = {
   500: 'server_error',
   503: 'temporarily_unavailable',
 };
-/** RFC 8693 §2.1 allows these more than once. */
+/** The form fields that RFC 8693 §2.1 allows more than once. */
 const REPEATABLE = ['audience=', 'resource='];
 
-/** Empty fields count as omitted, and repeatable ones become one space-separated list. */
+/** Normalizes a form: drops empty fields, and joins a repeated one into a space-separated list. */
 function formOf(sent: string): string {
   const pairs = sent.split('&').filter((pair) => /^[^=]*=./s.test(pair));
   const merged = REPEATABLE.flatMap((start) => {

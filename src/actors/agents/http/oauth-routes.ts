@@ -1,3 +1,8 @@
+/**
+ * The OAuth endpoints of agent identity: the token endpoint, introspection, the public keys and the
+ * discovery metadata.
+ */
+
 import { array, type Infer, optional, string } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type RouteContext } from '#http/routes/route.js';
@@ -19,7 +24,7 @@ import { agentProblems } from '../problems.js';
 import { grantResponse, guardTag } from '../schemas.js';
 import { oauthDialect } from './dialect.js';
 
-/** Longer than any token that fits in a request header. */
+/** The longest token that a body may have. It exceeds any token that fits in a request header. */
 export const PRESENTED_LENGTH_MAX = 16 * 1024;
 const AUTHORIZATION_PATH = '/oauth/authorize';
 const INTROSPECTION_PATH = '/oauth/introspect';
@@ -147,7 +152,10 @@ const introspectToken = defineRoute({
   },
 });
 
-/** RFC 8414 makes this endpoint optional here, but the MCP SDK rejects metadata without one. */
+/**
+ * Rejects every request. RFC 8414 makes this endpoint optional here, but the MCP SDK rejects
+ * metadata without one.
+ */
 const authorize = defineRoute({
   operationId: 'rejectAuthorization',
   summary: 'Reject an interactive OAuth authorization request',

@@ -1,3 +1,5 @@
+/** The API routes that issue, explain and revoke agent tokens, and list agents. */
+
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute } from '#http/routes/route.js';

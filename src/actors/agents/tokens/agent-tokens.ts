@@ -62,7 +62,7 @@ export class AgentTokens {
     this.workloads = new WorkloadVerifier(options.filesDir, services, services.log);
   }
 
-  /** RFC 8693. A rejected exchange does not consume its workload token. */
+  /** Performs an RFC 8693 exchange. A rejected exchange does not consume its workload token. */
   async exchange(form: ExchangeForm): Promise<TokenResponse> {
     checkForm(form);
     this.keys.requireEnabled();
@@ -83,7 +83,7 @@ export class AgentTokens {
     return await this.responseFor(claims);
   }
 
-  /** The caller has authenticated the device or session. */
+  /** Issues a personal token. The caller must have authenticated the device or session. */
   async issuePersonal(input: Omit<IssuePersonal, 'issuer'>): Promise<TokenResponse> {
     this.keys.requireEnabled();
     const { issuer } = this.keys;
@@ -92,7 +92,7 @@ export class AgentTokens {
     );
   }
 
-  /** Rejects only if the current state cannot be read. */
+  /** Verifies a token and checks its chain. Rejects only if the current state cannot be read. */
   async inspect(token: string): Promise<Inspected> {
     const claims = await this.keys.verify(token.trim());
     if (claims === undefined) {

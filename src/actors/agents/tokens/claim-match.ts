@@ -2,7 +2,7 @@
 import type { Workload } from '../settings.js';
 import { hasAudience, type Members } from './jws.js';
 
-/** Bounds what a caller can write into the log. */
+/** The longest claim value in a mismatch. It bounds what a caller can write into the log. */
 const VALUE_LENGTH_MAX = 200;
 
 export interface Mismatch {
@@ -55,7 +55,9 @@ function hasClaim(payload: Members, name: string, wanted: unknown): boolean {
   return found === wanted || found === String(wanted);
 }
 
-/** `name` is a top-level claim, or a JSON Pointer (RFC 6901) if it begins with a slash. */
+/**
+ * Returns a top-level claim, or follows a JSON Pointer (RFC 6901) if `name` starts with a slash.
+ */
 function claimAt(payload: Members, name: string): unknown {
   const unescaped = (step: string): string => step.replaceAll('~1', '/').replaceAll('~0', '~');
   const steps = name.startsWith('/') ? name.slice(1).split('/').map(unescaped) : [name];

@@ -1,4 +1,8 @@
-/** The cached keys of one workload issuer. The last good keys stay in use during an outage. */
+/**
+ * Caches the public keys of one workload issuer, and verifies signatures with them. The keys are
+ * reloaded when they expire, and at a limited rate when a token names an unknown key, as after a
+ * rotation. The last good keys stay in use during an outage.
+ */
 
 import { compactVerify, createLocalJWKSet, errors, type JWK } from 'jose';
 import { parseObject } from '#runtime/json.js';
@@ -20,7 +24,7 @@ type KeySet = ReturnType<typeof createLocalJWKSet>;
 /** `unavailable`: the key that signed the token may exist, but cannot be loaded now. */
 export type Verdict = 'valid' | 'invalid' | 'unavailable';
 
-/** One per key source and HTTP thread. */
+/** Each HTTP thread has one instance per key source. */
 export class IssuerKeys {
   private keys: KeySet | undefined;
   /** On the monotonic clock, like `throttledUntilMs`. */
@@ -34,7 +38,7 @@ export class IssuerKeys {
     private readonly onFailure: (error: unknown) => void,
   ) {}
 
-  /** If `seeksKey` is false, an unknown key triggers no refresh. */
+  /** Verifies the token's signature. If `seeksKey` is false, an unknown key triggers no refresh. */
   async verify(token: string, seeksKey = true): Promise<Verdict> {
     const isDue = this.clock.monotonicMs() >= this.freshUntilMs;
     const isLoaded = isDue && (await this.refresh());
@@ -60,7 +64,9 @@ export class IssuerKeys {
     return await this.refresh();
   }
 
-  /** Concurrent callers share one request. Resolves with whether it succeeded. */
+  /**
+   * Reloads the keys, and resolves with whether that worked. Concurrent callers share a request.
+   */
   private refresh(): Promise<boolean> {
     this.loading ??= this.replaceKeys().finally(() => {
       this.loading = undefined;

@@ -25,7 +25,7 @@ export interface LoadedKeys {
   readonly maxAgeMs: number | undefined;
 }
 
-/** Rejects with an `Error` whose message is fit for the log. */
+/** Loads the key set as text. Rejects with an `Error` whose message is fit for the log. */
 export async function loadKeys(
   source: KeySource,
   filesDir: string | null,
@@ -68,7 +68,10 @@ async function readResponse(response: IncomingMessage): Promise<LoadedKeys> {
   return { text: decodeText(body), maxAgeMs };
 }
 
-/** A policy must not be able to send the server's other files to its `jwksUrl`. */
+/**
+ * Reads a file in `--workload-files-dir`, and no other. A policy must not be able to send the
+ * server's other files to its `jwksUrl`.
+ */
 export async function readInside(filesDir: string | null, name: string): Promise<string> {
   if (filesDir === null) throw new Error(`reading ${name} requires --workload-files-dir`);
   try {

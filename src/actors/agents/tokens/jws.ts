@@ -1,7 +1,7 @@
 /** Strict parsing of compact JWS, before any signature is verified. */
 import { parseObject } from '#runtime/json.js';
 
-/** For workload tokens and holder proofs. Never `none` or an HMAC. */
+/** The algorithms that workload tokens and holder proofs may use: never `none` or an HMAC. */
 export const EXTERNAL_ALGORITHMS = [
   'RS256',
   'RS384',
@@ -28,7 +28,9 @@ export interface Jws {
 
 const COMPACT = /^([\w-]+)\.([\w-]+)\.([\w-]*)$/;
 
-/** Undefined unless the text is a JWT whose signature has its one canonical encoding. */
+/**
+ * Parses a JWT. Returns undefined if it is malformed, or its signature's encoding is not canonical.
+ */
 export function parseJws(text: string): Jws | undefined {
   const [, head = '', body = '', encoded = ''] = COMPACT.exec(text) ?? [];
   const signature = Buffer.from(encoded, 'base64url');

@@ -1,9 +1,12 @@
-/** Reads what an issuer states about a run from the claims of its verified token. */
+/**
+ * Reads which CI job or Kubernetes pod (the run) a verified workload token was issued to. Halos
+ * records the run with the workload's calls.
+ */
 import type { Run } from '#identity/job.js';
 import { isRecord } from '#runtime/json.js';
 import type { Members } from './jws.js';
 
-/** The claims of GitHub Actions, then those of GitLab. */
+/** The claim for each field of a run: that of GitHub Actions, then that of GitLab. */
 const CLAIMS = {
   repository: ['repository', 'project_path'],
   commit: ['sha'],
@@ -15,10 +18,13 @@ const CLAIMS = {
   headRef: ['head_ref'],
   runner: ['runner_environment'],
 } as const;
-/** Ten such values fit in a token. A longer value is omitted, since a part could be ambiguous. */
+/**
+ * A usable value. Ten of them fit in a token. A longer one is omitted, since a part of it could be
+ * ambiguous.
+ */
 const VALUE = /^[!-~]{1,200}$/;
 
-/** Undefined if the issuer states nothing. */
+/** Returns the run that the claims describe, or undefined if they describe none. */
 export function runOf(payload: Members): Run | undefined {
   const stated = Object.entries(CLAIMS).flatMap(([field, names]) => {
     const value = names.map((name) => claimText(payload, name)).find((one) => VALUE.test(one));
@@ -29,7 +35,7 @@ export function runOf(payload: Members): Run | undefined {
   return stated.length === 0 ? undefined : Object.fromEntries(stated);
 }
 
-/** Empty unless the token of a service account is bound to a pod. */
+/** Returns `namespace/pod`, or '' unless the token of a service account is bound to a pod. */
 function podOf(claim: unknown): string {
   if (!isRecord(claim) || !isRecord(claim['pod'])) return '';
   const parts = [claimText(claim, 'namespace'), claimText(claim['pod'], 'name')];

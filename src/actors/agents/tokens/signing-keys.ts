@@ -42,7 +42,7 @@ function lowS(signature: Buffer): Buffer {
   return Buffer.concat([signature.subarray(0, 32), low]);
 }
 
-/** One per HTTP thread. It caches verified signatures, never whether a token is still valid. */
+/** The keys of one HTTP thread. It caches verified signatures, but never a token's validity. */
 export class SigningKeys {
   readonly issuer: string;
   private readonly keys: readonly Key[];

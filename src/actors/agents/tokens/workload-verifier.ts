@@ -38,7 +38,10 @@ export class WorkloadVerifier {
     private readonly log: Log,
   ) {}
 
-  /** Throws `exchange_rejected`, `workload_signature_invalid` or `workload_keys_unavailable`. */
+  /**
+   * Verifies a workload token. Throws `exchange_rejected`, `workload_signature_invalid` or
+   * `workload_keys_unavailable`.
+   */
   async verify(token: string, entries: readonly Workload[]): Promise<WorkloadToken> {
     this.dropUnusedKeys(entries);
     const jws = parseJws(token);
@@ -61,8 +64,9 @@ export class WorkloadVerifier {
   }
 
   /**
-   * Logs the nearest entry with its values, and returns the caller's explanation. That names only
-   * the claims, and only for a signed token, or a caller could find an entry's values by trying.
+   * Logs the nearest entry with its values, and returns the explanation for the caller. The
+   * explanation names only the claims, and only for a signed token, because a caller could
+   * otherwise find an entry's values by trial.
    */
   private async reportMismatch(token: string, payload: Members): Promise<string> {
     const nearest = nearestEntry(this.entries, payload);
@@ -81,6 +85,7 @@ export class WorkloadVerifier {
     return `${NO_MATCH} The nearest entry differs in: ${claims}. The server log has the values.`;
   }
 
+  /** Returns the one matching entry whose keys verify the token, or throws. */
   private async verifiedEntry(token: string, matching: readonly Workload[]): Promise<Workload> {
     const verifyAll = (seeksKey: boolean) =>
       Promise.all(matching.map((one) => this.keysOf(one).verify(token, seeksKey)));
@@ -123,8 +128,9 @@ export class WorkloadVerifier {
 }
 
 /**
- * An ECDSA signature is (r, s) with a random r. Anyone can derive a second valid s, but only the
- * issuer another r, so r identifies one issuance of the claims.
+ * Derives an ID that tells apart tokens with equal claims. An ECDSA signature is (r, s) with a
+ * random r. Anyone can derive a second valid s, but only the issuer another r, so r identifies one
+ * issuance of the claims.
  */
 function issuanceOf({ header, signature }: Jws, replayId: string): { issuanceId?: string } {
   if (!String(header['alg']).startsWith('ES')) return {};
@@ -136,8 +142,8 @@ function sourceName({ jwksUrl, jwksFile, caFile, tokenFile }: Workload): string 
 }
 
 /**
- * `audiences` are the accepted values of the proof's `aud`. Throws `exchange_rejected` or
- * `workload_signature_invalid`.
+ * Verifies a proof that the caller holds the private part of a holder key. `audiences` are the
+ * accepted values of the proof's `aud`. Throws `exchange_rejected` or `workload_signature_invalid`.
  */
 export async function verifyHolder(
   sent: { readonly key: string; readonly proof: string; readonly token: string },
