@@ -25,8 +25,8 @@ import { repeatRotation } from './repeat-rotation.js';
 import { ApiKeysState } from './state.js';
 
 /**
- * The maximum number of uses of secrets that one round of background work stores. Later calls bring
- * the others back.
+ * The maximum number of uses of secrets that one round of background work stores. The others are
+ * dropped, and noted again at their next call.
  */
 const SAVED_USES_MAX = 100;
 

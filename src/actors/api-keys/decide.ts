@@ -75,7 +75,10 @@ function newKey(draft: KeysDraft, input: CreateKey): Omit<StoredKey, 'digest'> {
   };
 }
 
-/** Reuses an ended key's slot once nothing needs its name, or earlier if no other is left. */
+/**
+ * Returns the slot (record key) for a new API key, or throws if there are too many keys. An ended
+ * key's slot is reused once nothing needs its name, or earlier if no other slot is left.
+ */
 function freeSlot(draft: KeysDraft, user: string): number {
   const { state, unit } = draft;
   let oldest: StoredKey | undefined;
@@ -109,6 +112,9 @@ export function rotate(draft: KeysDraft, input: RotateKey): IssuedKey {
   return issue(draft, rotated);
 }
 
+/**
+ * Returns the key with its new expiry and its old secret's overlap. `issue` adds the new secret.
+ */
 function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredKey {
   const { by, ttlSeconds, overlapSeconds } = input;
   const user = by.type === 'user' ? by.id : undefined;
@@ -126,7 +132,8 @@ function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredK
   // After a restore has lost the current secret, applications can only have the one before it.
   const replaced = key.rotation?.isSecretLost ? key.oldSecret : currentSecretOf(key);
   const overlapEndMs = Math.min(nowMs + overlapSeconds * SECOND_MS, expiresAtMs);
-  // A forgotten secret also ends its running calls, which an expired one does not.
+  // Without an overlap the old secret is dropped. That also ends its running calls, which expiry
+  // does not.
   const oldSecret = replaced && overlapSeconds > 0 ? endingBy(replaced, overlapEndMs) : undefined;
   const endedDigests = [key.digest, key.oldSecret?.digest, ...(key.rotation?.endedDigests ?? [])]
     .flatMap((digest) => (digest === undefined || digest === oldSecret?.digest ? [] : digest))
@@ -188,6 +195,7 @@ export function revoke(draft: KeysDraft, input: RevokeKey): ApiKey {
   return keyInfo(revoked, draft.unit.nowMs);
 }
 
+/** Stores when an old or expired secret was last used. */
 export function noteUse(draft: KeysDraft, { id, digest, atMs }: SecretUse): void {
   const key = draft.findListed(id);
   // A rotation since the call has made it irrelevant.
@@ -205,6 +213,7 @@ function issue(draft: KeysDraft, terms: Omit<StoredKey, 'digest'>): IssuedKey {
   return { key: secret, ...keyInfo(key, draft.unit.nowMs) };
 }
 
+/** Returns the list of models to store, or undefined if the list allows all models. */
 export function restrictionOf(models: StoredKey['models']): StoredKey['models'] {
   return models?.includes('*') ? undefined : models;
 }

@@ -105,7 +105,11 @@ function changedLimits(
   return { budget: budget.name, period: budget.period, atMs: nowMs, overrides, own };
 }
 
-/** Finds the limits that release 1.4 has set, and the rows in which it would miss a key's. */
+/**
+ * Finds, in the background, the keys whose record and budget row disagree: release 1.4 sets a limit
+ * only in the row, and reads it only from there. `advance` checks one page of keys, and the actor
+ * passes the result of `take` to `copyLimits`.
+ */
 export class LimitScan {
   private waiting: string[] = [];
   private found: BudgetSubject[] = [];

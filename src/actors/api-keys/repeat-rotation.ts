@@ -32,7 +32,10 @@ export function repeatRotation(draft: KeysDraft, lost: RepeatRotation): ApiKey {
   return keyInfo(repeated, nowMs);
 }
 
-/** A retried request records a second event with the same terms, and ends no further secret. */
+/**
+ * Whether `lost` is a retry of the last repeated rotation. A retried request records a second event
+ * with the same terms, and ends no further secret.
+ */
 function isRetryOfLast(
   { rotation, expiresAtMs, oldSecret }: StoredKey,
   lost: RepeatRotation,
@@ -65,7 +68,10 @@ function withSecretLost(draft: KeysDraft, key: StoredKey, lost: RepeatRotation):
   };
 }
 
-/** A secret that was issued after the restore keeps working, but it may have given an overlap. */
+/**
+ * Ends only the old secret, if it predates the lost rotation. The current secret was issued after
+ * the restore, and keeps working.
+ */
 function withOldSecretEnded(key: StoredKey, lost: RepeatRotation): StoredKey {
   const { oldSecret } = key;
   if (oldSecret === undefined || (oldSecret.issuedAtMs ?? 0) >= lost.rotatedAtMs) return key;

@@ -273,6 +273,7 @@ const repeatRotation = defineRoute({
   },
 });
 
+/** Rejects a list of models while a replica runs a release that does not know such lists. */
 async function requireListsKnown(ask: Ask, models: readonly string[] = ['*']): Promise<void> {
   if (!models.includes('*')) await requireUpgradedReplicas(ask, 'a list of models');
 }

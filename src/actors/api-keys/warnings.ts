@@ -12,7 +12,10 @@ export const ENDS_OLD_SECRET =
   'This rotation ends the secret from before the last rotation immediately. An application ' +
   'that still uses it will fail.';
 
-/** `teams` are those of the key's user, whose lists also apply. */
+/**
+ * Warns of likely mistakes in a key's list of models. `teams` are those of the key's user, whose
+ * lists also apply.
+ */
 export function modelWarnings(
   models: readonly string[] | undefined,
   served: ServedModels,
