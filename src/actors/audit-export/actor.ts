@@ -1,5 +1,5 @@
 /**
- * The audit export actor.
+ * The audit export actor sends the audit log to sinks: files, webhooks or Slack.
  *
  * Owns one `Forwarder` per sink of this process (`forwarder.ts`); each sink's lease determines
  * which replica exports to it. Owns no stream: a cursor is a document fenced by its lease. Delivery

@@ -6,6 +6,7 @@
 
 import { BATCH_BYTES_MAX } from './sink-settings.js';
 
+/** Each failed probe of a larger size multiplies `patience` by this. */
 const PATIENCE_FACTOR = 16;
 const PATIENCE_MAX = 4_096;
 
@@ -42,6 +43,7 @@ export class BatchSize {
     return records.slice(0, count);
   }
 
+  /** Notes a delivery. After `patience` full batches, the size doubles as a probe. */
   succeeded(): void {
     if (!this.last.isFull) return;
     if (this.isProbing) this.patience = 1;

@@ -1,3 +1,5 @@
+/** The `halo audit sinks` command, which shows how far each sink has got. */
+
 import type { Api } from '#command-line/api/api.js';
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import type { CommandOutput, CommandSpec } from '#command-line/program/command.js';

@@ -1,3 +1,5 @@
+/** The calls and metrics of the audit export actor, which sends the audit log to sinks. */
+
 import type { Info } from '#http/schema/info.js';
 import { actor, read } from '#runtime/actors/contract.js';
 import type { sink } from './schemas.js';

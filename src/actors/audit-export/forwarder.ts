@@ -34,9 +34,14 @@ export interface ForwarderEnvironment {
 const POLL_MS = 1_000;
 /** A delivery that takes longer counts as failed and is retried. */
 export const DELIVERY_MAX_MS = 15_000;
-/** Recovers quickly from a blip, and retries once a minute during a long outage. */
+/**
+ * The backoff after a sink fails. It recovers quickly from a blip, and retries once a minute during
+ * a long outage.
+ */
 const BACKOFF: BackoffBounds = { backoffMinMs: 500, backoffMaxMs: 60_000 };
-/** A lower cap, so that delivery resumes soon after storage recovers. */
+/**
+ * The backoff after a storage error. Its cap is lower, so delivery resumes soon after an outage.
+ */
 const STORE_BACKOFF: BackoffBounds = { ...BACKOFF, backoffMaxMs: 5_000 };
 const RETRY_AFTER_MAX_MS = 300_000;
 
@@ -149,7 +154,8 @@ export class Forwarder {
       if (stored !== version) throw cursorMoved();
       cursor = change(storeTimeMs);
       const body = JSON.stringify(cursor);
-      // Retention waits for the cursor. A failure can repeat without end, so it gets no reserve.
+      // Retention waits for the cursor, so moving it may use the disk reserve. Storing a failure
+      // may not, because a failure can repeat without end.
       const usesReserve = cursor.seq !== before.seq;
       return { documents: [{ op: 'put', ...key, body, expiresAtMs: null }], usesReserve };
     });
@@ -236,7 +242,10 @@ function isFenced(error: unknown): boolean {
   return error instanceof CodedError && error.code === FENCED;
 }
 
-/** For an error that is not a `CodedError`, exposes only its system code, such as `ENOSPC`. */
+/**
+ * Returns an error's code and message. Of an error that is not a `CodedError`, it exposes only the
+ * system code, such as `ENOSPC`.
+ */
 function failureOf(error: unknown): { readonly code: string; readonly message: string } {
   if (error instanceof CodedError) return { code: error.code, message: error.message };
   const code = (error as { code?: unknown } | undefined)?.code;

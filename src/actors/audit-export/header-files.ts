@@ -3,10 +3,10 @@ import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { onlySecret } from '#runtime/text/secret-lines.js';
 
 const NAME = /^[A-Za-z][\w-]{0,63}$/;
-/** Halos sets these, or they control the connection. */
+/** Headers that cannot come from a file: Halos sets them, or they control the connection. */
 const RESERVED =
   /^(?:(?:x-halo|content|proxy)-.*|host|connection|transfer-encoding|te|trailer|upgrade|expect)$/i;
-/** Servers commonly accept 8 KiB of headers in total. */
+/** A valid header value. Servers commonly accept 8 KiB of headers in total. */
 const VALUE = /^[ -~]{1,4096}$/;
 
 export function headerNamesError(names: readonly string[]): string | undefined {
@@ -17,7 +17,7 @@ export function headerNamesError(names: readonly string[]): string | undefined {
   return distinct.size < names.length ? 'headerFiles names a header twice' : undefined;
 }
 
-/** The error's message is meant to follow the header's name, and never quotes the content. */
+/** Reads a header's value. An error's message follows the header's name, and quotes no content. */
 export async function readHeaderValue(file: string): Promise<string> {
   const value = await readText(file)
     .then(onlySecret)

@@ -3,7 +3,7 @@ import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
 import type { AuditExportFacts, SinkFacts } from './contract.js';
 import { auditExport } from './contract.js';
 
-/** Empty while the actor's thread does not respond. */
+/** Returns the metrics of the audit sinks, or none while the actor's thread does not respond. */
 export function auditExportFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const actor = actors.find(({ name }) => name === auditExport.name);
   const { sinks } = (actor?.facts ?? {}) as Partial<AuditExportFacts>;

@@ -1,4 +1,7 @@
-/** Looks up whether a record's approval or access request still waits for a decision. */
+/**
+ * Looks up whether a record's approval or access request still waits for a decision. A Slack sink
+ * checks this before it announces the record.
+ */
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Store } from '#storage/store.js';
@@ -7,7 +10,10 @@ import { requests } from '../requests/contract.js';
 import { requestProblems } from '../requests/problems.js';
 import type { Statuses } from './slack.js';
 
-/** If a status cannot be read, it counts as pending: a needless notice is better than none. */
+/**
+ * Returns the lookups. A status that cannot be read counts as pending, because a needless notice is
+ * better than none.
+ */
 export function currentStatuses(store: Store, ask: Ask): Statuses {
   return {
     approval: (ref) =>

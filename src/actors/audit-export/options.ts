@@ -1,3 +1,5 @@
+/** The `--audit-sinks-file` flag, and the lease that each configured sink needs. */
+
 import { defineOptions, SECRETS_GROUP } from '#command-line/options/module-options.js';
 import { readPath } from '#command-line/options/option-values.js';
 import { auditExportLease } from '#storage/writes/lease-names.js';

@@ -49,7 +49,7 @@ async function requireEnd(chain: EvidenceStore, seq: number): Promise<void> {
   if (next === undefined) throw archived(seq + 1, head.seq);
 }
 
-/** A new sink starts at the oldest available record. */
+/** Reads the first records for a new sink, which starts at the oldest available record. */
 async function first(chain: EvidenceStore, limit: number): Promise<NextRecords> {
   const page = await chain.page(-1, limit);
   const [oldest] = page;
@@ -69,6 +69,7 @@ function contiguous(before: ChainMark, page: readonly ChainedRecord[]): NextReco
   return { kind: 'records', records: page.slice(0, count) };
 }
 
+/** Returns the newest of the cursor's earlier positions that the log still has. */
 async function newestMark(chain: EvidenceStore, cursor: SinkCursor): Promise<ChainMark> {
   for (const mark of cursor.marks) {
     const [record] = await chain.page(mark.seq - 1, 1);

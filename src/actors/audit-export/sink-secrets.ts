@@ -1,4 +1,4 @@
-/** The files that a sink reads again for each delivery. */
+/** Lists the secret files that a sink reads again for each delivery. */
 import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import { readHeaderValue } from './header-files.js';
 import type { SinkSettings } from './sink-settings.js';

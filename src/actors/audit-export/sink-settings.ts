@@ -1,3 +1,5 @@
+/** The settings of each type of audit sink, as read from `--audit-sinks-file`, and their limits. */
+
 interface NamedSettings {
   readonly name: string;
   readonly batchMax: number;
@@ -10,10 +12,10 @@ export interface FileSinkSettings extends NamedSettings {
   readonly path: string;
 }
 
-/** An object around each record. */
+/** A JSON object in which a webhook sink wraps each record. */
 export interface Envelope {
   readonly recordField: string;
-  /** Gets the record's time, in Unix seconds. */
+  /** The field that gets the record's time, in Unix seconds. */
   readonly timeField?: string;
   readonly fields?: Readonly<Record<string, string>>;
 }
@@ -60,13 +62,13 @@ export const SINKS_MAX = 8;
  * DNS lookups. Two such sinks and one slow lookup still leave a thread free.
  */
 export const FILE_SINKS_MAX = 2;
-/** Restricted because it becomes part of the lease name. */
+/** A valid sink name. It is restricted because it becomes part of the lease name. */
 export const SINK_NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 /** About 100 KB of typical records. */
 export const BATCH_RECORDS_DEFAULT = 200;
 /** Larger batches are no faster, and a failure resends more. */
 export const BATCH_RECORDS_MAX = 1_000;
-/** It exceeds the size of the largest record. */
+/** The largest batch, which exceeds the size of the largest record. */
 export const BATCH_BYTES_MAX = 1_048_576;
-/** About one typical record. */
+/** The lowest limit that a sink can set: about one typical record. */
 export const BATCH_BYTES_MIN = 1_024;

@@ -1,3 +1,8 @@
+/**
+ * The interface of a destination of the audit log. `sinks.ts` implements it, and `forwarder.ts`
+ * calls it.
+ */
+
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import type { SinkStatus } from './contract.js';
 

@@ -154,6 +154,7 @@ function webhookError(sink: WrittenSink): string | undefined {
   return headerNamesError(Object.keys(headerFiles ?? {}));
 }
 
+/** Words a schema error without the value, which may be a secret. */
 function failureMessage({ path, type, value, message }: Failure): string {
   const last = path.at(-1);
   const field = typeof last === 'string' ? last : 'a sink';

@@ -1,3 +1,5 @@
+/** The three kinds of audit sink: a JSON Lines file, a webhook, and a Slack incoming webhook. */
+
 import { readWebhookSecret } from '#command-line/files/webhook-secret.js';
 import { JsonLinesFile } from '#delivery/json-lines-file.js';
 import { postWebhook } from '#delivery/webhook.js';
@@ -22,13 +24,13 @@ export interface SinkEnvironment {
   readonly statuses?: Statuses;
 }
 
-/** Performs no I/O before the first delivery. */
+/** Creates a sink. It performs no I/O before the first delivery. */
 export function openSink(settings: SinkSettings, environment: SinkEnvironment): Sink {
   if (settings.type === 'slack') return slackSink(settings, environment);
   return settings.type === 'file' ? fileSink(settings) : webhookSink(settings, environment);
 }
 
-/** Includes the hash, because a restore can reuse a sequence number for another record. */
+/** Identifies a record by its sequence number and hash, because a restore can reuse the number. */
 function keyOf({ seq, hash }: Pick<ChainedRecord, 'seq' | 'hash'>): string {
   return `${seq} ${hash}`;
 }
@@ -111,7 +113,7 @@ async function withCurrentSecrets(last: WebhookSinkSettings): Promise<WebhookSin
   };
 }
 
-/** A header whose file is unusable keeps its last value. */
+/** Rereads the header files. A header whose file is unusable keeps its last value. */
 async function withCurrentHeaders(last: WebhookSinkSettings): Promise<WebhookSinkSettings> {
   const all = (last.headerFiles ?? []).map(async (one) => ({
     ...one,

@@ -29,17 +29,19 @@ interface Notice {
   /** The console page, relative to `/console` and already URL-encoded. */
   readonly path: string;
   readonly detail: string;
-  /** Each has its own length limit, so that none can push another out. */
+  /** Extra lines. Each has its own length limit, so that none can push another out. */
   readonly fields?: readonly string[];
 }
 
-/** The current status, such as `pending`. A record only shows that a decision was requested. */
+/**
+ * Looks up a current status, such as `pending`. A record shows only that a decision was requested.
+ */
 export interface Statuses {
   approval(ref: string): Promise<string>;
   request(id: string): Promise<string>;
 }
 
-interface Source {
+interface NoticeContext {
   readonly ref: string;
   readonly nowMs: number;
   readonly statuses: Statuses;
@@ -63,7 +65,8 @@ type Data = Readonly<Record<string, unknown>> & {
 type AuditRecord = Readonly<Record<'kind' | 'ref' | 'at', string>> & { readonly data: Data };
 type MaybeNotice = Notice | undefined | Promise<Notice | undefined>;
 
-const NOTICES = new Map<string, (data: Data, source: Source) => MaybeNotice>([
+/** The audit kinds that can need attention, each with the function that words its notice. */
+const NOTICES = new Map<string, (data: Data, source: NoticeContext) => MaybeNotice>([
   ['decision.made', approvalNotice],
   ['access-request.made', requestNotice],
   ['budget.nearly-used', (data) => budgetNotice('A budget is nearly used', data)],
@@ -139,7 +142,7 @@ function jobHookNotice({ workload, agent, repeated }: Data): Notice | undefined 
   };
 }
 
-async function approvalNotice(data: Data, source: Source): Promise<Notice | undefined> {
+async function approvalNotice(data: Data, source: NoticeContext): Promise<Notice | undefined> {
   const { ref, nowMs, statuses } = source;
   const { expiresAt, principal, caller, action, resource, hook } = data;
   // Only the decision that opens an approval has an expiration.
@@ -168,8 +171,11 @@ async function approvalNotice(data: Data, source: Source): Promise<Notice | unde
   };
 }
 
-/** An administrator's grant of an exception is approved before its record is delivered. */
-async function requestNotice(data: Data, { statuses }: Source): Promise<Notice | undefined> {
+/**
+ * Announces an access request, also if it is approved: an administrator's grant of an exception is
+ * approved before its record is delivered.
+ */
+async function requestNotice(data: Data, { statuses }: NoticeContext): Promise<Notice | undefined> {
   const { request, user, kind, item, reason, seconds, raise } = data;
   const status = await statuses.request(String(request));
   if (status !== 'pending' && status !== 'approved') return undefined;
@@ -200,7 +206,7 @@ function rollbackNotice({ event, kind, name, candidate, reason }: Data): Notice 
   return { title: 'A release was rolled back', path: pathOf('releases', `${kind}s`, name), detail };
 }
 
-/** Also encodes the characters that Slack reads as formatting. */
+/** Builds a URL path, and also encodes the characters that Slack reads as formatting. */
 function pathOf(...segments: readonly unknown[]): string {
   const encoded = segments.map((one) => `/${encodeURIComponent(String(one))}`).join('');
   return encoded.replace(/[*~]/g, (one) => `%${one.charCodeAt(0).toString(16)}`);

@@ -1,4 +1,7 @@
-/** A sink's cursor: a document that only the current term of its lease may write. Pure. */
+/**
+ * A sink's cursor records how far the audit log was delivered to that sink. It is a document that
+ * only the current term of the sink's lease may write. These functions are pure.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
@@ -47,6 +50,7 @@ export function cursorOf(document: StoredDocument | undefined): SinkCursor {
   return { ...CURSOR_AT_BEGINNING, ...(fromJson(document.body) as Partial<SinkCursor>) };
 }
 
+/** Returns the cursor after a delivery that ended with `last`. */
 export function advanced(
   cursor: SinkCursor,
   last: ChainMark,

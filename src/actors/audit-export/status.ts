@@ -12,7 +12,7 @@ import { cursorKey, cursorOf, type SinkCursor } from './state.js';
 
 type Named = Pick<Sink, 'name' | 'type'>;
 
-/** In the order of the sinks. Rejects with a `StoreError`. */
+/** Returns each sink's status, in the given order. Rejects with a `StoreError`. */
 export async function sinkStatuses(
   store: Store,
   clock: Clock,

@@ -4,7 +4,7 @@ import type { Envelope, WebhookSinkSettings } from './sink-settings.js';
 
 type Layout = Pick<WebhookSinkSettings, 'format' | 'envelope'>;
 
-/** Has the longest time that an envelope can get. */
+/** A record with the longest time that an envelope can get, for measuring the overhead. */
 const SAMPLE = '{"at":"9999-12-31T23:59:59.999Z"}';
 /** A separator, and the brackets of an array. */
 const FRAMING_BYTES = 2;
