@@ -1,5 +1,6 @@
 /**
- * The retention actor.
+ * The retention actor moves old audit records from the live log to compressed archive files, and
+ * reports what holds that up (an obstacle).
  *
  * Runs the archiver (`archiver.ts`) while this replica holds its lease, and watches the free space
  * of this replica's disks. Owns no stream: archives are documents, which reads get from storage.
@@ -52,9 +53,12 @@ export interface RetentionEnvironment extends ArchiverEnvironment {
 }
 
 const ROUND_PERIOD_MAX_MS = 60_000;
-/** An event is chained within about 50 ms. */
+/** The pause while an archive's event waits to be chained, which takes about 50 ms. */
 const CHAINING_WAIT_MS = 200;
-/** So that a volume that is mounted again, or an accepted move, soon clears the obstacle. */
+/**
+ * The pause while archives are missing. It is short, so that a remounted volume or an accepted move
+ * soon clears the obstacle.
+ */
 const MISSING_PERIOD_MS = 5_000;
 const SAMPLES_KEY = { kind: 'retention', id: 'free-space' };
 /** Requests are rare, so batches are small. */
@@ -74,7 +78,7 @@ type Samples = Record<string, readonly Sample[]>;
 
 class Retention implements PlainParts<typeof retention> {
   private unfollow: (() => Promise<void>) | undefined;
-  /** Set during a term, because a full disk keeps the obstacle from being stored. */
+  /** The last round's obstacle while this replica leads. A full disk keeps it from being stored. */
   private ownObstacle: Obstacle | null | undefined;
   private samples: Samples | undefined;
   /** Undefined without an archive directory. */
@@ -123,7 +127,9 @@ class Retention implements PlainParts<typeof retention> {
 
   readonly runBatch = oneByOne;
 
-  /** Replicas have disks of their own, so only a single server stores its samples. */
+  /**
+   * Samples the free disk space. Replicas have their own disks, so only a single server stores it.
+   */
   async background(): Promise<void> {
     const { store, log } = this.environment;
     try {
@@ -144,6 +150,7 @@ class Retention implements PlainParts<typeof retention> {
     await this.unfollow?.();
   }
 
+  /** Runs the archiver's rounds until the lease term ends. */
   private async archive(settings: ArchiverSettings, term: ActiveTerm): Promise<void> {
     const { store, clock } = this.environment;
     const { removal } = store.evidence;
@@ -167,6 +174,7 @@ class Retention implements PlainParts<typeof retention> {
     }
   }
 
+  /** Logs a new obstacle, and stores it for the other replicas. */
   private async report(obstacle: Obstacle | null, { fence }: ActiveTerm): Promise<void> {
     const { store, log } = this.environment;
     if (obstacle !== null && obstacle.detail !== this.ownObstacle?.detail) {
@@ -183,6 +191,10 @@ class Retention implements PlainParts<typeof retention> {
     }
   }
 
+  /**
+   * Returns what holds up retention: archives that this replica misses, else the leader's obstacle,
+   * else the lack of an archive directory while records are due.
+   */
   private async obstacle(): Promise<Obstacle | null> {
     const { store, clock, auditRetention } = this.environment;
     const missing = await this.missingObstacle();
@@ -199,7 +211,7 @@ class Retention implements PlainParts<typeof retention> {
     return (age ?? 0) > auditRetention.archiveAfterMs ? NO_DIRECTORY : null;
   }
 
-  /** Every replica looks for itself, so a wrong directory shows before its replica leads. */
+  /** Reports missing archives. Every replica checks, so a wrong directory shows before it leads. */
   private async missingObstacle(): Promise<Obstacle | null> {
     if (this.missing === undefined) return null;
     const { directory } = this.missing;

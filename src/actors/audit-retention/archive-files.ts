@@ -1,4 +1,8 @@
-/** The files in an archive directory. Every function rejects with system call errors. */
+/**
+ * Writes, publishes and checks the files in an archive directory. An archive is gzipped JSON Lines,
+ * and is first written under a temporary name (a draft). The functions reject with system call
+ * errors.
+ */
 import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream, existsSync } from 'node:fs';
 import { open, readdir, rename, rm, stat } from 'node:fs/promises';
@@ -91,7 +95,7 @@ export function replacedName(path: string, sha256: string): string {
   return `${path}.replaced-${sha256.slice(0, SUFFIX_DIGITS)}`;
 }
 
-/** Empty if the directory does not exist, as below a volume that is not mounted. */
+/** Lists the archives. A missing directory, as below a volume that is not mounted, has none. */
 export async function archiveNames(directory: string): Promise<Set<string>> {
   const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
@@ -100,7 +104,7 @@ export async function archiveNames(directory: string): Promise<Set<string>> {
   return new Set(names.filter((name) => ARCHIVE_NAME_PATTERN.test(name)));
 }
 
-/** Undefined if the file cannot be reached. */
+/** Returns a file's size, or undefined if the file cannot be reached. */
 export async function sizeOf(directory: string, name: string): Promise<number | undefined> {
   return (await stat(join(directory, name)).catch(() => undefined))?.size;
 }
@@ -113,7 +117,10 @@ export async function hashFile(path: string): Promise<string> {
 
 type Range = Pick<WrittenArchive, 'from' | 'to' | 'lastHash'>;
 
-/** Signatures are left to `halo-verify`: the hashes prove that the copy is exact. */
+/**
+ * Rejects with `damaged` unless the file holds exactly this range, as an unbroken chain. Signatures
+ * are left to `halo-verify`: the hashes prove that the copy is exact.
+ */
 export async function requireChain(path: string, { from, to, lastHash }: Range): Promise<void> {
   const verifier = new ChainVerifier({});
   for await (const { lines } of readLines([{ path, isCompressed: true }])) {
@@ -129,6 +136,7 @@ export async function requireChain(path: string, { from, to, lastHash }: Range):
   throw new CodedError('damaged', `The archive of records ${from} to ${to} differs from them.`);
 }
 
+/** Collects an archive's range, and its lowest and highest `ref`, while it is written. */
 class Summary {
   private first: ChainedRecord | undefined;
   private last: ChainedRecord | undefined;
@@ -158,7 +166,7 @@ class Summary {
   }
 }
 
-/** A damaged record counts as old, so that archiving reaches and reports it. */
+/** Returns when a record was chained. A damaged one counts as old, so that archiving reports it. */
 export function chainedAtMs({ text }: ChainedRecord): number {
   return Date.parse(String(parseObject(text)?.['chained_at'])) || 0;
 }

@@ -62,15 +62,17 @@ export interface ArchiverEnvironment {
 export type ArchiverSettings = AuditRetention & { readonly directory: string };
 
 const DRAFT_RANDOM_BYTES = 8;
-/** Usually the first archive that is not deleted ends the search. */
+/** Archives read per page when deleting. The first that is not deleted usually ends the search. */
 const DELETION_PAGE = 16;
-/** A full segment of 16 MiB compresses to less than this. */
+/**
+ * The most that a draft borrows from the disk reserve. A full 16 MiB segment compresses to less.
+ */
 const DRAFT_BYTES_MAX = 8 * 1024 * 1024;
 /** The records that archiving itself causes, and how many of them are worth an archive. */
 const OWN_KINDS: readonly unknown[] = [KIND_CHECKPOINT, KIND_ARCHIVED, KIND_ARCHIVE_DELETED];
 const OWN_RECORDS_MAX = 100;
 
-/** One for each term. */
+/** Each term of the lease has its own instance. */
 export class Archiver {
   /** The archives up to this name are deleted, including their files. */
   private deletedThrough = '';
@@ -89,7 +91,7 @@ export class Archiver {
   async round(): Promise<boolean> {
     await this.requireEarlier();
     await this.closeOldSegment();
-    // First, because it frees the space that archiving may lack.
+    // Deletion comes first, because it frees the space that archiving may lack.
     const isDeleting = await this.deleteDue();
     return (await this.archiveDue()) || isDeleting;
   }
@@ -98,12 +100,16 @@ export class Archiver {
     return { nowMs: this.environment.clock.wallMs(), archiveAfterMs: this.settings.archiveAfterMs };
   }
 
+  /** Throws `HeldUp` if an earlier archive is missing. */
   private async requireEarlier(): Promise<void> {
     const missing = await this.missing.find();
     if (missing.length > 0) throw new HeldUp(archivesMissing(missing, this.settings.directory));
   }
 
-  /** On a full disk, archiving only its own records again and again would use up the reserve. */
+  /**
+   * Whether the disk is full and the segment has only a few of archiving's own records. Archiving
+   * those again and again would use up the disk reserve.
+   */
   private async wouldWasteReserve(start: number): Promise<boolean> {
     const { store } = this.environment;
     if (!(await store.reserve?.status())?.isDiskFull) return false;
@@ -112,7 +118,10 @@ export class Archiver {
     return isOwn && records.length < OWN_RECORDS_MAX;
   }
 
-  /** A quiet server would otherwise keep old records until their segment is full. */
+  /**
+   * Closes the newest segment once it is old enough. A quiet server would otherwise keep old
+   * records until their segment is full.
+   */
   private async closeOldSegment(): Promise<void> {
     const { segments } = this.removal;
     const start = segments?.starts().at(-1);
@@ -124,6 +133,10 @@ export class Archiver {
     await this.checkpoint();
   }
 
+  /**
+   * Archives the due records, and removes them from the live log if this server may. Returns true
+   * if it waits for an event to be chained.
+   */
   private async archiveDue(): Promise<boolean> {
     const { store } = this.environment;
     const obstacle = await this.removal.obstacle();
@@ -166,7 +179,7 @@ export class Archiver {
     const stored = await readDocument<StoredArchive>(store, archiveKey(from));
     if (stored !== undefined && !stored.isDeleted) {
       await publishDraft(directory, stored);
-      // The owner's command checks the file itself, so it is not reread in every round.
+      // `halo-server trim-audit` checks the file itself, so it is not reread in every round.
       const isLeftToOwner = obstacle && this.isPresent(stored);
       if (isLeftToOwner || (await isIntact(directory, stored))) return stored;
     }
@@ -201,7 +214,10 @@ export class Archiver {
     );
   }
 
-  /** A program that is filling the disk can take what is borrowed, so it must not be much more. */
+  /**
+   * Returns how much a draft borrows from the disk reserve. A program that is filling the disk can
+   * take the borrowed space, so the amount must not be much more than the draft needs.
+   */
   private async draftBytes(from: number, to: number): Promise<number> {
     let bytes = 0;
     for await (const page of recordPages(this.environment.store.evidence, from, to)) {
@@ -211,7 +227,10 @@ export class Archiver {
     return bytes;
   }
 
-  /** The event comes first, so that a file is never missing without a signed reason. */
+  /**
+   * Deletes the archives that are due, and returns true if it waits for an event to be chained. The
+   * event comes first, so that a file is never missing without a signed reason.
+   */
   private async deleteDue(): Promise<boolean> {
     const { deleteAfterMs, directory } = this.settings;
     if (deleteAfterMs === undefined) return false;
@@ -253,12 +272,17 @@ export class Archiver {
     return stored;
   }
 
-  /** An event that is neither pending nor live was chained, and has been archived since. */
+  /**
+   * Whether the archive's event is chained. One that is not found was chained and then archived.
+   */
   private async isChained({ ref }: StoredArchive): Promise<boolean> {
     return (await this.environment.store.evidence.find(ref))?.pending !== true;
   }
 
-  /** Includes the sinks that only other replicas have, which are known by their leases. */
+  /**
+   * Throws `HeldUp` unless every sink has received record `seq`. This includes the sinks that only
+   * other replicas have, which are known by their leases.
+   */
   private async requireSinks(seq: number): Promise<void> {
     const { store, auditSinks } = this.environment;
     const prefix = auditExportLease('');
@@ -271,7 +295,10 @@ export class Archiver {
     }
   }
 
-  /** Keeps the log's ID and a published checkpoint live. It fails after an unaccepted restore. */
+  /**
+   * Writes a checkpoint, so that the live log keeps its ID and a published checkpoint. This fails
+   * after a restore that is not yet accepted.
+   */
   private async checkpoint(): Promise<void> {
     await this.environment.ask(auditChainer).checkpoint({ by: SERVER });
   }

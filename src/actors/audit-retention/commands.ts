@@ -1,3 +1,5 @@
+/** The `halo audit archives` and `halo audit accept-moved` commands. */
+
 import type { BodyOf } from '#client/api/operations.js';
 import type { Api } from '#command-line/api/api.js';
 import { type Received, readAs } from '#command-line/api/read-response.js';

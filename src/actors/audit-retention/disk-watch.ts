@@ -3,16 +3,16 @@ import { statfs } from 'node:fs/promises';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
 import type { DiskSpace } from './contract.js';
 
-/** A week evens out weekends. */
+/** How long samples are kept. A week evens out weekends. */
 const WINDOW_MS = 7 * DAY_MS;
-/** Enough notice to get a larger disk. */
+/** A disk is nearly full if it has fewer days left, which is enough notice to get a larger one. */
 const DAYS_LEFT_MIN = 14;
 /** Below this, one snapshot or another program can fill the disk at any time. */
 const FREE_BYTES_MIN = 1024 ** 3;
 
 export type Sample = readonly [atMs: number, freeBytes: number];
 
-/** Undefined if the directory does not exist yet. */
+/** Returns the free space of a directory's disk, or undefined if it does not exist yet. */
 export async function freeBytesOf(directory: string): Promise<number | undefined> {
   const found = await statfs(directory).catch(() => undefined);
   return found && found.bavail * found.bsize;
@@ -29,7 +29,7 @@ export function withSample(samples: readonly Sample[], sample: Sample): readonly
   return [...kept, sample];
 }
 
-/** Undefined unless the disk is nearly full. */
+/** Describes the disk if it is nearly full, and otherwise returns undefined. */
 export function nearlyFull(
   name: string,
   samples: readonly Sample[],

@@ -1,4 +1,8 @@
-/** Chooses the records that the next archive gets. */
+/**
+ * Chooses the audit records that the next archive gets. With the file backend, that is a closed
+ * segment whose records are all old enough. With PostgreSQL, it is a range of old records of up to
+ * a segment's size.
+ */
 
 import { DAY_MS } from '#runtime/time/units.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
@@ -18,7 +22,7 @@ export function collectingMs({ archiveAfterMs }: Pick<Ages, 'archiveAfterMs'>): 
   return Math.min(archiveAfterMs, DAY_MS);
 }
 
-/** Undefined if the record is not in the live log. */
+/** Returns the time since a record was chained, or undefined if it is not in the live log. */
 export async function ageMs(
   chain: EvidenceStore,
   seq: number,

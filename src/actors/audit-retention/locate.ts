@@ -4,7 +4,7 @@ import type { Store } from '#storage/store.js';
 import type { EvidenceName } from '../audit-chain/contract.js';
 import { archiveName, type StoredArchive, storedArchives } from './state.js';
 
-/** A sentence for the caller, or null if no archive can have the record. */
+/** Returns a sentence that says where the record is, or null if no archive can have it. */
 export async function locate(store: Store, name: EvidenceName): Promise<string | null> {
   if ('ref' in name && !REF_PATTERN.test(name.ref)) return null;
   const [oldest] = await store.evidence.page(-1, 1);

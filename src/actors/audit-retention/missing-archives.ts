@@ -43,6 +43,7 @@ export class MissingArchives {
     return missing;
   }
 
+  /** Returns the next known files whose size is measured again. */
   private takeTurn(): ReadonlySet<string> {
     const from = this.recheckFrom < this.checked.size ? this.recheckFrom : 0;
     this.recheckFrom = from + RECHECKED_MAX;

@@ -1,4 +1,4 @@
-/** What can hold up retention, as the overview explains it. */
+/** The obstacles that can hold up audit retention, each with its next step, for the overview. */
 
 import { CodedError } from '#runtime/failure.js';
 import type { Obstacle } from './contract.js';
@@ -37,7 +37,7 @@ export const FIND_ARCHIVES =
   'Mount its volume, and give every replica the same directory. If you moved the archives on ' +
   'purpose, run `halo audit accept-moved`.';
 
-/** `missing` is not empty. */
+/** Returns the obstacle for missing archives. `missing` must not be empty. */
 export function archivesMissing(missing: readonly StoredArchive[], directory: string): Obstacle {
   const [first, ...others] = missing.map(({ from }) => archiveName(from));
   const which =

@@ -1,3 +1,5 @@
+/** The server's flags for audit retention. */
+
 import { join } from 'node:path';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
 import { defineOptions } from '#command-line/options/module-options.js';
@@ -55,7 +57,7 @@ export const retentionOptions = defineOptions({
   leases: (retention) => (retention?.directory === undefined ? [] : [AUDIT_ARCHIVE_LEASE]),
 });
 
-/** Undefined if retention is off. `dataDir` is that of the file backend. */
+/** Parses the flags, or returns undefined if retention is off. `dataDir` is the file backend's. */
 export function readAuditRetention(
   given: GivenOptions<Name>,
   dataDir: string | undefined,

@@ -1,3 +1,5 @@
+/** The routes that list audit archives, and accept that missing ones were moved. */
+
 import { optional } from 'superstruct';
 import { ARCHIVE_NAME_PATTERN } from '#audit/format/format.js';
 import { httpProblems } from '#http/problems/problems.js';

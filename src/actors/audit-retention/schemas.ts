@@ -1,3 +1,5 @@
+/** The schemas of audit archives, and of what holds up retention. */
+
 import { array, enums, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { count, fields, name, opaque, time, word } from '#http/schema/schema.js';

@@ -8,7 +8,10 @@ import { retention } from './contract.js';
 import { ArchiveReader } from './reading/archive-reader.js';
 import type { SearchTask } from './reading/cpu-tasks.js';
 
-/** Concurrent searches take turns, which bounds both their memory and their share of the CPU. */
+/**
+ * Threads that read archives. With one, concurrent searches take turns, which bounds both their
+ * memory and their share of the CPU.
+ */
 const WORKERS_MAX = 1;
 
 export function createRetentionServices(thread: {

@@ -8,7 +8,7 @@ export const ARCHIVE_KIND = 'audit-archive';
 /** Why retention is held up. Only the holder of the lease writes it. */
 export const OBSTACLE_KEY: DocumentKey = { kind: 'retention', id: 'obstacle' };
 const SEQ_DIGITS = 16;
-/** About 200 KB. */
+/** Documents per read: about 200 KB. */
 const PAGE_DOCUMENTS = 500;
 
 /** A file that is durable and was read back. Times are in milliseconds since the Unix epoch. */

@@ -27,10 +27,14 @@ export interface ArchiveIndex {
   readonly names: string;
 }
 
-/** About 3% false positives. The file backend keeps every index in memory, hence the cap. */
+/**
+ * The Bloom filter's size, for about 3% false positives. It is capped because the file backend
+ * keeps every index in memory.
+ */
 const BYTES_PER_NAME = 1;
 const FILTER_BYTES_MIN = 256;
 const FILTER_BYTES_MAX = 4_096;
+/** Where the filter's three hashes start in a name's SHA-256. */
 const HASH_OFFSETS = [0, 4, 8];
 
 export function buildIndex(lines: Iterable<string>, sha256: string): ArchiveIndex {
@@ -68,7 +72,7 @@ export function mayMatch({ kinds, names }: ArchiveIndex, wanted: ArchiveFilter):
   return namesWanted(wanted).every((choices) => choices.some(has));
 }
 
-/** A matching record has one name from each list. */
+/** Returns the names that a filter looks for. A matching record has one name from each list. */
 export function namesWanted(filter: ArchiveFilter): string[][] {
   const { actor, target, orTarget, principal, rule } = filter;
   return [

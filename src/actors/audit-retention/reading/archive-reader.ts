@@ -1,3 +1,10 @@
+/**
+ * Searches and exports archived audit records for the routes of an HTTP thread. It gets the list of
+ * archives from the retention actor, skips those that their index rules out, and reads the others
+ * one at a time on a CPU pool (`cpu-tasks.ts`). An archive that cannot be read is reported as an
+ * omission, and does not fail the request.
+ */
+
 import { basename, dirname } from 'node:path';
 import type { Client } from '#runtime/actors/contract.js';
 import type { CpuPool } from '#runtime/threads/cpu-pool.js';
@@ -19,9 +26,9 @@ import type { Span } from './spans.js';
 
 /** A search returns after this long, so that its caller can show progress or cancel. */
 const PAGE_MS = 1_000;
-/** A response has no more than this. */
+/** A search also returns once its records exceed this size. */
 const PAGE_BYTES_MAX = 1024 * 1024;
-/** At most about 300 KB. */
+/** Indexes fetched in one call to the actor: at most about 300 KB. */
 const INDEXES_PER_CALL = 50;
 
 export class ArchiveReader implements AuditArchives {
@@ -85,7 +92,7 @@ export class ArchiveReader implements AuditArchives {
     return this.pool.run('searchArchive', task);
   }
 
-  /** An archive without an index is never ruled out. */
+  /** Yields each span, and whether its index rules out a match. One without an index never is. */
   private async *screened(spans: readonly Span[], filter: ArchiveFilter) {
     for (let at = 0; at < spans.length; at += INDEXES_PER_CALL) {
       const batch = spans.slice(at, at + INDEXES_PER_CALL);
@@ -106,7 +113,7 @@ function isInPeriod({ firstAtMs = 0, lastAtMs }: Span, filter: ArchiveFilter): b
   return lastAtMs >= (filter.fromMs ?? 0) && firstAtMs < (filter.untilMs ?? Infinity);
 }
 
-/** What shows without reading the file. */
+/** Returns a fault that shows without reading the file: it is absent, or has the wrong size. */
 async function obviousFault({ path, bytes }: Span): Promise<Unreadable | undefined> {
   const size = path === '' ? undefined : await sizeOf(dirname(path), basename(path));
   if (size === undefined) return 'missing';

@@ -33,14 +33,14 @@ export interface SearchTask {
   readonly publicKeys: Readonly<Record<string, string>>;
 }
 
-/** An archive has about 16 MiB at most, and one commit can exceed that. */
+/** The limit on an unpacked archive. One has about 16 MiB at most, but a commit can exceed that. */
 const TEXT_BYTES_MAX = 256 * 1024 * 1024;
 const CHUNK_BYTES_MIN = 1024;
 const LINE_END = 0x0a;
 
 yieldToOtherThreads();
 
-/** Decisions come first. Only on Linux does a priority apply to one thread. */
+/** Lowers this thread's priority below that of decisions. Only Linux has priorities per thread. */
 function yieldToOtherThreads(): void {
   if (isMainThread || process.platform !== 'linux') return;
   try {
@@ -80,7 +80,9 @@ export function searchArchive({
   return records;
 }
 
-/** Transfers a `Uint8Array` to the caller, because receiving a copy stalls an HTTP thread. */
+/**
+ * Returns a range's lines. The bytes are transferred, as receiving a copy stalls an HTTP thread.
+ */
 export function readArchive(task: { file: ArchiveFile; range: SeqRange }): object | Unreadable {
   const archive = open(task.file);
   if (typeof archive === 'string') return archive;
@@ -93,7 +95,10 @@ export function indexArchive(file: ArchiveFile): ArchiveIndex | Unreadable {
   return typeof archive === 'string' ? archive : buildIndex(archive.lines(), file.sha256);
 }
 
-/** Records are canonical JSON, so a matching one contains one text from each list. */
+/**
+ * Returns byte strings that rule out most records before they are parsed. Records are canonical
+ * JSON, so a matching one contains one text from each list.
+ */
 function needlesOf(filter: ArchiveFilter): Buffer[][] {
   const exception = filter.exception === undefined ? '' : '"exception:';
   const marks = [...marksWanted(filter), filter.ref ?? '', exception].filter((mark) => mark !== '');
@@ -106,7 +111,10 @@ function needlesOf(filter: ArchiveFilter): Buffer[][] {
   );
 }
 
-/** As in the live log, a record whose key has left the key file is checked only by its hash. */
+/**
+ * Checks a record's hash and signature, and returns undefined if either is wrong. As in the live
+ * log, a record whose key has left the key file is checked only by its hash.
+ */
 function authentic(
   seq: number,
   text: string,
@@ -151,7 +159,7 @@ class ArchiveText {
     this.to = from + this.starts.length - 2;
   }
 
-  /** The lines that it has of the range, with their endings. */
+  /** Returns the archive's lines within the range, with their endings. */
   slice({ from, to }: SeqRange): Buffer {
     const start = this.starts[Math.max(from, this.from) - this.from];
     return this.text.subarray(start, this.starts[Math.min(to, this.to) + 1 - this.from]);

@@ -1,4 +1,7 @@
-/** Indexes each archive that has no index, including those of an earlier release. */
+/**
+ * Builds a search index (`archive-index.ts`) for each archive that has none, including those of an
+ * earlier release. It runs on the replica that holds the archiver's lease.
+ */
 import { untilAborted } from '#runtime/leases/term-waiting.js';
 import type { ActiveTerm } from '#runtime/leases/thread-terms.js';
 import type { Log } from '#runtime/log/log.js';
@@ -11,11 +14,11 @@ import type { ArchiveIndex } from './archive-index.js';
 import type { Unreadable } from './cpu-tasks.js';
 import { readIndexes, spanOf } from './spans.js';
 
-/** A smaller archive is searched in a few milliseconds. */
+/** A smaller archive gets no index, because it is searched in a few milliseconds. */
 const INDEXED_RECORDS_MIN = 1_000;
-/** So that the first pass does not compete with startup. */
+/** The delay of the first pass, so that it does not compete with startup. */
 const FIRST_PASS_MS = 5_000;
-/** Few archives are written meanwhile, and a search just reads those. */
+/** The pause between passes. Few archives are written meanwhile, and a search just reads those. */
 const PASS_PERIOD_MS = 10 * 60_000;
 
 export class ArchiveIndexer {
@@ -46,7 +49,9 @@ export class ArchiveIndexer {
     await this.pool.close();
   }
 
-  /** Returns how many it built. An index names its file's hash, so writing one needs no fence. */
+  /**
+   * Returns how many indexes it built. An index names its file's hash, so its write needs no fence.
+   */
   async indexAll(signal: AbortSignal): Promise<number> {
     let built = 0;
     const { store, indexed } = this;

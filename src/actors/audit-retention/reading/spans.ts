@@ -1,4 +1,7 @@
-/** What a reader needs from storage: where the archived records are, and their indexes. */
+/**
+ * Tells a reader of archives where the archived records are, and loads their indexes. A span is a
+ * range of records that has left the live log, usually one archive.
+ */
 import { join } from 'node:path';
 import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
@@ -18,12 +21,12 @@ export interface Span extends ArchiveFile {
 
 export type SpanFilter = Pick<ArchiveFilter, 'fromMs' | 'untilMs' | 'ref'>;
 
-/** A ref has the time of its replica's clock, and an event that of the database's. */
+/** The slack in a search by time: a ref has its replica's time, and an event the database's. */
 const CLOCK_SKEW_MS = 15 * 60_000;
 const REF_TIME = /^ev_([\da-f]{8})-([\da-f]{4})/;
 const NO_FILE = { path: '', sha256: '', bytes: 0, ifAbsent: 'missing' } as const;
 
-/** The spans that can have a match, oldest first. Without a filter, they leave no record out. */
+/** Returns the spans that can match, oldest first. Without a filter, they leave no record out. */
 export async function findSpans(
   store: Store,
   directory: string | undefined,
