@@ -1,5 +1,6 @@
 /**
- * The calls actor.
+ * The calls actor keeps the activity log, which has one record per model call, tool call, tunnel or
+ * hook call, and builds spend reports from daily totals.
  *
  * Owns call records, daily totals, rule counts and seat usage, and follows no stream. It runs one
  * storage operation at a time, so any number of reports use at most one database connection.
@@ -73,14 +74,20 @@ import { Days } from './totals/days.js';
 import { PastSums } from './totals/past-sums.js';
 
 const DAYS_DEFAULT = 7;
-/** A hundred engineers make about 1,100,000 model and hook calls in seven days. */
+/**
+ * The default limit on records. A hundred engineers make about 1,100,000 model and hook calls in
+ * seven days.
+ */
 const RECORDS_MAX_DEFAULT = 2_000_000;
 const PRUNE_PERIOD_MS = 600_000;
 /** Pruning is also due when this share of the allowed records has been added. */
 const PRUNE_SHARE = 0.02;
-/** The hooks' records of a batch share one statement, so a batch takes up to 512 of them. */
+/**
+ * The queue weight of a hook's record. A batch's hook records share one statement, so a batch takes
+ * up to 512 of them.
+ */
 const HOOK_RECORD_WEIGHT = 1 / 8;
-/** Each of a gateway's writes has up to 500 records. */
+/** The actor's queue bounds. Each of a gateway's writes has up to 500 records. */
 const BOUNDS = {
   writeBatchMax: 64,
   writeLane: { depthMax: BURST_DEPTH, operatorReserve: 0, weigh },
@@ -102,6 +109,7 @@ export function openCallStore(store: Store, clock: Clock, log?: Log): CallStore 
   return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock, undefined, log);
 }
 
+/** Returns how much of the write queue a write takes. Only hooks' records weigh less than 1. */
 function weigh({ kind, payload }: WriteOf<typeof calls>): number {
   if (kind !== 'add' || payload.batchId !== undefined) return 1;
   const weight = payload.records.reduce((sum, one) => sum + weightOf(one), 0);
@@ -278,7 +286,7 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
     return { sinceMs, counts: await this.store.ruleCounts(sinceMs) };
   }
 
-  /** A rule's calls are searched only between its first and its last. */
+  /** Lists call records. A rule's calls are searched only between its first and its last. */
   private async list(query: CallQuery): Promise<StoredCall[]> {
     const { filter, sinceMs, before } = query;
     if (filter.rule === undefined) return this.store.calls(query);
@@ -293,14 +301,17 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
     });
   }
 
-  /** Records that have expired may not be pruned yet. */
+  /** Returns how far back the records reach, ignoring expired ones that are not pruned yet. */
   private async reach(): Promise<Reach> {
     const { okSinceMs, failedSinceMs, ...others } = await this.store.reach();
     const kept = (atMs: number | undefined) => atMs && Math.max(atMs, Math.floor(this.keptSinceMs));
     return { okSinceMs: kept(okSinceMs), failedSinceMs: kept(failedSinceMs), ...others };
   }
 
-  /** A record from a clock that is ahead counts at the current time. */
+  /**
+   * Stores the records with their daily totals and rule counts. A record from a clock that is ahead
+   * counts at the current time.
+   */
   private add({ batchId, records: given }: AddCalls): Promise<boolean> {
     return this.queue.write(async () => {
       const nowMs = this.clock.wallMs();
@@ -316,7 +327,7 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
         all.filter(({ kind }) => kind !== 'total'),
         this.countsKeptMs,
       );
-      // The batch's totals matter more, and the key's next call repeats this.
+      // A failure is ignored: the totals matter more, and the key's next call notes its use again.
       await this.keyUse.add(all, this.days).catch(() => undefined);
       const totals = dailyTotals(all, this.days);
       this.sums.forgetIfChanged(totals, this.days.at(nowMs));
@@ -348,7 +359,7 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
     return this.queue.write(() => this.sessions.set({ ...session, repository }));
   }
 
-  /** The reason of a rejection can repeat the caller's input, such as a key in place of a model. */
+  /** Masks a rejection's reason, which can repeat input such as a key in place of a model. */
   private withMaskedReason(call: RecordedCall): RecordedCall {
     if (call.reason === undefined) return call;
     const masked = String(this.environment.evidence.maskData({ reason: call.reason })['reason']);
@@ -360,7 +371,10 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
     return this.clock.wallMs() - (this.environment.callRetention?.days ?? DAYS_DEFAULT) * DAY_MS;
   }
 
-  /** As long as the records too, because a search by rule starts from its counts. */
+  /**
+   * How long rule counts are kept: at least as long as the records, because a search by rule starts
+   * from its counts.
+   */
   private get countsKeptMs(): number {
     return Math.max(this.clock.wallMs() - this.keptSinceMs, RULE_WINDOW_MS);
   }

@@ -29,7 +29,9 @@ type Item = Report['items'][number];
 
 const CENT = 10_000;
 export const DOLLAR = MICROUSD_PER_DOLLAR;
-/** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
+/**
+ * The fields that CSV omits. Scripts rely on its columns, so those added after 1.0.0 are JSON only.
+ */
 const OMITTED_FIELDS = ['calls', ...ADDED_FIELDS.flatMap(({ names }) => names)];
 const CALL_FIELDS = Object.keys(call.schema).filter((name) => !OMITTED_FIELDS.includes(name));
 const PROMPT_FIELDS = ['prompts', 'promptMicrousd', 'microusdPerPrompt', 'cachedShare'];
@@ -76,7 +78,7 @@ function uncachedTokens(item: Item): number {
 export const fieldOf = (row: object, name: string): unknown =>
   (row as Record<string, unknown>)[name];
 
-/** Escapes control characters, because CSV may be printed to a terminal too. */
+/** Formats a CSV row. It escapes control characters, because CSV may be printed to a terminal. */
 export function csvRow(row: object, names: readonly string[]): string {
   const values = names.map((name) => fieldOf(row, name) ?? '');
   return csvLine(values.map((one) => (typeof one === 'number' ? one : printable(String(one)))));
@@ -92,7 +94,7 @@ function markedCost(microusd: number, isEstimated: boolean | undefined): string 
   return (isEstimated ? '~' : '') + cost(microusd);
 }
 
-/** Newer columns come last, so that the others keep their positions. */
+/** Formats a report as CSV. Newer columns come last, so that the others keep their positions. */
 export function spendCsv({ items, total }: Report, by: readonly string[]): string {
   const names = [
     ...by,
@@ -184,7 +186,7 @@ const SUMMARY: Column<ShownCall> = {
   value: ({ summary, command = '' }) => (summary ? summaryText(summary) : command),
 };
 
-/** A call that was requested by its ID is shown with all its fields. */
+/** Formats calls as a table, or with all their fields if a request ID was given. */
 export function callsText(items: readonly ShownCall[], requestId: string | undefined): string {
   if (items.length === 0) return 'No calls found. A call appears a few seconds after it ends.\n';
   const hasSummaries = items.some((one) => SUMMARY.value(one) !== '');

@@ -1,3 +1,5 @@
+/** The commands `halo spend`, which reports spend, and `halo calls`, which lists call records. */
+
 import { operation, type QueryOf, type ResponseOf } from '#client/api/operations.js';
 import { type Api, ApiError } from '#command-line/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText, moreText } from '#command-line/api/pages.js';
@@ -63,7 +65,7 @@ function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
   return given.on('csv');
 }
 
-/** Sends a number of days as is, because the dates depend on the server's time zone. */
+/** Parses the period. A number of days is sent as is, because dates depend on the server's zone. */
 function rangeOf(given: GivenOptions<string>): Range {
   const [month, otherMonth] = ['this', 'last'].filter((one) => given.on(`${one}-month`));
   if (otherMonth !== undefined) throw new UsageError('specify either --this-month or --last-month');
@@ -143,7 +145,7 @@ function warnOfDeletedDays(keptSince: string | undefined, output: Output): void 
   output.err(`halo: days before ${printable(keptSince)} are no longer kept, and are not counted\n`);
 }
 
-/** The section below the spend. */
+/** The section on subscription seats that `halo spend` prints below the spend. */
 interface SeatsSection {
   readonly rows: number;
   textOf(shown: number): string;
@@ -151,7 +153,7 @@ interface SeatsSection {
 
 const NO_SEATS: SeatsSection = { rows: 0, textOf: () => '' };
 
-/** Empty without usage, and for a server that does not report it. */
+/** Fetches the seats section. It is empty without usage, or if the server does not report it. */
 async function fetchSeats(
   api: Api,
   query: QueryOf<'GET /api/v1/seat-usage'>,
@@ -241,7 +243,7 @@ function fetchCalls(api: Api, query: Query, limit: number, onPage?: OnPage) {
   return fetchItems(api, request, listedCall, { limit, pageLimitMax: PAGE_MAX, onPage });
 }
 
-/** Empty for a server that does not report it. */
+/** Returns a line on how far back the records reach, or '' if the server does not report that. */
 async function fetchReach(api: Api): Promise<string> {
   try {
     return reachText(readAs(callReach, await api.call('GET /api/v1/calls/reach')));
@@ -259,7 +261,7 @@ interface Following {
   readonly lineOf: (call: ShownCall) => string;
 }
 
-/** Prints each call once, oldest first. Transient errors are retried. */
+/** Polls for new calls, and prints each once, oldest first. Transient errors are retried. */
 async function follow(
   { api, query, output, forMs, lineOf }: Following,
   first: { readonly items: readonly ShownCall[]; readonly more: boolean },

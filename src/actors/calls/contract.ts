@@ -1,3 +1,7 @@
+/**
+ * The requests that the calls actor serves: adding call records, listing them, and reporting spend.
+ */
+
 import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import {
@@ -23,7 +27,7 @@ export interface AddCalls {
   readonly records: readonly RecordedCall[];
 }
 
-/** Codes: `range_invalid`, `report_too_large`. */
+/** A request for a spend report. It can fail with `range_invalid` or `report_too_large`. */
 export interface ReportRequest extends Pick<SpendQuery, 'by' | 'filter'> {
   /** Default: `days` days that end with `to`. */
   readonly from?: string | undefined;
@@ -78,15 +82,15 @@ export const calls = actor(
   // thread's, so a slow report cannot delay them.
   { threadIndex: 4 },
   {
-    /** False if the batch was added before. Code: `store_full`. */
+    /** Adds call records. Returns false if the batch was added before. Fails with `store_full`. */
     add: write<AddCalls, boolean>(),
-    /** Adds to the rule counts only. It must not be sent again. */
+    /** Adds to the rule counts only. It is not idempotent, so do not retry it. */
     countStops: write<readonly Stop[], boolean>(),
-    /** It must not be sent again. */
+    /** Adds to the counts of a policy trial. It is not idempotent, so do not retry it. */
     countTrial: write<CountTrial, null>(),
     /** Deletes the counts of the trial with this ID. */
     endTrial: write<string, null>(),
-    /** Applies to the session's calls that arrive later and name no repository. */
+    /** Sets the repository for the session's later calls that name none. */
     setRepository: write<SessionRepository, null>(),
     /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
     eraseCommands: write<CallFilter, number>(),
@@ -94,7 +98,7 @@ export const calls = actor(
     /** As `spend`, with enough time for any period. */
     longSpend: read<ReportRequest, SpendReport>({ timeoutMs: REPORT_DEADLINE_MS }),
     keyUsage: read<KeyUsageQuery, readonly KeyUsage[]>(),
-    /** Newest first. */
+    /** Lists call records, newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),
     summaries: read<ReadSummaries, readonly FoundSummary[]>(),
     ...seatCalls,

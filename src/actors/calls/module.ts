@@ -1,3 +1,5 @@
+/** Declares the calls module: its settings, its stored data, and why its writes are not audited. */
+
 import { defineModule } from '#storage/writes/module.js';
 import { calls } from './contract.js';
 import { seatsFile } from './seats/settings.js';
@@ -7,7 +9,7 @@ export const callsModule = defineModule({
   contract: calls,
   settings: [repositoriesFile, seatsFile],
   stored: {
-    // An import then moves the first five into their own tables.
+    // An import into PostgreSQL moves the first five kinds into tables of their own.
     documents: [
       'call-batches',
       'call-records',

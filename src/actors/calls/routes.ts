@@ -48,7 +48,9 @@ import {
   TOP_MAX,
 } from './totals/report-scope.js';
 
-/** Holds a full batch whose records have a long reason. Typical records are a tenth of that. */
+/**
+ * The largest body. It holds a full batch with long reasons; typical records need a tenth of it.
+ */
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;
 const SESSIONS_MAX = 20;
 const GROUPINGS = ['day', ...DIMENSIONS];

@@ -20,7 +20,7 @@ import {
 } from '#http/schema/schema.js';
 import { callSummary, jobRun, LISTED_COMMAND_MAX } from '#summaries/schemas.js';
 
-/** $100,000, or far more tokens than a call has. A day's sums then stay exact. */
+/** The largest amount: $100,000, or far more tokens than a call has. A day's sums stay exact. */
 const AMOUNT_MAX = 1e11;
 const amount = (description: string) => optional(integerBetween(0, AMOUNT_MAX, description));
 

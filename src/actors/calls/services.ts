@@ -1,4 +1,7 @@
-/** The service with which an HTTP thread counts decisions that have no call record. */
+/**
+ * Counts, for each policy rule, the decisions that it stopped and that have no call record, such as
+ * those of `POST /decisions`. Each HTTP thread has one counter.
+ */
 import { rulesOf } from '#client/calls/call-rules.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Timer } from '#runtime/time/clock.js';
@@ -11,7 +14,10 @@ declare module '#http/routes/route.js' {
   }
 }
 
-/** Also the most that a crash loses, and the longest that a shutdown waits for storage. */
+/**
+ * How often counts are stored. It is also the most that a crash loses, and the longest that a
+ * shutdown waits for storage.
+ */
 const STORED_EVERY_MS = 1_000;
 /** Distinct combinations of rules in one write. A policy yields far fewer. */
 const PENDING_MAX = 1_000;
@@ -36,7 +42,7 @@ export class StopCounter {
     else this.timer ??= clock.schedule(() => void this.store(), STORED_EVERY_MS);
   }
 
-  /** For a shutdown, which unavailable storage must not hold up. */
+  /** Stores the counts at shutdown. It waits only briefly, in case storage is unavailable. */
   flush(): Promise<void> {
     return new Promise((resolve) => {
       const deadline = this.thread.clock.schedule(resolve, STORED_EVERY_MS);
@@ -44,7 +50,7 @@ export class StopCounter {
     });
   }
 
-  /** A failed write is not repeated, because it may have been committed. */
+  /** Writes the pending counts. A failed write is not repeated, as it may have been committed. */
   private async store(): Promise<void> {
     const { ask, log } = this.thread;
     const stops = [...this.pending.values()];

@@ -5,7 +5,7 @@ import type { SettingsFile } from '#policy/files/settings-file.js';
 
 /** Stands for every repository or client that is not recorded by name. */
 export const OTHER = 'other';
-/** Each call's repository is compared with all of them. */
+/** The most organizations, because each call's repository is compared with all of them. */
 const ORGANIZATIONS_MAX = 200;
 
 export interface RepositorySettings {
@@ -38,7 +38,7 @@ export const repositoriesFile: SettingsFile<RepositorySettings> = {
   },
 };
 
-/** The name under which a repository may be stored. */
+/** Returns the repository's name if its organization is listed, and otherwise `OTHER`. */
 export function recordedRepository(given: string, { prefixes }: RepositorySettings): string {
   const name = reportedName(given);
   return name && prefixes.some((prefix) => `${name}/`.startsWith(prefix)) ? name : OTHER;

@@ -21,7 +21,7 @@ import {
 import { addDays, type Days, earlier, firstOfMonth, isDay } from './totals/days.js';
 
 const DAYS_DEFAULT = 30;
-/** Serializing more would block an HTTP thread for too long. */
+/** The most rows in a report. Serializing more would block an HTTP thread for too long. */
 export const ROWS_MAX = 10_000;
 /** The most distinct values that `top` can rank. Only the top ones are serialized. */
 export const RANKED_MAX = 100_000;
@@ -70,7 +70,9 @@ export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTo
   return [...totals.values()];
 }
 
-/** Items are sorted by day if they have one, and then by cost, highest first. */
+/**
+ * Builds a spend report. Items are sorted by day if they have one, and then by cost, highest first.
+ */
 export async function spendReport(
   sum: Sum,
   request: ReportRequest,
@@ -109,7 +111,10 @@ function withRatios(measures: Measures): SpendReport['total'] {
   };
 }
 
-/** A report must not claim days that have been deleted. A range without a kept day is unchanged. */
+/**
+ * Limits a range to the days that are still kept, so that a report claims no deleted ones. A range
+ * without a kept day is unchanged.
+ */
 export function keptPart({ from, to }: Range, keptSince: string): Range {
   if (Date.parse(from) >= Date.parse(keptSince)) return { from, to };
   return { from: keptSince <= to ? keptSince : from, to, keptSince };
@@ -138,7 +143,7 @@ export function rangeOf(
   return { from, to };
 }
 
-/** One query for a long period would hold up new records, and could exceed its timeout. */
+/** Sums a period in slices. One long query would hold up new records, and could time out. */
 async function sumInSlices(sum: Sum, query: SpendQuery, today: string): Promise<SpendRow[]> {
   const lastFrom = addDays(earlier(query.to, today), 1 - SLICE_DAYS);
   const groups = new Map<string, SpendRow>();
@@ -154,6 +159,7 @@ async function sumInSlices(sum: Sum, query: SpendQuery, today: string): Promise<
   }
 }
 
+/** Returns the rows of the `top` costliest values, with all other values grouped as null. */
 async function topRows(sum: Sum, query: SpendQuery, top?: number): Promise<SpendRow[]> {
   const dimension = query.by.find((name) => name !== 'day');
   if (top === undefined || dimension === undefined) return sortedRows(sum, query);

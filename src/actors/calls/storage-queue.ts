@@ -1,4 +1,8 @@
-/** Runs the calls actor's storage operations one at a time. */
+/**
+ * Runs the calls actor's storage operations one at a time, so that the actor uses one database
+ * connection. A report takes many steps. The steps of all reports wait in a second queue, which
+ * feeds only one at a time into the first, so that reports cannot starve writes.
+ */
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -31,7 +35,7 @@ export class StorageQueue {
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
 
-  /** Throws if the queue is full. The returned function starts no work after the timeout. */
+  /** Returns a function that queues reads, and starts none after the timeout. Throws if full. */
   reader(timeoutMs: number): Run {
     const { clock, operations, steps } = this;
     if (operations.waiting + steps.waiting >= WAITING_MAX) {

@@ -6,11 +6,14 @@ import { optionalGet } from '#command-line/api/unknown-name.js';
 
 const ID_END_LENGTH = 6;
 const KEY_ID = /^key_[\da-f-]{36}$/;
-/** The search also returns names that only contain the text, so it reads many keys. */
+/** Keys per search. The limit is high, because names that only contain the text match too. */
 const SEARCHED_MAX = 200;
 const NAMED_MAX = 5;
 
-/** Names are not unique, and a whole ID would fill half of a terminal. */
+/**
+ * Labels a key with its name, its owner and the end of its ID. Names are not unique, and a whole ID
+ * would fill half of a terminal.
+ */
 export function keyLabelOf(id: string, name: string, owner: string | undefined): string {
   return `${name}${owner === undefined ? '' : ` of ${owner}`} (…${id.slice(-ID_END_LENGTH)})`;
 }

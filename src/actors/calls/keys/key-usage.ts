@@ -1,11 +1,11 @@
-/** The last use and the recent spend of API keys. */
+/** Reads the last use and the recent spend of API keys from the daily totals. */
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { KeyUsage, KeyUsageQuery } from '../contract.js';
 import { type CallStore, TOTALS_DAYS } from '../records/call-store.js';
 import { firstKeptDay } from '../state.js';
 import { addDays } from '../totals/days.js';
 
-/** Twenty pages of the list, in about 2 MB. */
+/** The size of the cache: twenty pages of the key list, in about 2 MB. */
 const IDLE_KEYS_CACHED = 10_000;
 
 export class KeyUsageReader {
@@ -17,7 +17,10 @@ export class KeyUsageReader {
 
   constructor(private readonly store: Pick<CallStore, 'spend'>) {}
 
-  /** Omits the keys without a call. `unbilled` has the last days of calls that the totals lack. */
+  /**
+   * Returns the usage of the keys that made a call. `unbilled` has, by key, the last day with a
+   * call that the totals lack.
+   */
   async read(
     unbilled: ReadonlyMap<string, string>,
     { ids, days, findsEarlierUse }: KeyUsageQuery,

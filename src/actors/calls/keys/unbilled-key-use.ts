@@ -12,7 +12,9 @@ import { TOTALS_DAYS } from '../records/call-store.js';
 import type { Days } from '../totals/days.js';
 
 const LAST_DAYS = new DocumentKind<string>('call-key-use', TOTALS_DAYS * DAY_MS);
-/** The keys that are used on one day. Further ones only cost more commits. */
+/**
+ * The size of the cache: the keys that are used on one day. Further ones only cost more commits.
+ */
 const CACHED_KEYS_MAX = 10_000;
 
 export class UnbilledKeyUse {
@@ -21,7 +23,7 @@ export class UnbilledKeyUse {
 
   constructor(private readonly store: Store) {}
 
-  /** Idempotent. */
+  /** Notes the day of each record that has a key and is not billed. It is idempotent. */
   async add(records: readonly RecordedCall[], days: Days): Promise<void> {
     const latest = new Map<string, string>();
     for (const call of records) {

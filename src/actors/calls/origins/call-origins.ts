@@ -1,4 +1,8 @@
-/** Decides the repository and client that each call is recorded with. Callers choose both. */
+/**
+ * Decides the repository and client (the origins) that each call is recorded with. Callers report
+ * both themselves, and each new value adds rows to the daily totals. So a day admits a limited
+ * number of distinct values, and further ones are recorded as `other`.
+ */
 import { isBilled } from '#client/calls/call-record.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { RecordedCall } from '../contract.js';
@@ -10,15 +14,15 @@ import type { SessionRepositories } from './session-repositories.js';
 /** Distinct values per day. The limit per caller keeps one of them from using up the other. */
 const VALUES_MAX = { repository: 1_000, client: 100 };
 const CALLER_VALUES_MAX = { repository: 25, client: 10 };
-/** A gateway retries records for a week. */
+/** The days whose values are cached. A gateway retries records for a week. */
 const DAYS_CACHED = 10;
 /** A day's combinations of caller, repository and client that are loaded after a restart. */
 const LOADED_MAX = 50_000;
-/** About 2 MB. */
+/** The sessions whose client is cached: about 2 MB. */
 const SESSIONS_CACHED = 10_000;
 /** Queries per batch for the earlier client of a session. Further sessions count as new. */
 const LOOKUPS_MAX = 20;
-/** A session's latest records, among which are those of its hooks and tools. */
+/** How many of a session's latest records a lookup reads. Its hooks' and tools' are among them. */
 const LOOKUP_RECORDS = 20;
 const RESUMED = ' (resumed)';
 
@@ -88,8 +92,9 @@ export class CallOrigins {
   }
 
   /**
-   * An update of a client invalidates the prompt cache of its running sessions. They are reported
-   * apart, or every new version would look expensive.
+   * Returns the client's label, marked as resumed if the session began with another version. An
+   * update invalidates the prompt cache of running sessions, so they are reported separately, or
+   * every new version would look expensive.
    */
   private async clientOf(
     call: RecordedCall,

@@ -8,9 +8,9 @@ import type { Store } from '#storage/store.js';
 import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { SessionRepository } from '../contract.js';
 
-/** Far more than a user runs at a time. Every prompt renews its session's entry. */
+/** Sessions per user: far more than run at a time. Every prompt renews its session's entry. */
 const SESSIONS_MAX = 50;
-/** As long as a gateway retries its records. */
+/** A document is kept for as long as a gateway retries its records. */
 const KEPT_MS = 7 * DAY_MS;
 
 /** Newest last. */
@@ -30,7 +30,7 @@ export class SessionRepositories {
     return null;
   }
 
-  /** By user, and then by session. */
+  /** Returns the repositories by user, and then by session. */
   async of(users: ReadonlySet<string>): Promise<Map<string, Map<string, string>>> {
     const found = await SESSIONS.read(this.store, [...users]);
     return new Map([...found].map(([user, sessions]) => [user, new Map(sessions)]));

@@ -1,7 +1,11 @@
 /**
- * A block: an immutable file of call records, oldest first. It starts with one column of numbers
- * for each field that queries filter or sum by, so a search reads a few bytes per record. The
- * records follow as gzip pages of JSON. Texts are indexed by checksum, so a match is a candidate.
+ * The format of a block: an immutable file of call records, oldest first, in which the file backend
+ * keeps its older records. Its parts are, in order:
+ *
+ * 1. One column of numbers for each field that queries filter or sum by, so that a search reads a
+ *    few bytes per record. A text is stored as its checksum, so a match is only a candidate.
+ * 2. The offset at which each page ends.
+ * 3. The records themselves, as gzipped pages of JSON.
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -53,13 +57,13 @@ function columnsOf(calls: readonly StoredCall[]): Buffer {
   return Buffer.concat(columns.map(({ buffer }) => Buffer.from(buffer)));
 }
 
-/** Whether the error is about the file's contents. Any other can pass. */
+/** Whether the error is about the file's contents. Any other error may be temporary. */
 export function isDamage(error: unknown): boolean {
   const { syscall, code } = error as NodeJS.ErrnoException;
   return syscall === undefined || code === 'EIO';
 }
 
-/** All records as one JSON array. It blocks, so it is for an import. */
+/** Returns all records as one JSON array. It blocks the thread, so only an import uses it. */
 export function blockJson(bytes: Buffer, count: number): string {
   const { ends, pages } = layoutOf(count);
   const texts: string[] = [];
@@ -134,7 +138,7 @@ export class BlockFile {
     return calls;
   }
 
-  /** Gzip has a checksum for each page, and the columns must follow from the pages. */
+  /** Whether every page passes its gzip checksum, and the columns agree with the pages. */
   async isIntact(): Promise<boolean> {
     const calls = await this.readable();
     if (calls.length !== this.count) return false;

@@ -7,7 +7,7 @@ import type { CopiedRow } from '#storage/copied-rows.js';
 import { blockJson } from './block-file.js';
 import { activityFolder, BLOCK_KIND, type BlockSummary } from './block-summary.js';
 
-/** Returns any other row unchanged. */
+/** Replaces a block's summary with its records. Returns any other row unchanged. */
 export function withBlockRecords(row: CopiedRow, dataDir: string): CopiedRow {
   const [kind, id = '', version = 1, body] = row.values;
   if (row.table !== 'documents' || kind !== BLOCK_KIND || row.isDeleted === true) return row;

@@ -1,4 +1,7 @@
-/** The queries of `CallStore`, on one block. */
+/**
+ * Runs the queries of `CallStore` on one block, a file of older call records (`block-file.ts`).
+ * Each query narrows the records down by the block's columns, and unpacks only what it needs.
+ */
 
 import { type BlockFile, checksumOf, PAGE_RECORDS } from './block-file.js';
 import { addToSession, compare, matcherOf, type SessionSums } from './call-index.js';
@@ -34,7 +37,7 @@ function positionsWhere(count: number, isWanted: (position: number) => boolean):
   return positions;
 }
 
-/** Newest first. If `pages` are given, only those are searched. */
+/** Returns the matching calls, newest first. If `pages` are given, only those are searched. */
 export async function callsIn(
   block: BlockFile,
   query: CallQuery,

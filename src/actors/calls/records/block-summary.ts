@@ -15,7 +15,7 @@ export interface BlockSummary {
   readonly id: string;
   readonly count: number;
   readonly ok: number;
-  /** The other calls, by `callerOf`. */
+  /** The number of calls with another outcome than `ok`, by `callerOf`. */
   readonly failed: Readonly<Record<string, number>>;
   readonly firstAtMs: number;
   readonly lastAtMs: number;
@@ -35,7 +35,7 @@ export function callerOf({ user = '', agent = '' }: StoredCall): string {
   return digestOf(`${user}\n${agent}`);
 }
 
-/** `calls` are sorted, oldest first. */
+/** Summarizes a block. `calls` must be sorted, oldest first. */
 export function summaryOf(id: string, calls: readonly StoredCall[]): BlockSummary {
   const others = calls.filter(({ outcome }) => outcome !== 'ok');
   const failed: Record<string, number> = {};

@@ -31,7 +31,7 @@ import {
 import { type Counts, excessOf } from './eviction.js';
 import type { SessionCosts } from './session-costs.js';
 
-/** 128 bits. */
+/** The hex digits in a block's name: 128 bits. */
 const ID_DIGITS = 32;
 
 export class CallBlocks {
@@ -165,7 +165,10 @@ export class CallBlocks {
     return true;
   }
 
-  /** Each new session is looked up while its calls wait, which must not open every block. */
+  /**
+   * Whether the block may have this session, from a cache of checksums. Each new session is looked
+   * up while its calls wait, so the lookup must not open every block.
+   */
   private async mayHave(summary: BlockSummary, session: string | undefined): Promise<boolean> {
     if (session === undefined) return true;
     if (!this.sessions.has(summary)) {
@@ -239,7 +242,7 @@ export class CallBlocks {
     return summaryOf(id, calls);
   }
 
-  /** Undefined if the file is damaged, or gone because an operator has removed it. */
+  /** Runs `work` on a block. Returns undefined if its file is damaged or has been removed. */
   private async read<Result>(
     { id, count }: BlockSummary,
     work: (block: BlockFile) => Promise<Result>,

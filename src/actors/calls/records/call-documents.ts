@@ -1,7 +1,8 @@
 /**
- * Call records and daily totals as documents, for a backend with a single process. Queries run on a
- * copy in memory, which is loaded on first use, so that it does not delay startup. With a data
- * directory, all but the newest records move on to `call-blocks.ts`.
+ * The `CallStore` of the backends with a single process, which keep call records and daily totals
+ * as documents. Each batch of records is one document, called a chunk. Queries run on a copy in
+ * memory (`call-index.ts`), which is loaded on first use, so that it does not delay startup. With a
+ * data directory, pruning moves all but the newest chunks into files (`call-blocks.ts`).
  */
 
 import { CodedError } from '#runtime/failure.js';
@@ -63,12 +64,15 @@ const PAGE_MAX = 500;
 const ERASED_MAX = 100;
 /** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
 const TOTALS_MAX = 300_000;
-/** Above this, new totals lack what callers can multiply, so that the rest lasts for every call. */
+/**
+ * Above this many totals, new ones omit the repository, client and API key. Callers can multiply
+ * those, and the remaining capacity must last for every call.
+ */
 const ORIGIN_TOTALS_MAX = 150_000;
 const NO_CALLER_CHOICES = { repository: '', client: '', apiKey: '' };
 /** What the totals of earlier releases can lack. */
 const TOTAL_DEFAULTS = { ...NO_CALLER_CHOICES, tier: '', ...noMeasures() };
-/** A week in which 100 rules each stop calls in every hour has a third of this. */
+/** The most rule counts. A week in which 100 rules each stop calls every hour has a third of it. */
 const RULE_COUNTS_MAX = 50_000;
 const CHUNK_ID_DIGITS = 12;
 
@@ -179,13 +183,16 @@ export class CallDocuments implements CallStore {
     };
   }
 
-  /** Deletes only the documents of call records. Totals and counts expire automatically. */
+  /**
+   * Takes one step of pruning: deletes expired chunks, moves old ones into a block, or prunes a
+   * block. Totals and counts expire automatically.
+   */
   async prune(retention: Retention): Promise<boolean> {
     const index = await this.loaded();
     const { blocks, counts } = this;
     const nowMs = this.clock.wallMs();
     for (const [id, { expiresAtMs }] of counts) if (expiresAtMs < nowMs) counts.delete(id);
-    // Only blocks choose which records give way.
+    // With blocks, they alone choose which records to drop at the limit.
     index.drop(blocks === undefined ? retention : { ...retention, recordsMax: Infinity });
     const empty = index.emptyChunks.slice(0, PAGE_MAX);
     if (empty.length > 0) {
@@ -211,6 +218,7 @@ export class CallDocuments implements CallStore {
     await this.reloadingIfUnknown(this.store.commit(work, () => ({ documents, usesReserve })));
   }
 
+  /** Awaits a commit. If it fails and may still have been stored, drops the copy in memory. */
   private async reloadingIfUnknown(commit: Promise<unknown>): Promise<void> {
     try {
       await commit;

@@ -1,4 +1,8 @@
-/** The queries of `CallStore`, in memory. */
+/**
+ * The copy in memory of the newest call records and of all daily totals, on which
+ * `call-documents.ts` runs its queries. The file also has the matching, ordering and session sums
+ * that the queries on blocks share.
+ */
 import {
   addMeasures,
   CALL_FILTERS,
@@ -95,7 +99,7 @@ export class CallIndex {
     }
   }
 
-  /** `pause` yields to the thread's other actors. The index must not change until this resolves. */
+  /** Sums the totals. `pause` yields to other actors. The index must not change until it ends. */
   async spend(query: SpendQuery, pause: () => Promise<void>): Promise<SpendRow[]> {
     const { from, to, by, filter, only, limit } = query;
     const filtered = DIMENSIONS.filter((name) => filter[name] !== undefined);
@@ -178,7 +182,9 @@ export class CallIndex {
     if (prompt !== undefined) this.prompts.add(prompt);
   }
 
-  /** Records arrive almost in order, so sorting takes nearly linear time. */
+  /**
+   * Returns the entries, oldest first. They arrive almost in order, so sorting is nearly linear.
+   */
   private sorted(): CallIndex['entries'] {
     if (!this.isSorted) this.entries.sort((one, other) => compare(one.call, other.call));
     this.isSorted = true;
@@ -214,7 +220,9 @@ export function addToSession(row: SessionSums, call: Omit<StoredCall, 'requestId
   if (estimated) row.estimatedMicrousd = (row.estimatedMicrousd ?? 0) + microusd;
 }
 
-/** The same object if it has no command or does not match. */
+/**
+ * Removes the command from a matching call. Returns the same object if there is nothing to erase.
+ */
 export function withoutCommand(call: StoredCall, filter: CallFilter): StoredCall {
   const { command, ...others } = call;
   return command !== undefined && matcherOf(filter)(call) ? others : call;

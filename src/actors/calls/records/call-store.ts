@@ -26,7 +26,9 @@ export type Dimension = (typeof DIMENSIONS)[number];
 export type Grouping = Dimension | 'day';
 export type TotalField = Exclude<Grouping, 'key'> | 'apiKey';
 
-/** Where a total has a grouping's value. Its own `key` is something else. */
+/**
+ * Returns the field of a total for a grouping. The API key is in `apiKey`, as `key` is a digest.
+ */
 export function totalField(name: Grouping): TotalField {
   return name === 'key' ? 'apiKey' : name;
 }
@@ -84,7 +86,10 @@ export interface StoredCall extends CallFields {
   readonly rules?: readonly string[] | undefined;
 }
 
-/** `day` is `YYYY-MM-DD`, and an absent dimension is ''. `key` is a digest of the dimensions. */
+/**
+ * One day's sums for one combination of dimensions. `day` is `YYYY-MM-DD`, and an absent dimension
+ * is ''. `key` is a digest of the dimensions.
+ */
 export type DailyTotal = Record<TotalField | 'key', string> & Measures;
 
 export interface NewTotal extends DailyTotal {
@@ -98,7 +103,7 @@ export interface NewCalls {
   readonly records: readonly StoredCall[];
   /** Amounts to add to the stored totals. No two have the same day and key. */
   readonly totals: readonly NewTotal[];
-  /** Likewise. No two have the same hour, rule and outcome. */
+  /** Counts to add to the stored ones. No two have the same hour, rule and outcome. */
   readonly ruleCounts?: readonly HourlyCount[];
 }
 
@@ -149,7 +154,7 @@ export interface Retention {
   readonly firstDay: string;
 }
 
-/** The times of the oldest records, which differ once successful calls have given way. */
+/** The times of the oldest records. They differ once successful calls are dropped at the limit. */
 export interface Reach {
   readonly okSinceMs?: number | undefined;
   readonly failedSinceMs?: number | undefined;
@@ -158,13 +163,13 @@ export interface Reach {
 
 /** Methods reject with a `CodedError`. */
 export interface CallStore {
-  /** Atomic. Returns false if the batch was added before. */
+  /** Adds a batch atomically. Returns false if it was added before. */
   add(batch: NewCalls): Promise<boolean>;
   /** Removes `command` from a bounded batch of the matching records. Returns how many. */
   eraseCommands(filter: CallFilter): Promise<number>;
-  /** In any order. */
+  /** Sums the daily totals into groups, in any order. */
   spend(query: SpendQuery): Promise<SpendRow[]>;
-  /** Newest first. */
+  /** Lists the matching records, newest first. */
   calls(query: CallQuery): Promise<StoredCall[]>;
   /** The sessions of the newest `SESSION_CALLS_MAX` matching calls, most recently active first. */
   sessions(query: Omit<CallQuery, 'before'>): Promise<SessionRow[]>;
@@ -184,7 +189,10 @@ export interface CallStore {
 export const SESSION_CALLS_MAX = 5_000;
 /** Bounds the search for the costliest sessions. A busy user makes a tenth of this in a week. */
 export const RANKED_CALLS_MAX = 200_000;
-/** A year of 1,000 engineers takes seconds to sum. The console waits 12 s, and `halo` 15 s. */
+/**
+ * The time for a report. A year of 1,000 engineers takes seconds to sum. The console waits 12 s,
+ * and `halo` 15 s.
+ */
 export const REPORT_DEADLINE_MS = 10_000;
 export const TOTALS_DAYS = 400;
 /** A prompt that runs for longer than this counts again. */
@@ -195,14 +203,17 @@ export const BATCH_KEPT_MS = 8 * DAY_MS;
 export const BLOCK_WEIGHT = 5_000;
 const RECORD_BYTES = 1_000;
 const SERIES_HEX_DIGITS = 256;
-/** 132 bits of a digest. */
+/** The length of a shortened digest: 132 bits. */
 const KEY_LENGTH = 22;
 
 export function digestOf(text: string): string {
   return hash('sha256', text, 'base64url').slice(0, KEY_LENGTH);
 }
 
-/** For a total that an earlier release can have, it is the text that it derives `key` from. */
+/**
+ * Returns the text from which a total's `key` is derived. Newer dimensions are appended only if
+ * they are set, so a total that an earlier release can have keeps its key.
+ */
 export function namesOf(total: Record<Exclude<TotalField, 'day'>, string>): string {
   const { user, team, agent, model, provider, repository, client, apiKey, tier } = total;
   const names = `${user}\n${team}\n${agent}\n${model}\n${provider}`;
@@ -210,7 +221,9 @@ export function namesOf(total: Record<Exclude<TotalField, 'day'>, string>): stri
   return repository + client === '' ? names : `${names}\n${repository}\n${client}`;
 }
 
-/** Clients choose prompt IDs, so a prompt is identified together with its user and agent. */
+/**
+ * Returns a billed call's prompt key. Clients choose prompt IDs, so it includes the user and agent.
+ */
 export function promptKeyOf(call: StoredCall): string | undefined {
   const { user = '', agent = '', promptId } = call;
   return promptId !== undefined && isBilled(call) ? `${user}\n${agent}\n${promptId}` : undefined;
@@ -243,7 +256,7 @@ export function noMeasures(): Measures {
   return Object.fromEntries(MEASURES.map((name) => [name, 0])) as Measures;
 }
 
-/** Unrolled instead of looping over `MEASURES`, because reports run it for every row. */
+/** Adds `more` to `sum`. It does not loop over `MEASURES`, because reports run it for every row. */
 export function addMeasures(sum: Measures, more: Measures): void {
   sum.calls += more.calls;
   sum.inputTokens += more.inputTokens;

@@ -51,7 +51,9 @@ const TOTAL_FIELDS = [
   ...MEASURES.map((name) => `"${name}" bigint`),
 ].join(', ');
 
-/** `source` is a FROM clause whose column `r` holds one record as `json`. */
+/**
+ * Returns SQL that inserts records. `source` is a FROM clause whose column `r` holds one as `json`.
+ */
 function insertCalls(source: string): string {
   return `
     INSERT INTO halo_calls (at_ms, ${CALL_FILTERS.map(columnOf).join(', ')}, microusd, record)
@@ -79,12 +81,19 @@ function addTotals(source: string, newPrompts = '0'): string {
     ON CONFLICT (day, key) DO UPDATE SET ${sums.join(', ')}`;
 }
 
-/** Reads all of `prompts`, so they are locked before the first total is. */
+/**
+ * Counts the prompts of a total that were new. It reads all of `prompts`, so they are locked before
+ * the first total is.
+ */
 const NEW_PROMPTS = `(
   SELECT count(*) FROM prompts
   WHERE prompts.key IN (SELECT json_array_elements_text(r->'promptKeys')))`;
 
-/** A concurrent retry waits for the lock on the series, and then finds its bit set. */
+/**
+ * Adds a batch in one statement. `marked` sets the batch's bit, and `fresh` has a row only if that
+ * bit was clear or the batch has no ID. Every other step selects from `fresh`, so a repeated batch
+ * adds nothing. A concurrent retry waits for the lock on the series, and then finds its bit set.
+ */
 const ADD_STEPS = `
     WITH marked AS (
       INSERT INTO halo_call_batches AS b (series, counted, expires_at)
@@ -105,7 +114,9 @@ const ADD_STEPS = `
 
 const ADD: Statement = { name: 'halo_calls_add', text: `${ADD_STEPS} SELECT count(*) FROM fresh` };
 
-/** A statement of its own, so that a batch without a stopped call does not pay for the step. */
+/**
+ * `ADD` with rule counts. It is separate, so that a batch without any does not pay for the step.
+ */
 const ADD_WITH_COUNTS: Statement = {
   name: 'halo_calls_add_with_counts',
   text: `${ADD_STEPS},
@@ -129,7 +140,9 @@ export const MOVE_CALL_DOCUMENTS = `
   WHERE kind IN ('call-records', 'call-block', 'call-total', 'call-batches', '${RULE_COUNT_KIND}');
   ANALYZE halo_calls, halo_spend`;
 
-/** Indexes: the primary key, and that of failed calls. */
+/**
+ * Finds the oldest successful and failed calls. Indexes: the primary key, and that of failed calls.
+ */
 const REACH: Statement = {
   name: 'halo_calls_reach',
   text: `
@@ -300,7 +313,7 @@ export class CallTables implements CallStore {
     return integer(row, 0) >= PRUNE_MAX || this.eviction.step(recordsMax);
   }
 
-  /** Not prepared, because the text varies with the query. */
+  /** Runs a query without preparing it, because its text varies. */
   private read(query: string, { all }: Values): Promise<Row[]> {
     return this.sql.read({ name: '', text: query }, all);
   }

@@ -27,7 +27,7 @@ function outcomeCode(label: string): string {
 
 export interface SplitFilter {
   readonly filter: CallFilter;
-  /** The part that no index serves. Undefined if there is none. */
+  /** Checks the part of the filter that no index serves. Undefined if there is no such part. */
   readonly keeps: ((call: RecordedCall) => boolean) | undefined;
 }
 

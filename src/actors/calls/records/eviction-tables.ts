@@ -1,4 +1,12 @@
-/** Applies `eviction.ts` to the call records in PostgreSQL. */
+/**
+ * Enforces the limit on call records in PostgreSQL, by the rules of `eviction.ts`. Each call of
+ * `step` does a bounded part of this work:
+ *
+ * 1. Walk back from the newest record, to see whether there are more than the limit.
+ * 2. If so, count each group (the successful calls, and each caller's failed ones), and find the
+ *    newest record that it must lose: its cutoff.
+ * 3. Delete up to each cutoff, in batches.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import { integer, type Sql, type Statement, text } from '#storage/sql.js';
@@ -20,7 +28,7 @@ const SKIP: Statement = {
 };
 const NEWEST = { atMs: Number.MAX_SAFE_INTEGER, requestId: '', skipped: 0 };
 
-/** One snapshot. The first row has all records, and each other one the failures of a caller. */
+/** Counts records in one snapshot. The first row has all, and each other a caller's failures. */
 const COUNTS: Statement = {
   name: 'halo_calls_counts',
   text: `
@@ -35,7 +43,7 @@ interface Group {
   readonly remove: Statement;
 }
 
-/** In `which`, the group's own parameters start at `$3`. */
+/** Builds the statements for the records that match `which`, whose parameters start at `$3`. */
 function groupOf(name: string, which: string): Group {
   return {
     cutoff: {
@@ -63,7 +71,10 @@ const FAILED = groupOf(
   `outcome <> 'ok' AND coalesce("user", '') = $3 AND coalesce(agent, '') = $4`,
 );
 
-/** Deleting up to a record, rather than a number of them, lets replicas prune concurrently. */
+/**
+ * The last record that a group loses. Deleting up to a record, rather than a number of them, lets
+ * replicas prune concurrently.
+ */
 interface Cutoff {
   readonly group: Group;
   readonly values: readonly unknown[];

@@ -1,5 +1,5 @@
 /**
- * Decides which call records give way at the limit. Pure.
+ * Decides which call records are dropped when there are more than the limit. Pure.
  *
  * Records of denied and failed calls are the ones that get investigated, so successful calls go
  * first. Failures can take half of the limit from them. Beyond that, the callers with the most

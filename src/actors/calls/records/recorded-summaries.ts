@@ -1,4 +1,7 @@
-/** Reads the summaries of calls from their audit records, in the calls actor. */
+/**
+ * Reads the summaries of calls from their audit records. A call record has little text, so the
+ * command, targets and rules of a call come from its decision's record. It runs in the calls actor.
+ */
 
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import { type RecordedSummary, shortened, summaryOfRecord } from '#summaries/summary.js';
@@ -7,7 +10,7 @@ export interface ReadSummaries {
   readonly refs: readonly string[];
   /** Whether a long command stays whole. */
   readonly isWhole: boolean;
-  /** In lowercase. It is searched for before a command is shortened. */
+  /** The text to search for, in lowercase. The search runs before a command is shortened. */
   readonly text?: string | undefined;
 }
 
@@ -17,7 +20,7 @@ export interface FoundSummary {
   readonly hasText: boolean;
 }
 
-/** Leaves out a record that has been archived. */
+/** Returns the summaries for these refs, except those whose record has been archived. */
 export async function readSummaries(
   log: EvidenceStore,
   { refs, isWhole, text }: ReadSummaries,

@@ -24,7 +24,7 @@ const CALLS_PER_READ = 500;
 /** A search returns after this long, so that its caller can show progress or cancel. */
 const SEARCH_MS = 1_000;
 
-/** By the decisions' refs. Lacks those whose audit record cannot be read. */
+/** Returns the summaries by decision ref, except those whose audit record cannot be read. */
 export async function summariesOf(
   ask: Ask,
   refs: readonly string[],
@@ -43,7 +43,7 @@ export async function withSummaries(
   return joined(items, await summariesOf(ask, refs, isWhole));
 }
 
-/** Newest first, without regard to letter case. It skips the calls that `keeps` rejects. */
+/** Searches the calls' text, newest first, in any letter case. Skips calls that `keeps` rejects. */
 export async function searchCalls(
   { ask, clock }: Pick<RouteContext, 'ask' | 'clock'>,
   query: ListCalls,
@@ -83,7 +83,10 @@ function lacksText(found: FoundSummary | undefined): boolean {
   return found === undefined || !!found.summary.omitted || found.summary.programs !== undefined;
 }
 
-/** An allowed command has its own text, and an allowed model call or tunnel has none. */
+/**
+ * Returns the ref of the audit record with the call's text, if that record is needed. An allowed
+ * command has its own text, and an allowed model call or tunnel has none.
+ */
 function refToRead({ kind, outcome, command, decision }: RecordedCall): string | undefined {
   const hasInput = kind === 'hook' || kind === 'tool';
   return command === undefined && (hasInput || outcome !== 'ok') ? decision : undefined;

@@ -7,9 +7,9 @@ import { sentCall } from '../schemas.js';
 
 type SentCall = Infer<typeof sentCall>;
 
-/** PostgreSQL cannot store U+0000 in text, and a reason is one line. */
+/** A reason may have no control characters: it is one line, and PostgreSQL cannot store U+0000. */
 const CONTROL = /\p{Cc}/u;
-/** Leaves room for the suffix of a resumed session. */
+/** A valid client name. Its length leaves room for the suffix of a resumed session. */
 const CLIENT = /^[!-~]{1,64}$/;
 
 /** PostgreSQL fails the whole batch if an index entry exceeds 2,704 bytes. */

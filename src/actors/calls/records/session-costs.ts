@@ -1,4 +1,8 @@
-/** Ranks sessions by cost. It tells them apart by checksum, so blocks contribute only columns. */
+/**
+ * Sums the cost of each session, to find the costliest ones with the file backend. Sessions are
+ * told apart by checksum, so a block file supplies only its columns, and no record is unpacked
+ * until the ranking is known.
+ */
 import { checksumOf } from './block-file.js';
 import type { StoredCall } from './call-store.js';
 

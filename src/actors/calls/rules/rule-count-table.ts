@@ -1,10 +1,13 @@
-/** The SQL of `halo_rule_counts`, which `../records/call-tables.ts` runs with its own. */
+/**
+ * The SQL for the hourly counts of calls that each policy rule stopped. `../records/call-tables.ts`
+ * runs it, as part of its own statements where it writes.
+ */
 import { integer, type Row, type Statement, text } from '#storage/sql.js';
 import type { RuleCount, RuleOutcome } from './rule-counts.js';
 
 /**
- * `source` is a FROM clause whose column `r` holds one count as `json`. Rows are locked in key
- * order, to prevent deadlocks.
+ * Returns SQL that adds to the counts. `source` is a FROM clause whose column `r` holds one count
+ * as `json`. Rows are locked in key order, to prevent deadlocks.
  */
 export function addRuleCounts(source: string): string {
   return `
@@ -24,7 +27,7 @@ export function pruneRuleCounts(limit: number): string {
       LIMIT ${limit} FOR UPDATE SKIP LOCKED))`;
 }
 
-/** Index: the primary key. */
+/** Sums the counts since an hour, by rule and outcome. Index: the primary key. */
 export const SUM_RULE_COUNTS: Statement = {
   name: 'halo_rule_counts_sum',
   text: `

@@ -8,7 +8,7 @@ import { HOUR_MS } from '#runtime/time/units.js';
 export const RULE_COUNT_KIND = 'call-rule-count';
 /** The period that the Policy screen reports. */
 export const RULE_WINDOW_MS = 7 * 24 * HOUR_MS;
-/** In place of a rule: each call once, however many rules stopped it. */
+/** The rule name under which each call counts once, however many rules stopped it. */
 export const ANY_RULE = '';
 
 export const RULE_OUTCOMES = [
@@ -33,7 +33,7 @@ export interface RuleCount {
   readonly lastAtMs: number;
 }
 
-/** A call record, or `calls` equal decisions. */
+/** A call that rules stopped: a call record, or `calls` equal decisions. */
 export interface Stop {
   readonly atMs: number;
   readonly outcome: string;
@@ -63,7 +63,7 @@ export function sumOf<Count extends RuleCount>(one: Count, other: RuleCount | un
   };
 }
 
-/** `keptMs` is how long a count is needed after its hour. */
+/** Sums stops by hour, rule and outcome. `keptMs` is how long a count is needed after its hour. */
 export function hourlyCounts(stops: readonly Stop[], keptMs: number): HourlyCount[] {
   const counts = new Map<string, HourlyCount>();
   for (const { rules, outcome: given, atMs, calls = 1 } of stops) {

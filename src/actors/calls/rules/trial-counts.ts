@@ -1,6 +1,7 @@
 /**
- * What a trial would have changed: one document per trial, to which all replicas add. Its examples
- * refer to other records and hold no command, so the text expires and is erased with those.
+ * Counts what a policy trial would have changed. A trial evaluates a proposed policy on real calls
+ * without enforcing it. Each trial has one document, to which all replicas add. Its examples refer
+ * to other records and hold no command, so the text expires and is erased with those.
  */
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -9,15 +10,18 @@ import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { CallFilter } from '../records/call-store.js';
 import { ANY_RULE } from './rule-counts.js';
 
-/** After the last call. It only matters for a trial that was removed while no server ran. */
+/**
+ * How long a document outlasts its last call. It only matters for a trial that was removed while no
+ * server ran.
+ */
 const KEPT_MS = 30 * DAY_MS;
 const TRIALS = new DocumentKind<TrialCounts>('call-trial', KEPT_MS);
-/** These keep a document below 1 MB. Calls beyond them still count in the totals. */
+/** These limits keep a document below 1 MB. Calls beyond them still count in the totals. */
 const USERS_MAX = 2_000;
 const TALLIES_MAX = 100;
 const MATCHED_MAX = 1_000;
 const EXAMPLES_MAX = 200;
-/** For one rule and direction. */
+/** The most examples for one rule and direction. */
 const RULE_EXAMPLES_MAX = 20;
 
 /** `tool` is an MCP call at a gateway, and `other` any other action of `POST /decisions`. */
@@ -36,9 +40,9 @@ interface ChangedCall extends Difference {
   /** Absent from the examples of release 1.3, which tries only hook calls. */
   readonly kind?: TriedKind;
   readonly session: string;
-  /** Equal for repetitions of a command. */
+  /** Identifies the command, so that its repetitions make one example. */
   readonly key: string;
-  /** Masked, such as `kubeContext=prod`, or empty. */
+  /** The masked targets, such as `kubeContext=prod`, or ''. */
   readonly targets: string;
 }
 
@@ -60,13 +64,13 @@ export interface CountTrial {
 export type Example = Omit<ChangedCall, 'direction' | 'rules'> & Pick<TriedCall, 'user' | 'atMs'>;
 
 export interface Tally {
-  /** Or `ANY_RULE`. */
+  /** The rule's ID, or `ANY_RULE`. */
   readonly rule: string;
   readonly direction: Difference['direction'];
   calls: number;
   /** Indexes into the trial's users. */
   readonly users: number[];
-  /** Of different commands, newest first. */
+  /** Examples of different commands, newest first. */
   examples: Example[];
 }
 
@@ -88,7 +92,7 @@ export class TrialDocuments {
     return (await TRIALS.read(this.store, [id])).get(id) ?? null;
   }
 
-  /** Also drops the examples from before `keptSinceMs`. */
+  /** Adds calls to a trial's counts, and drops the examples from before `keptSinceMs`. */
   async add({ id, tried, skipped }: CountTrial, keptSinceMs: number): Promise<null> {
     await TRIALS.update(this.store, [id], (stored, { nowMs }) => {
       const sinceMs = tried[0]?.atMs ?? nowMs;
@@ -106,7 +110,9 @@ export class TrialDocuments {
     return null;
   }
 
-  /** Also covers the examples whose text is in the audit log, which no erasure changes. */
+  /**
+   * Deletes matching examples, also those whose text is in the audit log, which is never erased.
+   */
   async eraseExamples({ requestId, user, session }: CallFilter): Promise<void> {
     const isKept = (one: Example): boolean =>
       one.ref !== (requestId ?? one.ref) ||

@@ -1,4 +1,7 @@
-/** Seat usage in `halo spend`. Its headings differ from those of billed money. */
+/**
+ * Prints the usage of subscription seats for `halo spend`. That usage is self-reported and not
+ * billed, so its headings differ from those of spend.
+ */
 import type { Received } from '#command-line/api/read-response.js';
 import { type Column, printable } from '#command-line/program/console.js';
 import { csvLine } from '#runtime/text/csv.js';

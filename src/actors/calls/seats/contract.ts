@@ -1,4 +1,7 @@
-/** The calls actor's calls and types for the self-reported usage of subscription seats. */
+/**
+ * The part of the calls actor's contract for subscription seats. A coding agent on a subscription
+ * calls its provider directly, so its device reports the usage itself.
+ */
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
 import type { Info } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
@@ -28,12 +31,12 @@ export interface SeatQuery {
 }
 
 export const seatCalls = {
-  /** For the device with this ID. */
+  /** Issues the token with which the device that has this ID reports its usage. */
   usageToken: read<string, UsageToken>(),
-  /** The token's device, or null. Codes: `seat_usage_off`, `seat_rate_exceeded`. */
+  /** Returns the token's device, or null. Fails with `seat_usage_off` or `seat_rate_exceeded`. */
   admitExport: read<string, string | null>(),
   /** Idempotent. Returns the number of calls that were rejected, which excludes repeated ones. */
   addSeatCalls: write<AddSeatCalls, number>(),
-  /** Codes: `range_invalid`, `report_too_large`. */
+  /** Reports the usage. Fails with `range_invalid` or `report_too_large`. */
   seatReport: read<SeatQuery, SeatReport>({ timeoutMs: REPORT_DEADLINE_MS }),
 };

@@ -1,6 +1,9 @@
 /**
- * Seat usage as documents on both backends, which nothing that counts billed money reads. A call's
- * mark and its amounts are written in one commit, so it counts once.
+ * Stores the self-reported usage of subscription seats. It is kept in documents on both backends,
+ * apart from everything that counts billed money.
+ *
+ * Clients retry their reports, so each counted call leaves a mark: a short digest of its ID, kept
+ * per device. A call's mark and its amounts are written in one commit, so it counts once.
  */
 import type { ReportedCall } from '#coding-agents/claude-code/usage-events.js';
 import { fromJson } from '#runtime/json.js';
@@ -19,9 +22,9 @@ import type { Days } from '../totals/days.js';
 import type { AddSeatCalls } from './contract.js';
 import { SEAT_MEASURES } from './schemas.js';
 
-/** Each has one document per day and user. Beyond `rowsMax`, new names count as `other`. */
+/** The totals, in one document per day and user. Beyond `rowsMax`, new names count as `other`. */
 export const TOTALS = { kind: 'seat-total', days: TOTALS_DAYS, rowsMax: 20 };
-/** Kept for long enough to report the last month. */
+/** The same sums by session, kept for long enough to report the last month. */
 export const SESSIONS = { kind: 'seat-sessions', days: 62, rowsMax: 200 };
 const MARKS_KIND = 'seat-marks';
 const DEVICE_KIND = 'seat-device';
@@ -30,11 +33,14 @@ const DEVICE_KIND = 'seat-device';
 const WINDOW_MS = DAY_MS;
 /** A mark outlasts the window, whatever the rounding of its hour. */
 const MARK_KEPT_MS = WINDOW_MS + 2 * HOUR_MS;
-/** In each of a device's 64 documents: about 30,000 calls a day, in less than 1 MB. */
+/** Marks in each of a device's 64 documents: about 30,000 calls a day, in less than 1 MB. */
 const MARKS_MAX = 500;
-/** The first character selects the document, and the others have 60 bits. */
+/** A mark's length. Its first character selects the document, and the others have 60 bits. */
 const MARK_LENGTH = 11;
-/** With the file backend, the rest of the capacity is left to budgets and approvals. */
+/**
+ * The share of the file backend's capacity at which counting stops, to leave the rest to budgets
+ * and approvals.
+ */
 const FILL_MAX = 0.8;
 
 export interface UserDay {
@@ -56,7 +62,7 @@ export async function lastReportAtMs(store: Store, device: string): Promise<numb
   return found && (fromJson(found.body) as number);
 }
 
-/** Returns the number of calls that are outside the window or beyond a limit. */
+/** Adds a device's calls. Returns how many were outside the window or beyond a limit. */
 export async function addSeatCalls(
   store: Store,
   { device, user, team, calls }: AddSeatCalls,

@@ -23,7 +23,7 @@ export interface SeatRow {
   readonly amounts: number[];
 }
 
-/** Items are sorted by day if they have one, and then by cost, highest first. */
+/** Builds the report. Items are sorted by day if they have one, and then by cost, highest first. */
 export async function reportSeats(
   store: Documents,
   past: PastSums<SeatRow>,

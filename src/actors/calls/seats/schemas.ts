@@ -1,3 +1,5 @@
+/** The schemas of the report on subscription seats, and of the token that reports their usage. */
+
 import { array, optional } from 'superstruct';
 import { count, fields, name, opaque, time, yesOrNo } from '#http/schema/schema.js';
 import { date, dimensions, sentCall, spendReport } from '../schemas.js';

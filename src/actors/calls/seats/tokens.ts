@@ -1,4 +1,7 @@
-/** Usage tokens, which every replica verifies without storage, and each device's rate. */
+/**
+ * Issues and verifies the tokens with which devices report seat usage, and limits each device's
+ * rate of reports. A token carries an HMAC, so every replica verifies it without storage.
+ */
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { failure, toError } from '#runtime/failure.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -8,7 +11,7 @@ import { callProblems } from '../problems.js';
 
 const LABEL = 'usage-token';
 const TOKEN = /^(halo_usage_([\w-]{1,64})\.(\d{1,15}))\.([\da-f.]{1,128})$/;
-/** Outlasts a long weekend, so that a client's start rarely needs the server. */
+/** A token's lifetime outlasts a long weekend, so that a client's start rarely needs the server. */
 const TOKEN_TTL_MS = 7 * DAY_MS;
 /** A busy session exports every five seconds, so this serves 25 of them. */
 export const EXPORTS_PER_MINUTE_MAX = 300;

@@ -1,4 +1,4 @@
-/** Calendar days as `YYYY-MM-DD`. */
+/** Converts times to calendar days (`YYYY-MM-DD`) in a time zone, and calculates with such days. */
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { DAY_MS } from '#runtime/time/units.js';
 
@@ -44,7 +44,7 @@ export function earlier(day: string, other: string): string {
   return day < other ? day : other;
 }
 
-/** `Date.parse` accepts February 30, so the text must survive a round trip. */
+/** Whether the text is a real day. `Date.parse` accepts February 30, hence the round trip. */
 export function isDay(text: string): boolean {
   const isWellFormed = /^\d{4}-\d\d-\d\d$/.test(text) && text >= '1970';
   return isWellFormed && !Number.isNaN(Date.parse(text)) && addDays(text, 0) === text;

@@ -6,11 +6,19 @@ import type { Clock } from '#runtime/time/clock.js';
 import type { DailyTotal } from '../records/call-store.js';
 import { addDays } from './days.js';
 
-/** Gateways retry records for a week, so earlier days almost never change. */
+/**
+ * The latest days are not cached. Gateways retry records for a week; earlier days rarely change.
+ */
 const OPEN_DAYS = 8;
-/** Bounds how late a restore is seen, or an older record that another replica accepts. */
+/**
+ * How long a sum is cached. It bounds how late a restore is seen, or an older record that another
+ * replica accepts.
+ */
 const KEPT_MS = 300_000;
-/** About 30 MB: six screens of a year of 1,000 engineers. Beyond it, the cache starts over. */
+/**
+ * The cache is cleared beyond this many rows: about 30 MB, or six screens of a year of 1,000
+ * engineers.
+ */
 const ROWS_MAX = 100_000;
 /** A query's text counts as one row per this many characters. */
 const CHARACTERS_PER_ROW = 100;
@@ -24,14 +32,14 @@ export function firstOpenDay(today: string): string {
   return addDays(today, -OPEN_DAYS);
 }
 
-/** A read must not overlap a write to the past days that it sums. */
+/** The cache. Its user must not let a read overlap a write to the past days that it sums. */
 export class PastSums<Row> {
   private readonly cached = new Map<string, Sums<Row>>();
   private rows = 0;
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
 
-  /** `read` sums the query. The caller must not change the rows. */
+  /** Returns the cached rows, or those of `read`. The caller must not change them. */
   async of(
     query: { readonly to: string },
     today: string,

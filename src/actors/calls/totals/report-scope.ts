@@ -24,6 +24,10 @@ export const period = {
 const { team, agent, model } = dimensions;
 const user = { user: optional(userName()) };
 
+/**
+ * Whose calls a route covers: all users', the caller's own, or those of a team that they lead.
+ * `shown` removes from a call what the caller may not see, and `limited` confines a filter.
+ */
 export interface Scope<Path extends string = '/api/v1' | '/api/v1/me'> {
   readonly isOwn: boolean;
   readonly id: string;
@@ -58,7 +62,7 @@ export function scopeOf(isOwn: boolean): Scope {
 /** Rejects unless the caller leads the team. */
 export type RequireLead = (ask: Ask, caller: RouteCaller, team: string) => Promise<void>;
 
-/** For team leads, whose routes need a `RequireLead`. */
+/** Returns the scope for team leads. Its routes must also check a `RequireLead`. */
 export function ledScope(): Scope<'/api/v1/me/team'> {
   const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' } as const;
   return { ...scopeOf(false), ...names, callers: scopeOf(true).callers };
