@@ -1,11 +1,12 @@
 /**
- * The catalog actor.
+ * The catalog actor stores what gateways publish about themselves, for `halod setup` and the
+ * console.
  *
- * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
- * that no client is sent to a removed one. Also owns the last recorded configuration of the
- * gateways, the policy and the server (`config-changes.ts`), what gateways report of their prices
- * and rejections (`status.ts`), and their latest calls without a money budget (`unbudgeted.ts`).
- * Keeps nothing else in memory.
+ * Owns one document per gateway (its catalog), with its URL, models and MCP servers. Follows the
+ * gateways, so that no client is sent to a removed one. Keeps nothing else in memory. It also owns:
+ * - the last recorded configuration of gateways, policy and server (`config-changes.ts`);
+ * - what gateways report of their prices and rejections (`status.ts`);
+ * - their latest calls without a money budget (`unbudgeted.ts`).
  */
 
 import type { ActorDefinition } from '#runtime/actors/actor.js';

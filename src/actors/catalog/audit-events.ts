@@ -1,3 +1,7 @@
+/**
+ * Declares the audit event for a change in the configuration of the policy, a gateway or a server.
+ */
+
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 
 export const configAuditEvents = {

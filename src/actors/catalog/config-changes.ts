@@ -1,6 +1,7 @@
 /**
- * Records changes of configuration. One document per source holds what was last recorded, so a
- * change is recorded once however many processes report it, and also if none ran when it was made.
+ * Writes an audit record when the configuration of the policy, a gateway or the server changes. One
+ * document per source holds what was last recorded, so a change is recorded once however many
+ * processes report it, and also if none ran when it was made.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -23,7 +24,9 @@ export interface ConfigDraft {
   readonly recorder: EvidenceRecorder;
 }
 
-/** Injected, because the module that stores policies depends on this one. */
+/**
+ * Reads earlier policies. It is injected, because the module that stores them depends on this one.
+ */
 export interface PolicyHistory {
   packedPolicy(store: Store, digest: string): Promise<string | undefined>;
   replacedPolicy(store: Store, digest: string): Promise<string | undefined>;
@@ -33,13 +36,15 @@ export const configKey = (id: string): DocumentKey => ({ kind: 'recorded-config'
 export const POLICY_KEY = configKey('policy');
 
 const HMAC_LABEL = 'halos/setting/v1';
-/** So that a removed gateway's document goes. One that reports later is recorded as new. */
+/**
+ * A gateway's document expires, so that a removed one's goes. A later report is recorded as new.
+ */
 const GATEWAY_KEPT_MS = 800 * DAY_MS;
-/** These keep a record far below the audit log's size limit, and that of any sink. */
+/** These limits keep a record far below the audit log's size limit, and that of any sink. */
 const VALUE_CHARACTERS_MAX = 2_000;
 const CHANGES_BYTES_MAX = 48 * 1024;
 const SUMMARY_FILES_MAX = 4;
-/** A gateway's Git commit does not explain a change to these. */
+/** The sources of settings whose changes a gateway's Git commit does not explain. */
 const NOT_COMMITTED = ['keys', 'price catalog'];
 
 export function noteSettings(draft: ConfigDraft, note: NoteSettings): null {
@@ -75,6 +80,7 @@ export function noteSettings(draft: ConfigDraft, note: NoteSettings): null {
   return record(draft, by, difference, { source: 'gateway', name, summary, commit });
 }
 
+/** Says whether a hidden value has changed, from its stored HMAC. Undefined means unchanged. */
 function compareHidden(recorder: EvidenceRecorder, hmac: string, now: string): string | undefined {
   if (hmac === now || recorder.isHmac(HMAC_LABEL, now, hmac)) return undefined;
   const [keyId = ''] = recorder.hmac(HMAC_LABEL, '').split('.');
@@ -82,7 +88,10 @@ function compareHidden(recorder: EvidenceRecorder, hmac: string, now: string): s
   return isCertain ? 'changed' : 'may have changed; the signing key was rotated';
 }
 
-/** After an upgrade nothing is recorded yet, so the policy's own history supplies the last one. */
+/**
+ * Returns the policy to compare this one with. After an upgrade nothing is recorded yet, so the
+ * policy's own history supplies the last one.
+ */
 export async function recordedPolicy(
   store: Store,
   { packedPolicy, replacedPolicy }: PolicyHistory,

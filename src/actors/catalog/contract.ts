@@ -1,3 +1,5 @@
+/** The calls of the catalog actor, which stores what gateways publish about themselves. */
+
 import type { AdmissionRequest, CallCost, Caller } from '#client/admissions/admission-types.js';
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { RejectedFeature } from '#client/rejected-features.js';
@@ -24,7 +26,7 @@ export interface HealthReport {
   readonly failing: Info<typeof publication>['failing'];
 }
 
-/** `failing` and `problem` summarize `reports`, which the API omits. */
+/** What a gateway serves. `failing` and `problem` summarize `reports`, which the API omits. */
 export interface Catalog extends Info<typeof catalog> {
   readonly reports: readonly HealthReport[];
 }
@@ -74,7 +76,7 @@ export interface UnbudgetedCall extends Pick<CallCost, 'model' | 'aliases'> {
   readonly gateway: string;
   readonly caller: Caller;
   readonly prompt: string | undefined;
-  /** Those that the gateway listed. */
+  /** The budgets that the gateway listed. */
   readonly budgets: NonNullable<AdmissionRequest['budgets']>;
 }
 
@@ -87,16 +89,16 @@ export const catalogs = actor(
     publish: write<Publish, null>(),
     /** What the policy with this digest must be compared with. */
     recordedPolicy: read<string, RecordedPolicy>(),
-    /** False if another policy has been recorded since `recordedPolicy`. */
+    /** Records a policy change. Returns false if another was recorded since `recordedPolicy`. */
     notePolicy: write<NotePolicy, boolean>(),
     noteSettings: write<NoteSettings, null>(),
     noteStatus: write<NoteStatus, null>(),
-    /** One for each running gateway process that uses the price catalog. */
+    /** Lists the price status of each running gateway process that uses the price catalog. */
     prices: read<void, readonly ProcessPrices[]>(),
     noteUnbudgeted: write<UnbudgetedCall, null>(),
-    /** Those of the last day, newest first. */
+    /** Lists the last day's calls that no money budget covered, newest first. */
     unbudgeted: read<void, readonly UnbudgetedCall[]>(),
-    /** Newest first. */
+    /** Lists the providers' features that gateways rejected, newest first. */
     rejectedFeatures: read<void, readonly FeatureSummary[]>(),
   },
 );

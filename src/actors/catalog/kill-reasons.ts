@@ -1,4 +1,7 @@
-/** Tells a device why it is killed, where the gateways' `showKillReasons` allows that. */
+/**
+ * Adds the reason for a kill to the error that a killed device or agent gets. For a killed
+ * resource, it always does; for a killed caller, only if every gateway sets `showKillReasons`.
+ */
 import { RESOURCE_KINDS } from '#client/catalog.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
@@ -6,6 +9,7 @@ import { devices } from '../devices/contract.js';
 import { type KillTarget, killList } from '../kill-list/contract.js';
 import { catalogs } from './contract.js';
 
+/** Extracts a kill's kind and ID from the message of `agent_killed`. */
 const IN_ERROR = /^([a-z0-9-]+)\/(.+) is on the kill list\.$/s;
 
 /** For a promise's `catch`: rethrows a device's error, with the reason if a kill caused it. */
@@ -36,7 +40,10 @@ function targetsIn(text: string): KillTarget[] {
   return kind === undefined || id === undefined ? [] : [{ kind, id }];
 }
 
-/** Never rejects: a denial must not turn into an outage, which observe mode would allow. */
+/**
+ * Returns the reason as a sentence, if it may be shown. It never rejects: a denial must not turn
+ * into an outage, which observe mode would allow.
+ */
 async function reasonOf(
   targets: readonly KillTarget[] | Promise<readonly KillTarget[]>,
   ask: Ask,

@@ -1,4 +1,7 @@
-/** Lists the catalogs, each with the problems of all the processes that it stands for. */
+/**
+ * Lists what the gateways have published. Gateways with the same URL and configuration revision
+ * appear as one catalog, which has the problems of all their processes.
+ */
 import { CATALOG_LIMITS } from '#client/catalog.js';
 import { fromJson } from '#runtime/json.js';
 import type { Followed } from '#runtime/streams/followed.js';

@@ -1,3 +1,7 @@
+/**
+ * Declares the catalog module: its settings, its stored data and the audit events of each write.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { configAuditEvents } from './audit-events.js';
 import { catalogs } from './contract.js';

@@ -16,7 +16,9 @@ import {
 } from '#http/schema/schema.js';
 import { SETTINGS_LIMITS } from '#policy/changes/limits.js';
 
-/** Clients write these URLs into settings and commands, so they have no special characters. */
+/**
+ * A gateway's URL. Clients write it into settings and commands, so it has no special characters.
+ */
 const url = (description: string) =>
   textLike(
     /^https?:\/\/(?:[\w.-]{1,253}|\[[\da-f:.]{2,45}\])(?::\d{1,5})?(?:\/mcp\/\w[\w.-]{0,62})?$/,

@@ -1,4 +1,8 @@
-/** The stored catalogs: one expiring document per gateway. */
+/**
+ * Stores the catalog that a gateway publishes (its URL, models and MCP servers) as one expiring
+ * document. Several processes can share a gateway's token, so each one's health goes into the
+ * gateway's roster of processes.
+ */
 
 import { CATALOG_LIMITS } from '#client/catalog.js';
 import { fromJson } from '#runtime/json.js';
@@ -9,12 +13,12 @@ import type { Catalog, Publish } from './contract.js';
 export const KIND = 'gateway-catalog';
 /** Gateways publish every few minutes, so one that is silent for this long has stopped. */
 export const KEPT_MS = 20 * 60_000;
-/** Per process, so that a roster stays small while a provider fails for all its models. */
+/** The most failing models per process, so that a roster stays small if a whole provider fails. */
 const FAILING_MAX = 20;
 
 /** The last publication with a gateway's token. */
 export interface Stored extends Omit<Catalog, 'gateway' | 'name' | 'reports'> {
-  /** The roster has its problems, which then end with their process. */
+  /** If true, its problems are read from the roster, so that they end with their process. */
   readonly isOfProcess?: boolean | undefined;
 }
 

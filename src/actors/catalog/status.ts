@@ -1,4 +1,7 @@
-/** The state of each gateway process's prices, and one list of the features that any rejected. */
+/**
+ * Stores and lists what gateways report on their status: how current each process's price catalog
+ * is, and which provider features, such as a tool or an unpriced model, any gateway rejected.
+ */
 import {
   isRoute,
   REJECTIONS_KEPT_MS,
@@ -16,11 +19,12 @@ import { KEPT_MS } from './state.js';
 
 const PRICES_KIND = 'gateway-prices';
 const REJECTED_KEY = { kind: 'rejected-features', id: 'all' };
-/** Per gateway, those that reported last. More would not fit on a screen. */
+/** Processes kept per gateway: those that reported last. More would not fit on a screen. */
 const PROCESSES_MAX = 32;
 /** Bounds the cost of a list. */
 const GATEWAYS_MAX = 200;
 
+/** The setting that allows each kind of rejected feature. */
 const SETTINGS = {
   tool: 'providerTools of the model in gateway.yaml',
   tier: 'tiers of the model in the price file',
@@ -58,7 +62,7 @@ export function noteStatus(unit: OpenUnitOfWork, note: NoteStatus): null {
   return null;
 }
 
-/** Omits removed gateways, and processes that have stopped. */
+/** Lists each process's price status, except for removed gateways and stopped processes. */
 export async function listPrices(
   store: Store,
   gateways: Followed<GatewaysState>,

@@ -10,9 +10,9 @@ import type { UnbudgetedCall } from './contract.js';
 import { KIND, type Stored } from './state.js';
 
 const KEY = { kind: 'unbudgeted-calls', id: 'all' };
-/** A problem that is seen on one working day is still shown on the next morning. */
+/** How long a call is kept: a problem from one working day is still shown the next morning. */
 const KEPT_MS = DAY_MS;
-/** Far more than the overview names. The document stays below 100 KB. */
+/** The most calls kept: far more than the overview names, and still below 100 KB. */
 const CALLS_MAX = 100;
 
 interface StoredCall extends UnbudgetedCall {
@@ -35,7 +35,10 @@ export function noteUnbudgeted(unit: OpenUnitOfWork, call: UnbudgetedCall): null
   return null;
 }
 
-/** Newest first. Omits the calls of a gateway that may list other budgets by now. */
+/**
+ * Lists the calls, newest first. It omits those of a gateway whose configuration has changed since,
+ * because that gateway may list other budgets by now.
+ */
 export async function listUnbudgeted(store: Store, nowMs: number): Promise<UnbudgetedCall[]> {
   const [document] = await store.documents([KEY]);
   const all = currentCalls(document?.body, nowMs);
