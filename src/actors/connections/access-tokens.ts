@@ -1,7 +1,10 @@
 /**
- * Provides a user's current access token. A refresh token may work only once, so a refresh first
- * takes the connection's claim in storage, and its result is read back from there before anyone
- * uses it. One per HTTP thread.
+ * Provides a user's current access token for an MCP server, and refreshes it when it is due.
+ *
+ * A refresh token may work only once, so only one thread of one replica may use it. That thread
+ * first takes the connection's claim, a short lease in storage, and the others poll meanwhile.
+ * Every caller then reads the result back from storage before using it. Each HTTP thread has one
+ * instance.
  */
 import type { ConnectionAccess } from '#client/admissions/connection-types.js';
 import { delay } from '#runtime/time/clock.js';
@@ -12,7 +15,7 @@ import { endsGrant, isRejection, oauthCodeOf, reasonOf } from './oauth/failure.j
 import type { Grant, Issued } from './oauth/types.js';
 import type { DeclaredServer } from './settings.js';
 
-/** Generous, because giving up may lose a rotated token. It must be shorter than `CLAIM_MS`. */
+/** A refresh's timeout: generous, as giving up may lose a rotated token, but below `CLAIM_MS`. */
 const REFRESH_MS = 15_000;
 /** How long a call waits for a refresh: without a usable token, and with one that expires soon. */
 const WAIT_MS = 8_000;
@@ -35,7 +38,7 @@ interface Refresh {
 }
 
 export class AccessTokens {
-  /** By revision, so that this thread's calls share one attempt. */
+  /** The refreshes under way, by revision, so that this thread's calls share one attempt. */
   private readonly running = new Map<string, Promise<void>>();
 
   constructor(
@@ -43,7 +46,11 @@ export class AccessTokens {
     private readonly services: FlowServices,
   ) {}
 
-  /** `rejected` is the revision of a token that the MCP server did not accept. */
+  /**
+   * Returns the user's token, or why there is none. Each round reads the connection, and either
+   * returns or waits for a refresh. `rejected` is the revision of a token that the MCP server did
+   * not accept.
+   */
   async obtain(
     user: string,
     declared: DeclaredServer,
@@ -94,7 +101,7 @@ export class AccessTokens {
     return running;
   }
 
-  /** Stops waiting after that time. The work continues. */
+  /** Waits for `work`, but at most `ms`. The work continues after that. */
   private within(ms: number, work: Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.services.clock.schedule(resolve, ms);
@@ -125,8 +132,9 @@ export class AccessTokens {
   }
 
   /**
-   * Only the authorization server's own verdict on the grant ends a connection. Any other rejection
-   * could be about the client, such as an expired secret, so later calls try the grant again.
+   * Handles a failed refresh. Only the authorization server's own verdict on the grant ends a
+   * connection. Any other rejection could be about the client, such as an expired secret, so later
+   * calls try the grant again.
    */
   private async onFailure(held: ByClaim, refresh: Refresh, error: unknown): Promise<undefined> {
     const { ask, log } = this.services;
@@ -134,7 +142,7 @@ export class AccessTokens {
     const reason = reasonOf(error);
     log.warn({ user, server, reason }, 'A connection could not be refreshed.');
     const { registration: id } = refresh.grant.client;
-    // Only once, or each retry would also discard the client that has replaced this one.
+    // A rejected client is discarded only once, or each retry would also discard its replacement.
     const isNew = renewalErrorOf(refresh.connection) !== reason;
     if (id !== undefined && isNew && oauthCodeOf(error) === 'invalid_client') {
       await ask(connections).register({ id, sealed: null });

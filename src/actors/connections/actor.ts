@@ -1,9 +1,10 @@
 /**
- * The connections actor.
+ * The connections actor. A connection is a user's own OAuth login at an MCP server, with which
+ * gateways call that server as the user.
  *
- * Owns users' encrypted tokens for MCP servers, as documents, and decides who may refresh them.
- * HTTP threads call the authorization servers; only `Upkeep` does so here. Bounds: one connection
- * and one attempt for each user and declared name.
+ * Owns users' encrypted tokens, as documents, and decides who may refresh them. HTTP threads call
+ * the authorization servers; only `Upkeep` does so here. Bounds: one connection and one attempt for
+ * each user and declared name.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { fromJson } from '#runtime/json.js';

@@ -15,7 +15,7 @@ import { disconnected, listedConnection } from './schemas.js';
 type Listed = Received<typeof listedConnection>;
 type Filter = Readonly<Record<'user' | 'server', string | undefined>>;
 
-/** Each one waits for the authorization server, which may limit how fast it is called. */
+/** Concurrent revocations. Each waits for the authorization server, which may limit its rate. */
 const CONCURRENT_MAX = 8;
 
 const COLUMNS: readonly Column<Listed>[] = [
@@ -67,7 +67,7 @@ function filterOf(given: GivenOptions<string>): Filter {
   return { user: given.text('user'), server: given.text('server') };
 }
 
-/** The server's pages have no useful order, so sorting needs them all. */
+/** Fetches and sorts all matching connections. The server's pages have no useful order. */
 async function allConnections(api: Api, filter: Filter): Promise<Listed[]> {
   const request = operation('GET /api/v1/connections', { query: filter });
   const paging = { limit: Infinity, pageLimitMax: PAGE_MAX };
@@ -92,7 +92,9 @@ interface Ended {
   readonly revoked: boolean;
 }
 
-/** Fails if nothing matches, so that a mistyped name does not look like a success. */
+/**
+ * Ends the matching connections. Fails if there is none, so that a typo is not taken for success.
+ */
 async function revoke(api: Api, filter: Filter): Promise<CommandOutput> {
   const all = await allConnections(api, filter);
   const items: Ended[] = [];

@@ -1,4 +1,7 @@
-/** Runs the steps of connecting that need no user. It registers no client, and stores nothing. */
+/**
+ * The checks behind `halo connection check`. They run the steps of connecting to an MCP server that
+ * need no user, without registering a client or storing anything.
+ */
 
 import type { OutboundClient } from '#http/outbound/client.js';
 import type { Info } from '#http/schema/info.js';
@@ -10,7 +13,7 @@ import type { DeclaredServer } from './settings.js';
 
 export type Check = Info<typeof connectionCheck>;
 
-/** Never rejects. */
+/** Discovers the server's sign-in. It never rejects: a failure is returned as `error`. */
 export async function checkSignIn(
   requests: OAuthRequests,
   redirectUri: string,
@@ -28,7 +31,7 @@ export async function checkSignIn(
   }
 }
 
-/** The server's proxy carries the sign-in, but not the tool calls that follow it. */
+/** Warns if the Halos server's proxy would carry the sign-in, but not the later tool calls. */
 export function checkRoute(
   { url, proxy }: DeclaredServer,
   outbound: OutboundClient,

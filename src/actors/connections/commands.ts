@@ -1,3 +1,5 @@
+/** The `halo connection` commands. `check` is here, and the others are in `admin-commands.ts`. */
+
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
 import { wrappedFactsText } from '#command-line/program/console.js';

@@ -1,4 +1,12 @@
-/** Connecting and disconnecting, on behalf of a signed-in user. One per HTTP thread. */
+/**
+ * Connects a signed-in user to an MCP server with OAuth's authorization code flow, and disconnects
+ * them. Each HTTP thread has one instance.
+ *
+ * 1. `begin` discovers the authorization server, registers a client if none is configured, stores
+ *    an encrypted attempt that is bound to the session, and returns the authorization URL.
+ * 2. The user consents at the authorization server, which redirects to `CALLBACK_PATH`.
+ * 3. `finish` consumes the attempt, exchanges the code, and stores the encrypted tokens.
+ */
 import type { Party } from '#audit/format/event.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { UserCaller } from '#http/routes/route.js';
@@ -21,13 +29,15 @@ import { documentId } from './state.js';
 
 export const CALLBACK_PATH = '/auth/connections';
 export const PAGE_PATH = '/console/me/connections';
-/** For all requests of one step. Shorter than the console's own timeout. */
+/** The timeout for all requests of one step. It is shorter than the console's own. */
 const STEP_MS = 9_000;
-/** Bounds the sockets that a slow server can tie up. */
+/** The most concurrent steps, which bounds the sockets that a slow server can tie up. */
 const STEPS_MAX = 64;
 /** 256 bits, as RFC 7636 §7.1 recommends for the verifier. */
 const SECRET_BYTES = 32;
-/** Servers limit how often an address can register. */
+/**
+ * The least time between repeated registrations. Servers limit how often an address can register.
+ */
 const REGISTER_AGAIN_MS = 60_000;
 const RETRY_WARNING = 'Connecting is retried without offline_access, so renewal may not work.';
 
@@ -37,7 +47,7 @@ export interface FlowServices extends GrantServices {
 
 export class ConnectFlow {
   private steps = 0;
-  /** By declared name, on the monotonic clock. */
+  /** When a client was last registered again, by server name, on the monotonic clock. */
   private readonly registeredAgainAtMs = new Map<string, number>();
 
   constructor(
@@ -47,7 +57,7 @@ export class ConnectFlow {
     private readonly services: FlowServices,
   ) {}
 
-  /** Where a user connects. It contains no secret, and opening it starts nothing. */
+  /** Returns the console page for connecting. It has no secret, and opening it starts nothing. */
   pageOf(server: string): string {
     return `${this.origin}${PAGE_PATH}?server=${server}`;
   }
@@ -182,7 +192,7 @@ export class ConnectFlow {
     return found;
   }
 
-  /** Each server has its own, so that one cannot pass off another's response as its own. */
+  /** Each MCP server has its own redirect URI, so that none can pass off another's response. */
   private redirectUriOf(server: string): string {
     return `${this.origin}${CALLBACK_PATH}/${server}`;
   }
@@ -224,8 +234,9 @@ export class ConnectFlow {
   }
 
   /**
-   * A server that has deleted the client shows its error only to the user. The one sign that Halos
-   * gets is a user who starts again without having returned.
+   * Whether to replace the registered client. A server that has deleted the client shows its error
+   * only to the user, so the one sign that Halos gets is a user who starts again without having
+   * returned.
    */
   private async shouldRegisterAgain(key: ConnectionKey): Promise<boolean> {
     const { ask, clock } = this.services;

@@ -1,3 +1,8 @@
+/**
+ * The calls of the connections actor, and the stored form of a connection: a user's own OAuth
+ * tokens for an MCP server.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
@@ -12,7 +17,7 @@ export interface ConnectionKey {
   readonly server: string;
 }
 
-/** The right to use the refresh token. */
+/** The right to use the refresh token, which one thread holds for a short time. */
 export interface Claim {
   readonly id: string;
   readonly untilMs: number;
@@ -28,7 +33,7 @@ export interface StoredConnection extends ConnectionKey {
   readonly connectedAtMs: number;
   /** The granted scopes; null if unknown. Absent if a release up to 1.6 made the connection. */
   readonly scope?: string | null | undefined;
-  /** Random, and new with each access token. */
+  /** Identifies the current access token. It is random, and new with each one. */
   readonly revision: string;
   /** An encrypted `Grant`; null after the authorization server has ended it. */
   readonly sealed: string | null;
@@ -38,7 +43,7 @@ export interface StoredConnection extends ConnectionKey {
   readonly claim?: Claim | undefined;
   /** Set after a failed refresh. */
   readonly pause?: { readonly untilMs: number; readonly reason: string } | undefined;
-  /** Read it with `renewalErrorOf`. */
+  /** The last rejected refresh. Read it with `renewalErrorOf`. */
   readonly rejection?: { readonly revision: string; readonly reason: string } | undefined;
   /** When this access token replaced one that the MCP server had rejected. */
   readonly forcedAtMs?: number | undefined;
@@ -131,16 +136,16 @@ export interface ConnectionPage {
 }
 
 /**
- * On the thread of the devices actor, whose view of the user directory it shares. No call carries
- * a token that is not encrypted.
+ * The actor runs on the thread of the devices actor, whose view of the user directory it shares.
+ * Every token in a call is encrypted.
  */
 export const connections = actor(
   'connections',
   { threadIndex: 0 },
   {
-    /** Omits those that a deprovisioning has ended. */
+    /** Returns a user's connections, except those that a deprovisioning has ended. */
     ofUser: read<string, UserConnections>(),
-    /** Likewise, for administrators. */
+    /** Lists connections for administrators, with the same exception. */
     list: read<ListConnections, ConnectionPage>(),
     registration: read<string, string | null>(),
     /** Whether the user has begun an attempt, and has not returned from it. */
@@ -161,11 +166,11 @@ export const connections = actor(
     }),
     /** Deletes and returns the user's connections that a deprovisioning has ended. */
     purge: write<{ readonly user: string }, readonly StoredConnection[]>({ usesReserve: true }),
-    /** Whether the caller may now use the refresh token. */
+    /** Takes the claim. Returns whether the caller may now use the refresh token. */
     claim: write<NewClaim, boolean>(),
     /** Gives up a claim. With a `reason`, no refresh begins for a few seconds. */
     release: write<Release, null>(),
-    /** Repeating it is safe. `deleted`: the connection is gone, so the tokens should be revoked. */
+    /** Stores a refresh's tokens, idempotently. After `deleted`, the caller should revoke them. */
     refreshed: write<Refreshed, 'stored' | 'replaced' | 'deleted'>({ operator: true }),
     /** Deletes the tokens of a grant that no longer works. */
     end: write<AtRevision & { readonly cause: 'rejected' | 'expired' }, null>(),

@@ -21,15 +21,15 @@ import type {
 } from './contract.js';
 import { attemptKey, type ConnectionsState, clientKey, connectionsIn, userKey } from './state.js';
 
-/** Longer than a refresh may take, with time to store its result. */
+/** How long a claim to refresh lasts: longer than a refresh, with time to store its result. */
 export const CLAIM_MS = 20_000;
 /** After a storage outage, the holder of an expired claim gets this long to store its result. */
 export const OVERDUE_MS = 3_000;
-/** Spares an unavailable authorization server one request per call. */
+/** The pause after a failed refresh, so that not every call reaches an unavailable server. */
 export const PAUSE_MS = 3_000;
 /** An access token is replaced this early, so that it does not expire on its way to the server. */
 const REFRESH_MARGIN_MS = 60_000;
-/** Long enough to sign in with multi-factor authentication. */
+/** How long an attempt to connect lasts: enough to sign in with multi-factor authentication. */
 const ATTEMPT_MS = 10 * 60_000;
 /**
  * How long new connections reuse a registered client. Servers delete clients without notice, and
@@ -140,6 +140,7 @@ function connect(draft: Draft, { lifetimeMs, ...input }: Connect): null {
   return null;
 }
 
+/** Grants the right to refresh, unless it is held or paused. An expired claim is extended once. */
 function claim(draft: Draft, { claim: id, isForced, ...key }: NewClaim): boolean {
   const { nowMs } = draft.unit;
   const found = unchanged(draft, key);
@@ -159,7 +160,10 @@ function claim(draft: Draft, { claim: id, isForced, ...key }: NewClaim): boolean
   return true;
 }
 
-/** Needs no claim: however late they arrive, these are the only tokens that still work. */
+/**
+ * Stores refreshed tokens. This needs no claim: however late they arrive, they are the only tokens
+ * that still work.
+ */
 function refreshed(draft: Draft, { tokens, scope, isForced, ...key }: Refreshed) {
   const { nowMs } = draft.unit;
   const found = find(draft, key);

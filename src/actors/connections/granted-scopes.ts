@@ -1,12 +1,15 @@
 /** What a connection may do at its MCP server, compared with what `connections.yaml` asks for. */
 import { OFFLINE_SCOPE } from './oauth/scopes.js';
 
-/** Issuers add these unasked, and they allow nothing at the MCP server. */
+/**
+ * The scopes that never count as excess. Issuers add them unasked, and they allow nothing at the
+ * MCP server.
+ */
 const SIGN_IN_SCOPES = [OFFLINE_SCOPE, 'openid', 'profile', 'email'];
 /** Entra ID replaces such a scope with the permissions that the application has. */
 const ALL_CONSENTED = /(?:^|\/)\.default$/;
 
-/** GitHub and Slack separate the granted scopes with commas. */
+/** Splits a list of scopes. GitHub and Slack separate the granted ones with commas. */
 export function scopesIn(text: string | null | undefined): string[] {
   return [...new Set(text?.split(/[ ,]+/).filter((one) => one !== ''))];
 }

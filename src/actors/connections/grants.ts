@@ -1,4 +1,7 @@
-/** One thread's access to stored grants and to their authorization servers. */
+/**
+ * A grant is a user's decrypted tokens, with all that is needed to refresh them. `Grants` gives one
+ * thread the vault that decrypts grants, and the OAuth requests to their authorization servers.
+ */
 import type { OutboundClient } from '#http/outbound/client.js';
 import { HostLookup } from '#http/outbound/host-lookup.js';
 import type { Log } from '#runtime/log/log.js';
@@ -11,7 +14,7 @@ import type { ConnectionSettings } from './options.js';
 import { connectionsFile, type DeclaredServer } from './settings.js';
 import { type Sealed, Vault } from './vault.js';
 
-/** A user who disconnects waits for it. */
+/** The timeout of a revocation, which a user who disconnects waits for. */
 const REVOCATION_MS = 5_000;
 const ID_BYTES = 16;
 
@@ -25,7 +28,7 @@ export interface GrantServices {
 
 export class Grants {
   readonly vault: Vault;
-  /** A queue of its own, so that names which MCP servers choose cannot delay the audit export. */
+  /** A separate DNS queue, so that names which MCP servers choose cannot delay the audit export. */
   private readonly hosts = new HostLookup();
 
   constructor(
@@ -62,7 +65,10 @@ export class Grants {
     }
   }
 
-  /** Never rejects. `impossible`: there are no readable tokens, or no revocation endpoint. */
+  /**
+   * Revokes the tokens at their authorization server, and never rejects. `impossible` means that
+   * there are no readable tokens, or no revocation endpoint.
+   */
   async revoke(connection: Sealed): Promise<'revoked' | 'impossible' | 'failed'> {
     const { settings, log } = this.services;
     const { user, server, url } = connection;

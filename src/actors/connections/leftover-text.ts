@@ -1,4 +1,7 @@
-/** The wording about leftover connections, which `halo` and the overview share. */
+/**
+ * The wording that `halo` and the overview share for leftover connections: those that allow more
+ * than `connections.yaml` does now, because their server was removed or its scope was narrowed.
+ */
 
 interface Leftovers {
   readonly server: string;

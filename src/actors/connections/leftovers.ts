@@ -6,7 +6,7 @@ import type { leftoverConnections } from './schemas.js';
 
 export type Leftovers = Info<typeof leftoverConnections>;
 
-/** `halo connection list` has the others. */
+/** The most users and scopes that are named. `halo connection list` has the others. */
 const NAMED_MAX = 10;
 
 export interface LeftoverScan {

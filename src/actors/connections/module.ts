@@ -1,3 +1,5 @@
+/** Declares the connections module: its settings, its stored data and each write's audit events. */
+
 import { defineModule } from '#storage/writes/module.js';
 import { connectionAuditEvents } from './audit-events.js';
 import { connections } from './contract.js';

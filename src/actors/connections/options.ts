@@ -10,7 +10,7 @@ import { secretLines } from '#runtime/text/secret-lines.js';
 
 const GROUP = 'Connections to MCP servers:';
 const KEY_BYTES = 32;
-/** At least `KEY_BYTES` in base64, base64url or hex. */
+/** A key's text: at least `KEY_BYTES` in base64, base64url or hex. */
 const KEY_TEXT = /^[\w+/-]{43,512}={0,2}$/;
 const KEY_LABEL = 'halos/connections/v1';
 
@@ -59,7 +59,7 @@ export function newConnectionKey(random: Random): string {
   return Buffer.from(random.bytes(KEY_BYTES)).toString('base64');
 }
 
-/** Throws `CodedError` `connection_key_invalid`, which never quotes the file. */
+/** Reads the keys. Throws `CodedError` `connection_key_invalid`, which never quotes the file. */
 async function loadConnectionSettings({
   keyFile,
   filesDir,

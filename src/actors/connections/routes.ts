@@ -72,7 +72,7 @@ const beginConnection = defineRoute({
 
 const text = (description: string) => optional(textLike(/^/, 'text', description));
 
-/** Another site sends the browser here, so `state` takes the place of the same-origin check. */
+/** The OAuth callback. Another site redirects here, so `state` replaces the same-origin check. */
 const finishConnection = defineRoute({
   operationId: 'finishConnection',
   summary: 'Complete a connection to an MCP server (OAuth callback)',

@@ -8,7 +8,7 @@ import { name, text } from '#runtime/yaml/yaml-values.js';
 
 export const SERVER_NAME = /^\w[\w.-]{0,62}$/;
 export const URL_LENGTH_MAX = 2_048;
-/** RFC 6749 §3.3. */
+/** A space-separated list of scopes (RFC 6749 §3.3). */
 export const SCOPE = /^(?=.{1,2000}$)[!#-[\]-~]+(?: [!#-[\]-~]+)*$/;
 
 function checked(expected: string, test: (text: string) => boolean) {
@@ -28,7 +28,9 @@ const network = checked('an address or a network such as 10.20.0.0/16', (one) =>
   return isIP(address) !== 0 && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 });
 
-/** RFC 8707 requires an absolute URI, but Entra ID also accepts an application's ID. */
+/**
+ * A resource identifier. RFC 8707 requires a URI, but Entra ID also accepts an application's ID.
+ */
 const resource = define<string | false>(
   'a resource',
   (one) =>
@@ -79,12 +81,12 @@ export function declaredIssuer({ issuer, client }: DeclaredServer): string | und
   return issuer ?? client?.issuer;
 }
 
-/** Servers disagree about the slash after a host name. */
+/** Compares two issuers as URLs, because servers disagree about the slash after a host name. */
 export function isSameIssuer(one: string, other: string): boolean {
   return new URL(one).href === new URL(other).href;
 }
 
-/** By name. */
+/** The declared servers, by name. */
 export const connectionsFile: SettingsFile<ReadonlyMap<string, DeclaredServer>> = {
   name: 'connections.yaml',
   onlyGrants: true,

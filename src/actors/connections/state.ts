@@ -1,6 +1,7 @@
 /**
- * The stored documents. They are not a stream, so that a replaced or deleted token leaves the
- * database at once, and no replica keeps all users' tokens in memory.
+ * The documents that hold connections, open attempts to connect, and registered OAuth clients. They
+ * are not a stream, so that a replaced or deleted token leaves the database immediately, and no
+ * replica keeps all users' tokens in memory.
  */
 import { hash } from 'node:crypto';
 import { fromJson } from '#runtime/json.js';
@@ -32,7 +33,7 @@ export class ConnectionsState {
   }
 }
 
-/** A digest, so that every ID has the same short form. */
+/** Returns a digest of the parts, so that every ID has the same short form. */
 export function documentId(...parts: readonly string[]): string {
   return hash('sha256', JSON.stringify(parts), 'base64url');
 }

@@ -17,9 +17,12 @@ import { type ConnectionSettings, NO_CONNECTIONS } from './options.js';
 import { connectionsFile } from './settings.js';
 import { type ConnectionsState, connectionsIn, USER_KIND, userKey } from './state.js';
 
-/** A scan also runs at startup, for what happened while no replica of this version was running. */
+/**
+ * How often all connections are scanned. A scan also runs at startup, for what happened while no
+ * replica of this version was running.
+ */
 const SCAN_PERIOD_MS = HOUR_MS;
-/** Together about an hour. The tokens are only in memory by then. */
+/** The attempts take about an hour together. The tokens are only in memory by then. */
 const REVOCATION_ATTEMPTS_MAX = 20;
 const REVOCATION_BACKOFF = { backoffMinMs: 1_000, backoffMaxMs: 300_000 };
 
@@ -40,7 +43,7 @@ export class Upkeep {
     this.grants = new Grants(environment.connections ?? NO_CONNECTIONS, environment);
   }
 
-  /** One step. If it rejects, the next step repeats its work. */
+  /** Does one step of the work. If it rejects, the next step repeats it. */
   async run(state: ConnectionsState): Promise<void> {
     const { store, clock, settings } = this.environment;
     // A revocation must use the declared proxy.
@@ -106,7 +109,7 @@ export class Upkeep {
     this.scan.resealed += 1;
   }
 
-  /** Never rejects. */
+  /** Revokes deleted tokens at their issuer, with retries. It never rejects. */
   private async revoke(connection: StoredConnection): Promise<void> {
     for (let attempt = 1; attempt <= REVOCATION_ATTEMPTS_MAX && !this.isClosed; attempt += 1) {
       if ((await this.grants.revoke(connection)) !== 'failed') return;

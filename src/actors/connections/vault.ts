@@ -1,4 +1,8 @@
-/** Encrypts what connections store. Each value can be read only for the purpose that it names. */
+/**
+ * Encrypts what connections store: tokens, open attempts and registered clients. Each value is
+ * bound to a purpose, such as one user's grant at one server, and decrypts only for that purpose.
+ * The first key encrypts, and every key decrypts.
+ */
 
 import { Seal } from '#identity/seal.js';
 import type { Random } from '#runtime/random.js';
@@ -27,7 +31,7 @@ export class Vault {
     return this.all.seal(JSON.stringify(purpose), value);
   }
 
-  /** Undefined if the value has another purpose, or its key is gone. */
+  /** Decrypts a value. Returns undefined if it has another purpose, or its key is gone. */
   open<Value>(purpose: readonly string[], sealed: string | null): Value | undefined {
     return this.all?.open(JSON.stringify(purpose), sealed ?? '') as Value | undefined;
   }

@@ -1,6 +1,9 @@
 /** Reads the `WWW-Authenticate` header of an MCP server's 401 (RFC 6750 §3). */
 
-/** It consumes quoted values whole, so that text in `error_description` is never a parameter. */
+/**
+ * Matches one parameter. It consumes quoted values whole, so that text in `error_description` is
+ * never taken for a parameter.
+ */
 const PARAMETER = /(?<![\w-])([\w-]+) ?= ?(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))/g;
 
 export function parameterOf(challenge: string, name: string): string | undefined {

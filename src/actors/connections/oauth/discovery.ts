@@ -15,7 +15,7 @@ import type { Authority } from './types.js';
 const RESOURCE_PATH = '/.well-known/oauth-protected-resource';
 const OAUTH_PATH = '/.well-known/oauth-authorization-server';
 const OPENID_PATH = '/.well-known/openid-configuration';
-/** The same in all of Microsoft's clouds, whose hosts differ. */
+/** The end of Entra ID's authorization endpoint, the same in all of Microsoft's clouds. */
 const ENTRA_PATH = '/oauth2/v2.0/authorize';
 const DECLARE_ISSUER = 'declare the issuer in connections.yaml';
 const DECLARE_ENDPOINTS = 'declare issuer and endpoints in connections.yaml';
@@ -31,7 +31,9 @@ const PROBE = {
 
 type Metadata = Readonly<Record<string, unknown>>;
 
-/** Rejects with `UpstreamError`. */
+/**
+ * Returns the MCP server's authorization server and its endpoints. Rejects with `UpstreamError`.
+ */
 export async function discover(reach: Reach): Promise<Authority> {
   const { server } = reach;
   const { challenge } = await guardedRequest(reach, server.url, PROBE);
@@ -96,7 +98,10 @@ export async function requireEndpoint(reach: Reach): Promise<void> {
   }
 }
 
-/** Nothing is mixed in from the issuer's own metadata, which at Slack describes another service. */
+/**
+ * Builds metadata from the endpoints in `connections.yaml`, if there are any. Nothing is mixed in
+ * from the issuer's own metadata, which at Slack describes another service.
+ */
 function declaredMetadata(server: DeclaredServer): Metadata | undefined {
   const { endpoints } = server;
   if (endpoints === undefined) return undefined;
@@ -111,7 +116,10 @@ function declaredMetadata(server: DeclaredServer): Metadata | undefined {
   };
 }
 
-/** Halos always sends PKCE, but an issuer that ignores it would not protect the code. */
+/**
+ * Throws unless the issuer advertises PKCE with S256, or advertises no method and is declared.
+ * Halos always sends PKCE, but an issuer that ignores it would not protect the code.
+ */
 function requirePkce(server: DeclaredServer, issuer: string, metadata: Metadata): void {
   const methods = texts(metadata['code_challenge_methods_supported']);
   if (methods.includes('S256')) return;
@@ -121,7 +129,10 @@ function requirePkce(server: DeclaredServer, issuer: string, metadata: Metadata)
   throw new UpstreamError(`${lacks}; if it checks PKCE, as Entra ID does, ${DECLARE_ISSUER}`);
 }
 
-/** A server of MCP revision 2025-03-26 has no metadata, and is its own authorization server. */
+/**
+ * Fetches the MCP server's protected resource metadata. A server of MCP revision 2025-03-26 has
+ * none, and is its own authorization server.
+ */
 async function resourceMetadata(reach: Reach, named: string | undefined): Promise<Metadata> {
   const { url } = reach.server;
   const { origin, pathname } = new URL(url);
@@ -135,12 +146,18 @@ async function resourceMetadata(reach: Reach, named: string | undefined): Promis
   );
 }
 
-/** `client.issuer` alone does not replace the issuer that the MCP server names. It must match. */
+/**
+ * Whether the settings replace the issuer that the MCP server names. `client.issuer` alone does
+ * not: it must match that issuer.
+ */
 function isIssuerFixed({ issuer, endpoints }: DeclaredServer): boolean {
   return issuer !== undefined || endpoints !== undefined;
 }
 
-/** It must contain the server's URL, or one MCP server could obtain tokens meant for another. */
+/**
+ * Returns the resource to request tokens for. Unless it is declared, it must contain the server's
+ * URL, or one MCP server could obtain tokens meant for another.
+ */
 function resourceOf(server: DeclaredServer, { resource }: Metadata): string {
   if (server.resource !== undefined) return server.resource || '';
   const declared = new URL(server.url);
@@ -162,7 +179,9 @@ function resourceOf(server: DeclaredServer, { resource }: Metadata): string {
   );
 }
 
-/** A configured client's secret may go only to the issuer that it belongs to. */
+/**
+ * Chooses the issuer. A configured client's secret may go only to the issuer that it belongs to.
+ */
 function issuerOf(server: DeclaredServer, described: Metadata): string {
   if (server.issuer !== undefined) return server.issuer;
   const issuers = texts(described['authorization_servers']).filter((one) => isUsable(one, server));
@@ -182,8 +201,9 @@ function issuerOf(server: DeclaredServer, described: Metadata): string {
 }
 
 /**
- * RFC 8414 §3.3 requires metadata to name the issuer that it was fetched for. Entra ID and
- * Atlassian break that, which is accepted where it gives no host another's endpoints.
+ * Fetches the issuer's metadata. RFC 8414 §3.3 requires metadata to name the issuer that it was
+ * fetched for. Entra ID and Atlassian break that, which is accepted where it gives no host
+ * another's endpoints.
  */
 async function issuerMetadata(reach: Reach, issuer: string, mayRefer = true): Promise<Metadata> {
   const { server } = reach;
@@ -230,7 +250,9 @@ async function firstDocument(reach: Reach, urls: readonly string[]): Promise<Met
   return undefined;
 }
 
-/** Visible ASCII only, because errors and audit records quote these URLs. */
+/**
+ * Whether a discovered URL may be used. It must be visible ASCII, as errors and records quote it.
+ */
 function isUsable(url: unknown, { privateNetworks }: DeclaredServer): url is string {
   const isText = typeof url === 'string' && url.length <= URL_LENGTH_MAX && /^[!-~]+$/.test(url);
   return isText && isWebhookAddress(url, privateNetworks.length > 0);

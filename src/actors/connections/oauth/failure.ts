@@ -1,13 +1,16 @@
-/** Describes failed requests without quoting any response, which could contain a token. */
+/**
+ * Classifies the failures of OAuth requests: a grant that has ended, another rejection, or an
+ * outage. It describes them without quoting any response, which could contain a token.
+ */
 import { isRecord } from '#runtime/json.js';
 
-/** Its message is a clause that users and logs may see. */
+/** A failed request to an MCP or authorization server. Its message is fit for users and logs. */
 export class UpstreamError extends Error {}
 
 /** The authorization server has responded, and neither with tokens nor with an outage. */
 export class RejectedError extends UpstreamError {}
 
-/** The code of RFC 6749, GitHub's, and Slack's. */
+/** The codes for an invalid refresh token: that of RFC 6749, GitHub's, and Slack's. */
 const GRANT_CODES = [
   'invalid_grant',
   'bad_refresh_token',
@@ -21,7 +24,7 @@ const GRANT_CODES = [
  */
 const ENTRA_GRANT_NUMBERS = [50173, 70008, 700082, 700084];
 
-/** The code of RFC 6749, GitHub's, and Slack's. */
+/** The codes for wrong client credentials: that of RFC 6749, GitHub's, and Slack's. */
 const CLIENT_CODES = [
   'invalid_client',
   'incorrect_client_credentials',
@@ -29,7 +32,7 @@ const CLIENT_CODES = [
   'invalid_client_id',
 ];
 
-/** The codes of RFC 6749, and Slack's, which come with status 200. */
+/** The codes for an outage: those of RFC 6749, and Slack's, which come with status 200. */
 const OUTAGE_CODES = [
   'server_error',
   'temporarily_unavailable',
@@ -42,7 +45,10 @@ const OUTAGE_CODES = [
 /** Request Timeout and Too Many Requests. */
 const OUTAGE_STATUSES = [408, 429];
 
-/** With those of RFC 7009, 7591, 8707, OpenID Connect and Entra ID. No other text is quoted. */
+/**
+ * The only codes that a message may quote: those above, and those of RFC 7009, 7591, 8707, OpenID
+ * Connect and Entra ID.
+ */
 const OAUTH_CODES = new Set([
   ...GRANT_CODES,
   ...CLIENT_CODES,
@@ -133,7 +139,7 @@ function upstreamErrorOf(error: unknown): UpstreamError | undefined {
   return undefined;
 }
 
-/** The library keeps an error response's body as the cause. */
+/** Returns Entra ID's error number from the response body, which the library keeps as the cause. */
 function entraNumberOf(error: unknown): number | undefined {
   const numbers = error instanceof Error && isRecord(error.cause) && error.cause['error_codes'];
   return Array.isArray(numbers) && Number.isSafeInteger(numbers[0]) ? numbers[0] : undefined;

@@ -1,6 +1,7 @@
 /**
- * One request to an address that an MCP server chose. It reaches only public addresses and the
- * server's `privateNetworks`, prefers the declared proxy, and follows no redirect.
+ * Sends one request to an address that an MCP server chose, guarded against server-side request
+ * forgery. It reaches only public addresses and the server's `privateNetworks`, prefers the
+ * declared proxy, and follows no redirect.
  */
 import { readTextInside, whyUnreadable } from '#command-line/files/private-file.js';
 import { isWebhookAddress } from '#delivery/webhook-address.js';
@@ -37,7 +38,7 @@ export interface Sent {
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
-  /** For a response that may never end. */
+  /** Discards the body, for a response that may never end. */
   readonly skipsBody?: boolean;
 }
 
@@ -47,7 +48,7 @@ export interface Received {
   readonly text: string;
 }
 
-/** Rejects with `UpstreamError`. */
+/** Sends the request, and reads its response. Rejects with `UpstreamError`. */
 export async function guardedRequest(reach: Reach, address: string, sent: Sent): Promise<Received> {
   if (!isWebhookAddress(address, true)) throw new UpstreamError('a discovered URL is invalid');
   const url = new URL(address);
@@ -73,7 +74,7 @@ export async function guardedRequest(reach: Reach, address: string, sent: Sent):
   }
 }
 
-/** A file of `--connection-files-dir`. The policy's authors can name no other. */
+/** Reads a one-line file in `--connection-files-dir`. The policy's authors can name no other. */
 export async function readNamedFile(
   { filesDir }: Pick<Reach, 'filesDir'>,
   name: string,

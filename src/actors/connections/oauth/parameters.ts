@@ -16,8 +16,9 @@ export function authorizationParameters(authority: Authority): Parameters {
 }
 
 /**
- * Without `scope`, Entra ID can take a refresh for a request of a token for the client itself.
- * Other servers could reject it, because the user may have granted less.
+ * Returns the parameters of a token request. Only Entra ID gets `scope`: without it, Entra ID can
+ * take a refresh for a request of a token for the client itself. Other servers could reject it,
+ * because the user may have granted less.
  */
 export function tokenParameters({ resource, scope, isEntra }: Authority): Parameters {
   return { ...(resource && { resource }), ...(isEntra && scope && { scope }) };

@@ -25,13 +25,14 @@ import type {
   Pending,
 } from './types.js';
 
-/** It goes into a header, and servers rarely accept longer ones. */
+/** A usable access token. It goes into a header, and servers rarely accept longer ones. */
 const ACCESS_TOKEN = /^[!-~]{1,16384}$/;
 const BASIC = 'client_secret_basic';
 const POST = 'client_secret_post';
 /**
- * Preferred over Basic, in this order. The secrets of registered clients often expire, and servers
- * that are built on the MCP Python SDK offer Basic, but reject it unless the body has the ID too.
+ * The methods that a registered client prefers over Basic, in this order. The secrets of registered
+ * clients often expire, and servers that are built on the MCP Python SDK offer Basic, but reject it
+ * unless the body has the ID too.
  */
 const REGISTERED_METHODS = ['none', POST];
 const TOO_MANY_REQUESTS = 429;
@@ -43,7 +44,9 @@ export interface AuthorizationResponse {
   readonly error?: string | undefined;
 }
 
-/** Describe each method's errors with `reasonOf`: the library's own can contain tokens. */
+/**
+ * Describe this class's errors only with `reasonOf`, because the library's own can contain tokens.
+ */
 export class OAuthRequests {
   constructor(
     private readonly reach: Reach,
@@ -129,7 +132,10 @@ export class OAuthRequests {
     return url.href;
   }
 
-  /** The caller has checked `state`. Tries both ways to send a secret, as metadata can omit one. */
+  /**
+   * Exchanges the code for tokens. The caller must have checked `state`. It tries both ways to send
+   * a secret, because metadata can omit one.
+   */
   async exchange(pending: Pending, response: AuthorizationResponse): Promise<Issued> {
     const { redirectUri, verifier, ...party } = pending;
     const { issuer, sendsIssuer } = party.authority;
@@ -158,7 +164,7 @@ export class OAuthRequests {
     });
   }
 
-  /** Sends one request. A server that does not rotate the refresh token returns none. */
+  /** Refreshes with one request. A server that does not rotate the refresh token returns none. */
   refresh(grant: Grant, refreshToken: string): Promise<Issued> {
     return this.obtain(grant, (configuration) =>
       openid.refreshTokenGrant(configuration, refreshToken, tokenParameters(grant.authority)),
@@ -208,7 +214,7 @@ export class OAuthRequests {
     return configuration;
   }
 
-  /** A configured secret is read for each request, so that it can be rotated. */
+  /** Returns the client's secret. A configured one is read each time, so that it can be rotated. */
   private async secretOf({ client, declared }: Party): Promise<string> {
     if (client.secret !== undefined) return client.secret;
     const current = this.reach.server;
@@ -245,8 +251,8 @@ function needsClient(redirectUri: string): string {
 }
 
 /**
- * The library also encodes `-`, `_` and `.`, which fails at servers that do not decode credentials.
- * Servers that do decode them accept both forms.
+ * Sends the client's secret with HTTP Basic. The library's version also encodes `-`, `_` and `.`,
+ * which fails at servers that do not decode credentials. Those that do accept both forms.
  */
 function basicAuthentication(secret: string): openid.ClientAuth {
   return (_server, { client_id: id }, _body, headers) => {
@@ -255,7 +261,7 @@ function basicAuthentication(secret: string): openid.ClientAuth {
   };
 }
 
-/** A client that was registered by hand most likely has the standard's default, Basic. */
+/** Chooses how a configured client sends its secret. It most likely has the default, Basic. */
 function configuredMethod({ authenticationMethods: methods }: Authority): AuthenticationMethod {
   return methods.includes(POST) && !methods.includes(BASIC) ? POST : BASIC;
 }

@@ -22,7 +22,10 @@ export function asTokenResponse(fields: Fields): Response {
   });
 }
 
-/** The library insists on status 201 and on the secret's expiry, which servers often omit. */
+/**
+ * Completes a registration response. The library insists on status 201 and on the secret's expiry,
+ * which servers often omit.
+ */
 export function asRegistration(fields: Fields): Response {
   const present = Object.entries(fields).filter(([, value]) => value !== null);
   const client = { client_secret_expires_at: 0, ...Object.fromEntries(present) };

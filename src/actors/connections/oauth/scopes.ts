@@ -1,4 +1,8 @@
-/** Chooses the scopes of an authorization request. */
+/**
+ * Chooses the scopes that Halos requests when a user connects to an MCP server: the configured
+ * ones, else those of the server's challenge, else all that it advertises. `offline_access` is
+ * added if it is offered.
+ */
 import { type DeclaredServer, SCOPE } from '../settings.js';
 import type { Authority } from './types.js';
 

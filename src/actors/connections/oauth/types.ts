@@ -34,13 +34,13 @@ export interface OAuthClient {
 
 /** Who Halos is at which authorization server. */
 export interface Party {
-  /** As it was when the user connected, so that a removed server's tokens can be revoked. */
+  /** The server's settings when the user connected, so a removed one's tokens can be revoked. */
   readonly declared: DeclaredServer;
   readonly authority: Authority;
   readonly client: OAuthClient;
 }
 
-/** It has everything that a refresh needs, so no later registration can break it. */
+/** A user's tokens, with everything that a refresh needs, so no later registration can break it. */
 export interface Grant extends Party {
   readonly accessToken: string;
   readonly refreshToken?: string | undefined;
@@ -50,7 +50,9 @@ export interface Issued {
   readonly grant: Grant;
   /** On the monotonic clock; undefined if the server did not specify a lifetime. */
   readonly expiresAtMs: number | undefined;
-  /** Undefined if the response has none, which means that they are as requested or as before. */
+  /**
+   * The granted scopes. Undefined if the response has none: they are as requested, or as before.
+   */
   readonly scope: string | undefined;
 }
 
