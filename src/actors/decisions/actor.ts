@@ -1,12 +1,14 @@
 /**
- * The decisions actor.
+ * The decisions actor evaluates the policy: may this principal take this action on this resource?
+ * It records each decision, and manages the approvals that some decisions wait for. Calls:
+ * `contract.ts`. Logic: `decide.ts`. A batch of decisions is one commit.
  *
  * Owns no stream: a decision is its audit record, and a pending approval is a document that
- * expires. It follows the kill list and the user directory, to deny killed targets and
- * deprovisioned users before any policy runs; the gateways, so that the commit that would record a
- * removed gateway's decision rejects it; and access requests, because policies may use temporary
- * grants. Mandates are documents too; their signers' roles may come from SCIM groups. Calls:
- * `contract.ts`. Logic: `decide.ts`. A batch of decisions is one commit.
+ * expires. Mandates are documents too; their signers' roles may come from SCIM groups. It follows:
+ * - the kill list and the user directory, to deny killed targets and deprovisioned users before any
+ *   policy runs;
+ * - the gateways, so that the commit that would record a removed gateway's decision rejects it;
+ * - access requests, because policies may use temporary grants.
  *
  * Holds this process's policy. Each round of background work polls `policy-watch.ts`, which builds
  * it from `--policy-dir`. A change is audited before it becomes active (`state.ts`).
@@ -105,7 +107,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   readonly follows = [KILL_LIST_STREAM, GATEWAYS_STREAM, REQUESTS_STREAM];
   readonly shares = [directoryView, linksView, groupsView];
   readonly appendsTo = [];
-  /** Names are noted last, so that a rejected caller adds none. */
+  /** The writes. A request's names are noted after its decision, so a rejected caller adds none. */
   readonly writes: Writes<typeof decisions, DecisionsDraft> = {
     ...decideRequests,
     decide: (draft, input) => {
@@ -314,6 +316,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 }
 
+/** Returns the existing documents that a write must lock. */
 function documentsOf({ kind, payload }: WriteOf<typeof decisions>): DocumentKey[] {
   if (kind === 'notePolicy') return [POLICY_INDEX];
   if (kind !== 'decide') {

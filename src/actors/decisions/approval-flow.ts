@@ -6,7 +6,10 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { decisions, type Settle, type Settled } from './contract.js';
 import { userOfDevice } from './decision-flow.js';
 
-/** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
+/**
+ * Approves, denies or withdraws a request. Rejects with a `CodedError` from `problems.ts`, the
+ * runtime or storage.
+ */
 export async function settle(
   ask: Ask,
   word: 'approve' | 'deny' | 'withdraw',

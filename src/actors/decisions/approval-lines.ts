@@ -1,4 +1,7 @@
-/** What an approver must see of a held call, in the console and on a terminal. */
+/**
+ * Formats what an approver must see of a call that waits for approval: its arguments and context.
+ * The console and `halo approvals` share it.
+ */
 import { visibleJson } from '#runtime/text/invisible.js';
 
 const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace', 'targets', 'destinations'];

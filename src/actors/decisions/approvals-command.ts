@@ -1,3 +1,8 @@
+/**
+ * The output of `halo approvals`: the requests that wait for approval, and the unmasked form of
+ * one.
+ */
+
 import { operation } from '#client/api/operations.js';
 import type { Api } from '#command-line/api/api.js';
 import { fetchItems, listingText } from '#command-line/api/pages.js';
@@ -84,7 +89,7 @@ function waitingText(waiting: readonly Waiting[]): string {
   return tableText([...COLUMNS, ...needed], waiting);
 }
 
-/** Also shows the context, such as the amount of a payment. */
+/** Formats one request for a terminal, with its context, such as the amount of a payment. */
 function blockOf(waiting: Waiting): string {
   const details = linesOf(waiting.action, waiting);
   // The agent chooses its arguments, so they must not pass for the context.

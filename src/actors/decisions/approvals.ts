@@ -1,4 +1,11 @@
-/** The approvals of one batch: opening, settling and redeeming them. */
+/**
+ * Reads and changes approvals within one write batch of the decisions actor.
+ *
+ * A decision of `needs_approval` opens an approval as `pending`. An approver settles it as
+ * `approved` or `denied`, and it can be `withdrawn` until it is used. The caller then repeats its
+ * request, which redeems an approved one, once. An approval identifies its request by an HMAC, so
+ * it allows no other request. A tool call names no approval: an index by that HMAC finds it.
+ */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
@@ -99,7 +106,7 @@ export class ApprovalsDraft {
     return isOutdated ? 'before_kill' : undefined;
   }
 
-  /** For a tool call, its index entry must be locked. */
+  /** Opens a pending approval. For a tool call, the index entry must be locked. */
   open(
     ref: string,
     input: NormalizedDecide,
@@ -118,7 +125,7 @@ export class ApprovalsDraft {
     this.unit.putDocument(this.indexKey(input), JSON.stringify({ ref }), expiresAtMs + ttlMs);
   }
 
-  /** A job has repeated a call whose request is still pending, so its hook waits again. */
+  /** Restarts the wait of a job's hook, after the job has repeated a call that is still pending. */
   waitAgain(input: NormalizedDecide, ref: string): void {
     const { hook } = input;
     if (hook === undefined || !('workload' in hook)) return;
@@ -128,6 +135,7 @@ export class ApprovalsDraft {
     this.put(keyOf(input, ref), { ...approval, wait });
   }
 
+  /** Renews the lease that shows that a job's hook still waits. */
   keepWaiting(ref: string): true {
     const key = { kind: CALL_APPROVAL_KIND, id: ref };
     const approval = this.read(key);
@@ -153,7 +161,7 @@ export class ApprovalsDraft {
     return this.record(key, input, capped, status);
   }
 
-  /** Any approver may withdraw, because a withdrawal grants nothing. */
+  /** Withdraws an open approval. Any approver may, because a withdrawal grants nothing. */
   withdraw(input: Settle): Settled {
     const { key, approval } = this.find(input.ref);
     if (this.unit.nowMs >= approval.expiresAtMs)
@@ -191,7 +199,7 @@ export class ApprovalsDraft {
     return hmac;
   }
 
-  /** An approval by a temporary approver ends with their role. */
+  /** Limits an approval by a temporary approver, so that it ends with their role. */
   private capped(approval: Approval, { by, temporary }: Settle): Approval {
     if (temporary === undefined) return approval;
     const backing = backingGrants(this.activeGrants(by.id), temporary.permanent, ['approver']);
@@ -274,7 +282,7 @@ function labelOf(input: NormalizedDecide): string {
   return input.arguments === undefined ? REQUEST_LABEL : CALL_LABEL;
 }
 
-/** The same request has the same text, whatever the order of its fields. */
+/** Returns the text that a request's HMAC covers. The order of its fields does not matter. */
 function canonical(input: NormalizedDecide): string {
   const { arguments: all, caller, hook } = input;
   // Use a tool call as sent, not normalized, so that replicas with different schemas agree.

@@ -1,3 +1,9 @@
+/**
+ * Declares the audit events of decisions, approvals, hooks and policy changes. Restoring a backup
+ * loses the newest changes, so each event also says what `halo audit redo` does about it:
+ * `repeated` makes the change again, `reported` tells the operator, and `harmless` needs nothing.
+ */
+
 import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
@@ -12,7 +18,7 @@ import {
 } from '#storage/writes/redo.js';
 import { mandateRevocation } from './mandates/audit-events.js';
 
-/** From the denial: enough to sign in, confirm and tell the agent. */
+/** How long after a denial the user can confirm the call: enough to sign in and tell the agent. */
 export const CONFIRMATION_TTL_MS = 600_000;
 
 function withdrawal(ref: string, reason: string): Repeat {
@@ -23,7 +29,9 @@ function withdrawal(ref: string, reason: string): Repeat {
   return repeatOf('withdraw', ref, request);
 }
 
-/** What an allowed call has used up must not be used again. */
+/**
+ * After a restore, ends the approval or mandate that a lost allow had used, so it is not reused.
+ */
 const useUpAgain: RedoEvent = ({ text, ageMs, isLost }) => {
   if (text('decision') !== 'allow') return [];
   const isRestored = (path: string): boolean => text(path) !== '' && !isLost(text(path));
@@ -56,7 +64,10 @@ const eraseAgain: RedoEvent = ({ text }) => {
   return [{ target: what, what, calls: [operation('POST /api/v1/commands/erase', { body })] }];
 };
 
-/** A restore keeps the policy directory, so this concerns a setup that has lost it. */
+/**
+ * Reports a policy that is still the backup's. A restore keeps the policy directory, so this
+ * concerns only a setup that has lost it.
+ */
 const reportOldPolicy: RedoEvent<Report> = ({ text, backupPolicy }) => {
   if (backupPolicy === undefined) return [];
   const isOutdated = backupPolicy !== text('digest');

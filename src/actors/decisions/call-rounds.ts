@@ -13,7 +13,10 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { ContinueCall } from './contract.js';
 
 const ROUND_KIND = 'call-round';
-/** More than a dialog needs. A tool that never stops asking needs a new approval. */
+/**
+ * The most rounds of one call, which is more than a dialog needs. A tool that never stops asking
+ * needs a new approval.
+ */
 const ROUNDS_MAX = 16;
 
 /** The approval or mandate that allowed the call's first round. */
@@ -41,7 +44,7 @@ export class CallRounds {
     return { kind: ROUND_KIND, id: this.recorder.hmac(ROUND_KIND, `${call} ${round}`) };
   }
 
-  /** The key must be locked. */
+  /** Reads a round's document, whose key must be locked. */
   find(key: DocumentKey): CallRound | undefined {
     const body = this.unit.document(key);
     return body === undefined ? undefined : (fromJson(body) as CallRound);
@@ -56,6 +59,7 @@ export class CallRounds {
     if (round.count < ROUNDS_MAX) this.put(allowedRoundKey(ref), round);
   }
 
+  /** Stores an allowed round under its follow-up's key. Returns false if there is no such round. */
   awaitFollowUp({ ref, round }: ContinueCall): boolean {
     const found = this.find(allowedRoundKey(ref));
     if (found === undefined) return false;

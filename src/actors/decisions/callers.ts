@@ -1,4 +1,7 @@
-/** Who requests a decision, and to whom its approval then belongs. */
+/**
+ * Identifies who requests a decision: a gateway, a device, an administrator, or one run of a
+ * workload. An approval belongs to the caller that opened it.
+ */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { RouteCaller } from '#http/routes/route.js';
 import type { Job } from '#identity/job.js';
@@ -29,7 +32,9 @@ export function approvalCaller(caller: ApprovalCaller): JsonObject & ApprovalCal
   return job === undefined ? { type, id, runKey } : { type, id, runKey, job };
 }
 
-/** An approval that release 1.6 opened names no job, and belongs to its whole run. */
+/**
+ * Whether the caller owns an approval. One from release 1.6 names no job, so its whole run does.
+ */
 export function isSameCaller(owner: ApprovalCaller, caller: ApprovalCaller): boolean {
   const isSameJob = owner.job === undefined || owner.job === caller.job;
   const isSameRun = owner.runKey === caller.runKey;

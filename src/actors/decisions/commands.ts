@@ -214,7 +214,10 @@ function jsonObject(given: GivenOptions<string>, name: string): PolicyRequest['c
   throw new UsageError(`--${name} must be a JSON object`);
 }
 
-/** Applies the server's validation, so that offline commands write equally valid audit records. */
+/**
+ * Returns the text if it is a valid name. This is the server's validation, so that offline commands
+ * write equally valid audit records.
+ */
 export function named(what: string, text: string): string {
   const [failure] = name(what).validate(text);
   if (failure === undefined) return text;

@@ -1,3 +1,8 @@
+/**
+ * The calls of the decisions actor: deciding a request, settling approvals, and reading the policy.
+ * Those for hooks and mandates are in `hooks/contract.ts` and `mandates/contract.ts`.
+ */
+
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { Caller } from '#client/admissions/admission-types.js';
@@ -19,6 +24,10 @@ import type { AgentCredential } from './credential.js';
 import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
 import { mandateCalls } from './mandates/contract.js';
 
+/**
+ * A request for a decision. The actor can respond with `MissingInputs`, and `decision-flow.ts` then
+ * sends the request again with those fields filled in.
+ */
 export interface Decide {
   readonly request: CanonicalRequest;
   readonly caller: DecisionCaller;
@@ -100,7 +109,7 @@ export interface ExactRequest {
 
 export type DecisionOutcome = 'allow' | 'deny' | 'needs_approval';
 
-/** Returned once its audit event is durable. */
+/** A decision, which is returned once its audit event is durable. */
 export interface Decided {
   readonly decision: DecisionOutcome;
   readonly reasons: readonly string[];
@@ -126,7 +135,7 @@ export interface Decided {
 }
 
 export interface Prepared extends Decided {
-  /** If present, it is not stored yet. Nothing may act on the decision until it is. */
+  /** The audit event, if it is not stored yet. Nothing may act on the decision until it is. */
   readonly event?: EvidenceEvent;
 }
 
@@ -206,7 +215,7 @@ export interface RequestedDecision {
   readonly repository?: string;
 }
 
-/** Sorted by ref. A page may be short and still have a next page. */
+/** Pending approvals, sorted by ref. A page may be short and still have a next page. */
 export interface WaitingPage {
   readonly items: readonly WaitingApproval[];
   readonly next?: string;
@@ -240,13 +249,15 @@ export const decisions = actor(
   'decisions',
   { threadIndex: 1 },
   {
-    /** Null if the ref is not a decision, or belongs to another caller. */
+    /** Returns a decision's result. Null if the ref is not a decision, or is another caller's. */
     get: read<GetDecision, DecisionInfo | null>(),
     /**
      * IDs of the devices whose users may not settle the approval. Fails with `approval_unknown`.
      */
     devicesOf: read<string, readonly string[]>(),
-    /** Null if the ref is not a decision, or its audit record is archived. */
+    /**
+     * Returns a decision's request. Null if the ref is not a decision, or its record is archived.
+     */
     recorded: read<string, RequestedDecision | null>(),
     /** Adds the rules' messages, and who approved. */
     explain: read<readonly RecordedSummary[], readonly CallSummary[]>(),
@@ -254,7 +265,10 @@ export const decisions = actor(
     /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
     activePolicy: read<void, ActivePolicy | null>(),
-    /** Null if no file is on trial. With `flush`, this replica first stores its latest counts. */
+    /**
+     * Describes the trial, or returns null if no file is on trial. With `flush`, this replica first
+     * stores its latest counts.
+     */
     trial: task<{ readonly flush: boolean }, TrialSummary | null>(),
     /** The models that the active policy's permits name. */
     namedModels: read<void, readonly string[]>(),
@@ -274,7 +288,10 @@ export const decisions = actor(
     listDenied: write<ListDenied, readonly number[] | { readonly missing: MissingInputs }>(),
     /** Returns whether the follow-up needs no new approval. */
     continueCall: write<ContinueCall, boolean>(),
-    /** Takes no `Idempotency-Key`, which would store the response. */
+    /**
+     * Returns an approval's unmasked request. It takes no `Idempotency-Key`, which would store the
+     * response.
+     */
     reveal: write<{ readonly ref: string; readonly by: Party }, ExactRequest>(),
     approve: write<DecideApproval, Settled>(),
     deny: write<DecideApproval, Settled>({ usesReserve: true }),

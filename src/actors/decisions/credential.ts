@@ -18,7 +18,7 @@ declare module '#http/routes/route.js' {
   }
 }
 
-interface Sent {
+interface SentRequest {
   readonly principal: EntityUid;
   readonly action: string;
   readonly resource: EntityUid;
@@ -27,7 +27,7 @@ interface Sent {
 }
 
 export async function credentialOf(
-  { principal, credential, audience }: Sent,
+  { principal, credential, audience }: SentRequest,
   context: RouteContext,
 ): Promise<AgentCredential> {
   if (credential === undefined) throw fieldProblem('body', '/credential', 'is required');
@@ -46,7 +46,7 @@ export function resourceIdOf({
   action,
   resource: { type, id },
   credential,
-}: Omit<Sent, 'principal'>): string {
+}: Omit<SentRequest, 'principal'>): string {
   if (!isEgress(action, type)) return id;
   if (credential === undefined) return canonicalHost(id) ?? id;
   const host = canonicalHost(id, 443);

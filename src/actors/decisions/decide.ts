@@ -1,4 +1,13 @@
-/** The decisions of one batch. A request is evaluated, then resolved, then recorded. */
+/**
+ * Makes the decisions of one write batch. Each request goes through three steps:
+ *
+ * 1. `evaluation.ts` applies kills and the policy, which gives a verdict.
+ * 2. If the verdict needs an approval, `resolution.ts` looks for an approval or a mandate.
+ * 3. `recording.ts` writes the audit record, and opens or uses up the approval or mandate.
+ *
+ * The first two steps can find that an input or a lock is missing. Nothing is recorded then, and
+ * `decision-flow.ts` sends the request again.
+ */
 
 import type { Policy, PolicyOutcome } from '#policy/policy.js';
 import { denied } from '#policy/verdict.js';
@@ -85,7 +94,9 @@ export class DecisionsDraft {
     return isReplay && input.hook ? { isReplay, ...decided } : decided;
   }
 
-  /** Records nothing, and returns undefined, if the policy denies or requires approval. */
+  /**
+   * Records an allow by the policy alone. Any other verdict records nothing, and gives undefined.
+   */
   allowByPolicy(asked: Decide): Decided | { readonly missing: MissingInputs } | undefined {
     const evaluated = this.evaluate(this.normalize(asked));
     if ('missing' in evaluated) return evaluated;
@@ -104,7 +115,7 @@ export class DecisionsDraft {
     return resources.flatMap((resource, index) => (isDenied(resource) ? index : []));
   }
 
-  /** Null unless the policy decides local actions. */
+  /** The policy's settings for hooks, or null unless it decides local actions. */
   get hookSettings(): Policy['hooks'] | null {
     return hookSettingsOf(this.process.holder.active);
   }
@@ -134,6 +145,7 @@ export class DecisionsDraft {
     return normalizeCall(asked, this.process.holder.active);
   }
 
+  /** Throws if a device requests a decision for a principal that is not its own. */
   private requireOwn(input: NormalizedDecide): void {
     const { request, caller, credential } = input;
     // A rejected credential is denied, and a valid one proves whom the agent acts for.

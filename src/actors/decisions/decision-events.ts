@@ -1,3 +1,5 @@
+/** Reads a decision back from the text of its audit record. */
+
 import type { Party } from '#audit/format/event.js';
 import { fromJson } from '#runtime/json.js';
 import type { DecisionOutcome, RequestedDecision } from './contract.js';
@@ -23,7 +25,7 @@ interface DecisionText {
   };
 }
 
-/** Accepts a pending event or a chained record. Undefined for kinds other than `decision.made`. */
+/** Decodes a pending event or a chained record. Returns undefined unless it is `decision.made`. */
 export function decodedDecision(text: string): DecodedDecision | undefined {
   const { kind, by, at, data } = fromJson(text) as DecisionText;
   if (kind !== 'decision.made') return undefined;

@@ -22,8 +22,8 @@ import { agentOf } from './owners.js';
 import { lookUpPosture } from './posture.js';
 
 /**
- * Four retries supply the facts, a call's index entry, its approval, and a hold or mandates. The
- * other five allow for concurrent changes.
+ * The most attempts. Four retries supply the facts, a call's index entry, its approval, and a hold
+ * or mandates. The other five allow for concurrent changes.
  */
 const ATTEMPTS_MAX = 10;
 
@@ -32,7 +32,9 @@ const ATTEMPTS_MAX = 10;
  * approval or a confirmation.
  */
 export interface Redemption {
-  /** Lazy, because storing an idempotency row for every request would slow down all decisions. */
+  /**
+   * Returns the idempotency key. It is lazy, because a row for every request would slow all down.
+   */
   readonly idempotency: () => Idempotency;
   /**
    * Holds the budgets, or rejects if one is exhausted. Called at most once, before an approval or
@@ -41,7 +43,7 @@ export interface Redemption {
   readonly hold?: () => Promise<unknown>;
 }
 
-/** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
+/** Returns the decision. Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
 export function decide(ask: Ask, input: Decide, redemption?: Redemption): Promise<Decided> {
   return untilComplete(ask, input, (whole) => ask(decisions).decide(whole), redemption);
 }
@@ -101,7 +103,9 @@ async function withInputs(ask: Ask, input: Decide, missing: MissingInputs): Prom
   };
 }
 
-/** Undefined for a device that is not enrolled here, which a gateway may still name. */
+/**
+ * Returns a device's user, or undefined if it is not enrolled here. A gateway may still name it.
+ */
 export async function userOfDevice(ask: Ask, device: string): Promise<string | undefined> {
   try {
     return (await ask(devices).get(device)).user;

@@ -1,4 +1,9 @@
-/** Applies kills and policies to a request. Changes nothing. */
+/**
+ * Evaluates a request to a verdict, and changes nothing. A rejected credential, a kill or a
+ * deprovisioned user denies the request before any policy runs. Otherwise Cedar decides, with the
+ * caller's teams, grants and posture. If a rule stops the request, it is evaluated again with its
+ * user's exceptions to rules.
+ */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
@@ -50,7 +55,10 @@ export function normalizeCall(asked: Decide, policy: Policy | undefined): Normal
   return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
 }
 
-/** The hook's route sets the fact `workload` from a token. A device must not claim it. */
+/**
+ * Removes the fact `workload` from a device's request. Only the hook's route may set it, from a
+ * token.
+ */
 function withoutClaimedWorkload(
   { request, caller }: Decide,
   policy: Policy | undefined,
@@ -95,6 +103,7 @@ export class Evaluation {
     return { input, verdict: this.blocked(parties) ?? this.policyVerdict(input, teams), parties };
   }
 
+  /** Whether the policy denies the request at any time and with any arguments. */
   alwaysDenies(given: NormalizedDecide): boolean {
     const excepted = this.exceptions(given).map(({ item }) => item);
     const input = excepted.length === 0 ? given : exceptedFrom(given, excepted);
@@ -107,7 +116,7 @@ export class Evaluation {
     return isDenied(input) || (use !== undefined && isDenied(use));
   }
 
-  /** Null without a valid credential. */
+  /** Returns the caller with its teams, or null without a valid credential. */
   callerOf(input: NormalizedDecide): Caller | null {
     const { credential } = input;
     return credential && 'caller' in credential
@@ -115,7 +124,7 @@ export class Evaluation {
       : null;
   }
 
-  /** False if no user's exception can apply, as for a workload that acts for no user. */
+  /** Whether a user's exception can apply. None can for a workload that acts for no user. */
   hasGrantee(input: NormalizedDecide): boolean {
     return granteesOf(input, this.policy.ownersOf(input.request.principal)).length > 0;
   }
@@ -161,8 +170,9 @@ export class Evaluation {
   }
 
   /**
-   * The sets of teams to leave out, one per evaluation. An unconfirmed team must grant nothing and
-   * keep its bans, so a request must pass with all such teams, with none, and with each one alone.
+   * Returns the sets of teams to leave out, one per evaluation. A team is unconfirmed if only a
+   * stale sign-in shows it. Such a team must grant nothing and keep its bans, so a request must
+   * pass with all such teams, with none, and with each one alone.
    */
   private omissions(input: NormalizedDecide): readonly (readonly string[])[] {
     const { policy, state, nowMs } = this;

@@ -16,10 +16,12 @@ const EXACT_KIND = 'exact-request';
  * for the rest of the request.
  */
 const RECORDED_BYTES_MAX = EVENT_BYTES_MAX / 2;
-/** Above this, the arguments are not recorded a second time in the context. */
+/** Above this size, the arguments are not recorded a second time in the context. */
 const REPEATED_BYTES_MAX = 16 * 1024;
 
-/** For the caller, the reasons and the locations of the masks. */
+/**
+ * The bytes of an event that are left for the caller, the reasons and the locations of the masks.
+ */
 const OTHER_BYTES_MAX = 32 * 1024;
 
 export interface RecordedData {
@@ -39,7 +41,7 @@ function exactRequestOf({ request, arguments: all }: NormalizedDecide): ExactReq
   return { arguments: all, context: others, resourceAttributes };
 }
 
-/** Arguments that are too large to record are replaced by their size and HMAC. */
+/** Selects the context and arguments to record. Oversized arguments become their size and HMAC. */
 export function recordedData(
   input: NormalizedDecide,
   recordsArguments: boolean,
@@ -112,7 +114,10 @@ export function isMasked(
   return canonicalJson(masked) !== canonicalJson({ ...recorded, resource });
 }
 
-/** The label includes the ref, so that one approval's document cannot pass for another's. */
+/**
+ * Encrypts the request. The label has the ref, so one approval's document cannot pass for
+ * another's.
+ */
 export function encryptRequest(
   ref: string,
   input: NormalizedDecide,

@@ -1,4 +1,8 @@
-/** Applies users' exceptions to rules. Cedar evaluates the request again without their effect. */
+/**
+ * Applies exceptions: temporary grants that exempt one user from one policy rule. If a rule stops a
+ * request and its user has an exception, Cedar evaluates the request again without that rule's
+ * effect.
+ */
 
 import type { Policy } from '#policy/policy.js';
 import type { Verdict } from '#policy/verdict.js';
@@ -11,8 +15,9 @@ export function usesException({ exceptions = [] }: Verdict): boolean {
 }
 
 /**
- * Uses only the exceptions that the request needs, and names them in the verdict. A rule can hide
- * another, as an approval hides a confirmation, so this repeats until none applies.
+ * Returns the verdict with the exceptions applied. It uses only those that the request needs, and
+ * names them. A rule can hide another, as an approval hides a confirmation, so this repeats until
+ * none applies.
  */
 export function withExceptions(
   first: Verdict,
@@ -32,13 +37,17 @@ export function withExceptions(
   return { exceptions: [...used].map(([rule, request]) => ({ rule, request })), ...verdict };
 }
 
-/** The first rule that stopped a call, unless one of the others would stop it regardless. */
+/**
+ * Returns the rule to offer an exception for: the first that stopped the call, if all allow one.
+ */
 export function exceptableRule(policy: Policy, { rules }: Verdict): string | undefined {
   const { offers } = policy.settings(requestsFile);
   return rules.every((rule) => allowsException(offers, rule)) ? rules[0] : undefined;
 }
 
-/** The link is part of the message, which every release of `halod` and of a gateway shows. */
+/**
+ * Adds the link for an exception to the message, which every release of `halod` and gateways shows.
+ */
 export function messageWithLink(message: string | undefined, rule: string, origin: string): string {
   const link = `${origin}${EXCEPTIONS_PATH}?rule=${rule}`;
   return `${message ?? ''} The user can open ${link} to request an exception.`.trim();

@@ -1,4 +1,8 @@
-/** Tracks who is killed or deprovisioned and when they last were, even if they no longer are. */
+/**
+ * Finds the kills and deprovisionings that apply to a request's parties: its principal, its
+ * resource and everyone behind them. `KillHistory` also keeps when each target was last blocked,
+ * even if it no longer is, because that invalidates earlier approvals.
+ */
 
 import type { Party } from '#audit/format/event.js';
 import { AliasIndex, aliasKey, hasAliases, toolSplits } from '#policy/names/aliases.js';
@@ -24,7 +28,10 @@ function targetsOf({ type, id }: Party): readonly KillTarget[] {
 
 type Requested = Pick<PolicyRequest, 'resource' | 'aliases'>;
 
-/** A kill of an MCP server stops its tools, and a kill of a domain its hosts. */
+/**
+ * Returns the resource's names and groups: a kill of an MCP server stops its tools, and a kill of a
+ * domain its hosts.
+ */
 export function resourceParties(request: Requested): Party[] {
   const { resource } = request;
   const serverType = serverTypeOf(resource.type);
@@ -92,7 +99,7 @@ export function deprovisionedParty(
 
 const ENTRIES_MAX = 10_000;
 
-/** A kill or deprovisioning invalidates earlier approvals, even after it is undone. */
+/** When each target was last killed or deprovisioned, for up to `ENTRIES_MAX` targets. */
 export class KillHistory {
   private readonly atMs = new Map<string, number>();
   /** The newest evicted time. It applies to every unknown target, so eviction fails closed. */

@@ -13,7 +13,7 @@ import { isRecord } from '#runtime/json.js';
 const WORD_LISTS = new Set(['args', 'arguments', 'argv', 'cmd', 'command']);
 
 export class ArgumentMasking {
-  /** A record can have the same command twice: in its arguments and in its context. */
+  /** The last command that was masked. A record can have it twice: in its arguments and context. */
   private last: MaskedCommand | undefined;
 
   /** `known` is a command of the call that is already masked. */

@@ -1,17 +1,19 @@
+/** Derives a replica's policy metrics and its readiness from what the decisions actor reports. */
+
 import type { MetricFamily, Sample } from '#http/metrics/families.js';
 import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
 import { decisions, type PolicyFacts } from './contract.js';
 
 type Actors = readonly { readonly name: string; readonly facts: unknown }[];
 
-/** Undefined while the actor's thread is unresponsive. */
+/** Returns what the decisions actor reports, or undefined while its thread is unresponsive. */
 export function policyFacts(actors: Actors): PolicyFacts | undefined {
   const found = actors.find(({ name }) => name === decisions.name);
   const facts = found?.facts as PolicyFacts | undefined;
   return facts !== undefined && 'configured' in facts ? facts : undefined;
 }
 
-/** A replica with a policy directory is not ready until it has a valid policy. */
+/** Returns why the replica is not ready: with a policy directory, it needs a valid policy. */
 export function policyProblems(actors: Actors): string[] {
   const facts = policyFacts(actors);
   if (facts === undefined || !facts.configured || facts.digest !== null) return [];
@@ -20,7 +22,7 @@ export function policyProblems(actors: Actors): string[] {
   return [`no valid policy: ${issue.file}:${issue.line}:${issue.column} ${issue.code}`];
 }
 
-/** Empty while the actor's thread is unresponsive. */
+/** Returns the policy's metrics, or none while the actor's thread is unresponsive. */
 export function policyFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const facts = policyFacts(actors);
   if (facts === undefined) return [];

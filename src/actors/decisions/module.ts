@@ -1,3 +1,5 @@
+/** Declares the decisions module: its settings, its stored data and each write's audit events. */
+
 import { defineModule } from '#storage/writes/module.js';
 import { decisionAuditEvents } from './audit-events.js';
 import { decisions } from './contract.js';

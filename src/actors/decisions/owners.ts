@@ -1,3 +1,8 @@
+/**
+ * Finds the users and devices behind a request: those that own its principal, and the user whom its
+ * agent acts for. Their kills and grants apply to it, and they may not approve it.
+ */
+
 import type { Owners, Policy } from '#policy/policy.js';
 import type { AgentContext } from '#policy/request/agent-context.js';
 import type { PolicyRequest } from '#policy/request/request.js';
@@ -5,7 +10,7 @@ import type { Decide } from './contract.js';
 
 type KnownUsers = Pick<Decide, 'caller' | 'usersOf'>;
 
-/** Null if the device is not enrolled; undefined if it has not been looked up. */
+/** Returns a device's user: null if it is not enrolled, undefined if it has not been looked up. */
 export function knownUserOf(
   { caller, usersOf = {} }: KnownUsers,
   id: string,

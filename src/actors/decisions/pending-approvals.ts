@@ -38,7 +38,7 @@ export async function waitingApprovals(
   return { items, next: last };
 }
 
-/** Omits an approval whose audit record is gone. */
+/** Describes approvals from their audit records, and omits one whose record is gone. */
 async function described(
   store: Store,
   documents: readonly StoredDocument[],

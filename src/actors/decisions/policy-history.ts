@@ -14,10 +14,13 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 const POLICY_KIND = 'policy';
 /** Lists the stored policies. Adding one locks this document. */
 export const POLICY_INDEX: DocumentKey = { kind: 'policy-index', id: 'all' };
-/** Holds years of daily changes to a typical policy. The file backend keeps it all in memory. */
+/**
+ * The total size of the stored policies: years of daily changes to a typical one. The file backend
+ * keeps it all in memory.
+ */
 const CHARACTERS_MAX = 32 * 1024 * 1024;
 const POLICIES_MAX = 2_000;
-/** These keep the audit record of a rejected policy within its size limit. */
+/** These limits keep the audit record of a rejected policy within its size limit. */
 const ISSUES_RECORDED_MAX = 20;
 const MESSAGE_RECORDED_MAX = 1_000;
 
@@ -65,7 +68,7 @@ export function recordPolicy(
   unit.evidence.record({ kind: 'policy.refused', by: SERVER, data });
 }
 
-/** For a policy that is already stored, updates only its index entry. */
+/** Stores an accepted policy. If it is already stored, only its index entry is updated. */
 export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: string): void {
   const body = unit.document(POLICY_INDEX);
   const before = body === undefined ? [] : (fromJson(body) as readonly ArchivedPolicy[]);
@@ -79,7 +82,7 @@ export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: stri
   for (const { digest: id } of forgotten) unit.deleteDocument({ kind: POLICY_KIND, id });
 }
 
-/** Null if the policy was never accepted or has been evicted. */
+/** Returns a policy's files, or null if it was never accepted or has been evicted. */
 export async function archivedPolicy(
   store: Store,
   digest: string,

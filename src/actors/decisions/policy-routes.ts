@@ -1,3 +1,5 @@
+/** The route that returns the files of a past policy, so that an auditor can explain a decision. */
+
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';

@@ -1,4 +1,8 @@
-/** Supplies `principal.posture`, which the fleet actor evaluates. See `decision-flow.ts`. */
+/**
+ * Supplies `principal.posture` to policies: whether the device or user behind a principal meets the
+ * fleet's rules. The fleet actor evaluates that, so the decisions actor reports the posture as
+ * missing, and `decision-flow.ts` looks it up and retries.
+ */
 
 import { httpProblems } from '#http/problems/problems.js';
 import type { Policy } from '#policy/policy.js';
@@ -13,7 +17,7 @@ import type { Decide } from './contract.js';
 
 type Input = Pick<Decide, 'credential' | 'posture'> & { readonly request: PolicyRequest };
 
-/** `device/ID` or `user/NAME`; undefined if there is no device or user behind the principal. */
+/** Returns whose posture counts, as `device/ID` or `user/NAME`, or undefined if there is nobody. */
 function subjectOf(
   policy: Policy,
   { request: { principal }, credential }: Input,
@@ -36,7 +40,7 @@ export function missingPosture(policy: Policy, input: Input): string | undefined
   return input.posture?.subject === subject ? undefined : subject;
 }
 
-/** Undefined if the policy does not take this principal type's posture from the server. */
+/** Returns the posture, or undefined if the policy does not use it for this principal's type. */
 export function principalPosture(policy: Policy, input: Input): Posture | undefined {
   if (!policy.hasPosture(input.request.principal.type)) return undefined;
   const { posture } = input;
@@ -44,8 +48,8 @@ export function principalPosture(policy: Policy, input: Input): Posture | undefi
 }
 
 /**
- * Rejects if the state cannot be read, because a policy might allow `unknown` where it would deny
- * the real posture.
+ * Gets the posture from the fleet actor. Rejects if the state cannot be read, because a policy
+ * might allow `unknown` where it would deny the real posture.
  */
 export async function lookUpPosture(ask: Ask, subject: string): Promise<Posture> {
   const id = subject.slice(subject.indexOf('/') + 1);

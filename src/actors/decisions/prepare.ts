@@ -11,7 +11,10 @@ import { DecisionsDraft } from './decide.js';
 import type { DecidingProcess } from './recording.js';
 import type { DecisionsState } from './state.js';
 
-/** An audit event has no envelope, so the format is never used. */
+/**
+ * An empty stand-in for what a commit reads. An audit event has no envelope, so the format is never
+ * used.
+ */
 const NOTHING_READ = {
   records: [],
   kv: new Map(),
@@ -19,7 +22,10 @@ const NOTHING_READ = {
   writeFormat: FORMAT_OLDEST,
 };
 
-/** Undefined unless a hold will follow and the policy itself allows. The rest needs a write. */
+/**
+ * Returns the allow with its unstored audit event, if a budget hold will follow and the policy
+ * alone allows. Any other request needs a write, and gives undefined.
+ */
 export function prepareAllow(
   state: DecisionsState,
   input: Decide,

@@ -1,3 +1,9 @@
+/**
+ * The last step of a decision (see `decide.ts`): writes its audit record, with secrets masked, and
+ * applies its effects. A decision can open an approval or a confirmation request, and use up an
+ * approval, a confirmation or one use of a mandate.
+ */
+
 import { httpProblems } from '#http/problems/problems.js';
 import type { Policy } from '#policy/policy.js';
 import { reported } from '#policy/verdict.js';

@@ -1,3 +1,13 @@
+/**
+ * The second step of a decision (see `decide.ts`): finds out whether a request that needs approval
+ * has one. It changes nothing, and tries these in order:
+ *
+ * 1. an earlier round of the same tool call, which was allowed (`call-rounds.ts`);
+ * 2. the approval that the request names, which then decides;
+ * 3. the approval of an identical tool call;
+ * 4. the mandate that the request names.
+ */
+
 import type { Policy } from '#policy/policy.js';
 import { requireExactIntegers } from '#policy/request/request.js';
 import { denied, type Verdict } from '#policy/verdict.js';
@@ -17,6 +27,7 @@ export interface Held extends Evaluated {
   readonly policy: Policy;
 }
 
+/** The final verdict, and the approval or mandate use that `Recording` must consume for it. */
 export interface Outcome {
   readonly verdict: Verdict;
   /** The ref of the existing approval that it redeems, waits for or is denied by. */

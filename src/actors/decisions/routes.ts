@@ -1,3 +1,5 @@
+/** The routes that request a decision, and that list, settle and reveal approvals. */
+
 import { array, optional } from 'superstruct';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { EVENT_BYTES_MAX, REF_PATTERN } from '#audit/format/format.js';
@@ -30,7 +32,7 @@ import {
 } from './schemas.js';
 import { explain } from './summaries/explain.js';
 
-/** Small, because each item needs a read of its audit record. */
+/** Pages are small, because each item needs a read of its audit record. */
 const PAGE_SIZES = { standard: 50, most: 100 };
 const BY_REF: CursorFormat<string> = {
   // `ev_` and a UUID.
@@ -38,7 +40,9 @@ const BY_REF: CursorFormat<string> = {
   write: (ref) => ref,
   read: (text) => (REF_PATTERN.test(text) ? text : undefined),
 };
-/** Fits a tool call's arguments plus as much other data as an audit event can hold. */
+/**
+ * The largest body: a tool call's arguments, plus as much other data as an audit event can hold.
+ */
 const DECISION_BYTES_MAX = ARGUMENTS_BYTES_MAX + EVENT_BYTES_MAX;
 
 const byRef = fields({ ref: name('The decision’s ref.') });

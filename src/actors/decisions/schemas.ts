@@ -1,3 +1,5 @@
+/** The API schemas of decisions and approvals. */
+
 import { array, boolean, enums, optional, string } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import { fields, jsonObject, name, opaque, textLike, time, yesOrNo } from '#http/schema/schema.js';

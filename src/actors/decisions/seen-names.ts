@@ -1,6 +1,8 @@
 /**
- * The agents, models, MCP servers and tools of recent decisions, for the name check. No file lists
- * the tools of an MCP server, or the names that a custom gateway uses.
+ * Keeps the names of the agents, models, MCP servers and tools in recent decisions, for the check
+ * that warns of unknown names in kills and policies. No file lists the tools of an MCP server, or
+ * the names that a custom gateway uses. Each replica collects names in memory, and merges them into
+ * one document every few seconds.
  */
 import type { EntityUid } from '#policy/entity-uid.js';
 import { namedBy } from '#policy/names/policy-names.js';
@@ -12,9 +14,9 @@ import type { Decide, ListDenied, SeenName } from './contract.js';
 
 export const SEEN_NAMES: DocumentKey = { kind: 'seen-names', id: 'all' };
 
-/** Covers a monthly job. */
+/** How long a name is kept, which covers a monthly job. */
 const KEPT_MS = 35 * DAY_MS;
-/** The most recently seen are kept. The document stays below a few hundred kilobytes. */
+/** The most names per kind, most recent first. The document stays below a few hundred kilobytes. */
 const NAMES_PER_KIND_MAX = 2_000;
 /** No kill or policy setting can have a longer name. */
 const NAME_LENGTH_MAX = 256;

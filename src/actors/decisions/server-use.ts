@@ -7,7 +7,7 @@ import { strictness, type Verdict } from '#policy/verdict.js';
 import type { NormalizedDecide } from './contract.js';
 import { agentOf } from './owners.js';
 
-/** Undefined unless the request is a tool call that needs `mcp:use`. */
+/** Returns the request for `mcp:use`, or undefined unless this is a tool call that needs it. */
 export function serverUseOf(policy: Policy, input: NormalizedDecide): NormalizedDecide | undefined {
   const { request } = input;
   if (!policy.requireUseForTools || serverTypeOf(request.resource.type) === undefined) {
@@ -23,7 +23,7 @@ export function serverUseOf(policy: Policy, input: NormalizedDecide): Normalized
   return { ...input, request: policy.normalize(use, agentOf(input), {}) };
 }
 
-/** One verdict for both actions, so that the call has one audit record and one approval. */
+/** Combines the two verdicts, so that the call has one audit record and one approval. */
 export function withServerUse(ofTool: Verdict, ofUse: Verdict, server: string): Verdict {
   if (strictness(ofUse) < strictness(ofTool) || ofUse.result === 'allow') return ofTool;
   if (ofUse.result === ofTool.result) {

@@ -57,13 +57,13 @@ export interface Approval {
   readonly isCanceled?: boolean;
   readonly by?: string;
   readonly atMs?: number;
-  /** Masked. It has its own status, because release 1.4 settles an approval without updating it. */
+  /** The masked reason, with its own status, because release 1.4 settles without updating it. */
   readonly note?: { readonly status: string; readonly reason: string };
   /** The temporary grant under which `by` approved. The approval is unusable once that ends. */
   readonly backedBy?: string;
   /** The ref of the decision that redeemed it. */
   readonly redeemedBy?: string;
-  /** Only for the call of a job. */
+  /** Set only for a job's call: how long its hook waits (`hooks/job-wait.ts`). */
   readonly wait?: JobWait;
   /** The deadline to approve and redeem it. */
   readonly expiresAtMs: number;
@@ -84,7 +84,10 @@ export function approvalOf(body: string): Approval {
   return fromJson(body) as Approval;
 }
 
-/** Who settled it and why, for the requester. Earlier reasons were not written for them. */
+/**
+ * Returns who settled the approval and why, for the requester. Reasons that earlier releases stored
+ * were not written for them, and are not shown.
+ */
 export function settlementText({ status, by, note }: Approval): string | undefined {
   if (note?.status !== status) return undefined;
   return `${status.charAt(0).toUpperCase()}${status.slice(1)} by ${by}: “${note.reason}”.`;
@@ -138,7 +141,7 @@ export function partiesOf(caller: DecisionCaller): { type: string; id: string }[
   ];
 }
 
-/** The value of `Approval.askers`. Owners count even if a gateway sent the request. */
+/** Returns who may not settle an approval (`askers`). Owners count even if a gateway sent it. */
 export function requestersOf(caller: DecisionCaller, owners: readonly string[]): string[] {
   const names = [...owners];
   if (isAdministrator(caller)) names.push(caller.id);
@@ -170,7 +173,7 @@ export class PolicyHolder {
     return this.outcome;
   }
 
-  /** Call once the outcome's audit event is durable. */
+  /** Activates an accepted policy, or counts a rejected one. Call it once its event is durable. */
   noted(outcome: PolicyOutcome): void {
     if (this.outcome === outcome) this.outcome = undefined;
     this.issues = outcome.issues;

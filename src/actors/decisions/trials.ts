@@ -1,4 +1,7 @@
-/** How the decisions actor hands calls to a trial of a proposed policy. */
+/**
+ * The interface through which the decisions actor hands calls to a trial. A trial evaluates a
+ * proposed policy on real calls, and counts what it would change without enforcing it.
+ */
 import type { Policy } from '#policy/policy.js';
 import type { TrialSummary } from '#policy/trial.js';
 import type { Decide } from './contract.js';
@@ -12,14 +15,14 @@ export interface DecidedCall {
   readonly state: DecisionsState;
 }
 
-/** No method throws or rejects. */
+/** The running trials of one replica. No method throws or rejects. */
 export interface Trials {
-  /** Undefined if no file is on trial. */
+  /** The current trial, or undefined if no file is on trial. */
   readonly summary: TrialSummary | undefined;
   readonly wantsCalls: boolean;
   /** Looks for changed files. The caller need not wait for it. */
   poll(active: Policy | undefined): Promise<void>;
-  /** Only queues the calls. */
+  /** Queues calls for the trial, without evaluating them. */
   add(decided: readonly DecidedCall[]): void;
   /** Stores the latest counts. */
   flush(): Promise<void>;

@@ -1,10 +1,12 @@
+/** Lists who can approve a call, for the message that a coding agent gets while it waits. */
+
 import { mayActAs, type Role } from '#identity/roles.js';
 import type { Policy } from '#policy/policy.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { rolesFile } from '../../sessions/settings.js';
 import type { DecisionsState } from '../state.js';
 
-/** Enough to find someone, and few enough for one sentence. */
+/** The most approvers named: enough to find someone, and few enough for one sentence. */
 export const APPROVERS_MAX = 10;
 
 /**

@@ -1,7 +1,12 @@
 /**
- * Confirmations in the console, for clients that cannot ask their user. Each denial opens a request
- * under its ref. Confirming that stores a permission under the call's HMAC, and the identical call
- * deletes it under a lock. Release 1.0 knows neither kind of document, and so keeps denying.
+ * Lets a user confirm a coding agent's call in the console, if the client cannot ask them itself.
+ *
+ * 1. The call is denied, and a request is stored under the denial's ref.
+ * 2. The user confirms that request, which stores a permission under the call's HMAC.
+ * 3. The agent repeats the identical call, which is allowed and deletes the permission under a
+ *    lock.
+ *
+ * Release 1.0 knows neither kind of document, and so keeps denying.
  */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
@@ -27,7 +32,7 @@ const FILL_MAX = 0.5;
 /** HMACs that identify a call. */
 interface Binding {
   readonly call: string;
-  /** Covers facts such as a push's branch. Absent if the device sent none. */
+  /** The HMAC of facts such as a push's branch. Absent if the device sent none. */
   readonly facts?: string;
   /** The HMAC of its contexts, profiles and workspaces, which release 1.2 does not know. */
   readonly reach?: string;
@@ -167,7 +172,7 @@ export class ConfirmationsDraft {
   }
 }
 
-/** Throws `confirmation_unknown`. */
+/** Returns the call for its user to review. Throws `confirmation_unknown`. */
 export async function readConfirmation(
   store: Store,
   state: DecisionsState,
@@ -191,7 +196,7 @@ function ownRequest(body: string | undefined, state: DecisionsState, user: strin
   throw problemError(decisionProblems.confirmation_unknown);
 }
 
-/** Includes the ref, so that one request's text cannot pass for another's. */
+/** The encryption label includes the ref, so that one request's text cannot pass for another's. */
 function labelOf(ref: string): string {
   return `${REQUEST_KIND} ${ref}`;
 }

@@ -1,4 +1,7 @@
-/** The decisions actor's calls and types for the hooks of coding agents. */
+/**
+ * The part of the decisions actor's contract for hooks. A coding agent runs its hook before each
+ * tool call, on a device or in a CI job, and the hook asks whether the call may run.
+ */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
@@ -28,7 +31,7 @@ export interface JobSession {
 
 export type HookSession = DeviceSession | JobSession;
 
-/** The strictest result of its requests applies. */
+/** A tool call that a hook reports, as one request per action. The strictest result applies. */
 interface ToolCall {
   readonly tool: string;
   /** The program that ran another agent's hook, such as `cursor`. */
@@ -162,7 +165,7 @@ export const hookCalls = {
   keepWaiting: write<{ readonly ref: string }, true>(),
   /** Those of the sessions that were flagged for running tools without the hook. */
   flaggedSessions: read<readonly JobSession[], readonly string[]>(),
-  /** Null if the policy does not declare `shell:run`. */
+  /** The policy's settings for hooks, or null if it does not declare `shell:run`. */
   hookSettings: read<void, HookSettings | null>(),
   missingHooks: read<void, readonly MissingHook[]>(),
   /** IDs of the active mandates for that agent, user and resource. */

@@ -1,4 +1,9 @@
-/** Reduces the requests of a hook call to the one that is recorded and, if need be, approved. */
+/**
+ * Evaluates a tool call that a coding agent's hook reports. One call can have several actions, such
+ * as each program and file of a shell command. Every action is evaluated, and the strictest one
+ * leads: it is the one that is recorded and, if need be, approved. Observe mode, confirmations and
+ * mandates then apply to that result.
+ */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { TARGETS, withoutFacts } from '#coding-agents/hooks/facts.js';
@@ -72,7 +77,7 @@ function leadOf(all: readonly Evaluated[]): Evaluated {
   return { ...lead, verdict: { ...lead.verdict, exceptions } };
 }
 
-/** Observe mode enforces these too. */
+/** Whether a kill or a deprovisioning denied the action. Observe mode enforces these too. */
 function isBlocked({ verdict: { cause } }: Evaluated): boolean {
   return cause?.code === 'killed' || cause?.code === 'deprovisioned';
 }
@@ -145,7 +150,7 @@ export function evaluateHook(
   };
 }
 
-/** Null unless the policy decides local actions. */
+/** Returns the policy's settings for hooks, or null unless it decides local actions. */
 export function hookSettingsOf(policy: Policy | undefined): Policy['hooks'] | null {
   return policy?.actionKey('shell:run') === undefined ? null : policy.hooks;
 }

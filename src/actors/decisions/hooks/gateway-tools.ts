@@ -1,6 +1,8 @@
 /**
- * The hook's part in a call that goes on to a gateway. A gateway does not see `sql`, and has no
- * observe mode or confirmations, so the hook applies the rules about SQL and leaves it the others.
+ * Evaluates a hook call for an MCP tool that a gateway will decide too. A gateway does not see the
+ * fact `sql`, and has no observe mode or confirmations. So the hook applies only the rules about
+ * SQL, and leaves the others to the gateway. A rule counts as one about SQL if it stops the call
+ * with that fact but not without it.
  */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -9,11 +11,11 @@ import { reported, strictest, type Verdict } from '#policy/verdict.js';
 import type { NormalizedDecide } from '../contract.js';
 import type { Evaluated, Evaluation } from '../evaluation.js';
 
-/** The hook does not know which gateway will get the call. */
+/** Stands in for the caller, because the hook does not know which gateway will get the call. */
 const ANY_GATEWAY = { type: 'gateway', id: '' } as const;
 const LEFT_TO_GATEWAY: Verdict = { result: 'allow', rules: [] };
 
-/** `local` is the call's evaluation as a local tool. */
+/** Returns the verdict of the rules about SQL. `local` is the call's evaluation as a local tool. */
 export function sqlRulesOnly(local: Evaluated, evaluation: Evaluation): Evaluated {
   const { input, verdict } = local;
   const code = verdict.cause?.code;

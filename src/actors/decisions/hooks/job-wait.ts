@@ -6,7 +6,9 @@
 import type { Party } from '#audit/format/event.js';
 import type { KillHistory } from '../kill-history.js';
 
-/** Outlasts a restart of the server, and the model call after which an agent repeats a command. */
+/**
+ * The lease outlasts a server restart, and the model call after which an agent repeats a command.
+ */
 export const WAIT_LEASE_MS = 30_000;
 /** A hook polls every second, and only one poll in this long causes a write. */
 const RENEWED_EVERY_MS = 10_000;
@@ -20,7 +22,7 @@ export interface JobWait {
   readonly leaseUntilMs?: number;
 }
 
-interface Waited {
+interface WaitingRequest {
   readonly status: string;
   readonly wait?: JobWait;
 }
@@ -34,13 +36,17 @@ export function waitTimes(
   return { untilMs: nowMs + waitMs, leaseUntilMs: nowMs + WAIT_LEASE_MS };
 }
 
-export function isRenewalDue({ status, wait }: Waited, nowMs: number): boolean {
+export function isRenewalDue({ status, wait }: WaitingRequest, nowMs: number): boolean {
   const renewedAtMs = (wait?.leaseUntilMs ?? Infinity) - WAIT_LEASE_MS;
   return status === 'pending' && nowMs - renewedAtMs >= RENEWED_EVERY_MS;
 }
 
 /** Whether a pending request has lost its hook, or its job was killed. */
-export function isAbandoned({ status, wait }: Waited, kills: KillHistory, nowMs: number): boolean {
+export function isAbandoned(
+  { status, wait }: WaitingRequest,
+  kills: KillHistory,
+  nowMs: number,
+): boolean {
   if (status !== 'pending' || wait === undefined) return false;
   const { openedAtMs, parties, leaseUntilMs = Infinity } = wait;
   return nowMs >= leaseUntilMs || kills.hasAnySince(openedAtMs, parties);

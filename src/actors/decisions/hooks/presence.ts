@@ -1,4 +1,8 @@
-/** Tracks when each session last ran its hook, and flags who ran tools without it. */
+/**
+ * Detects coding agents that run tools without their hook. Each hook call notes the time for its
+ * session. A gateway reports when a session has had successful tool calls, and if no hook call came
+ * in that period, the device or workload is flagged. A device's next hook call clears its flag.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import { DAY_MS, HOUR_MS } from '#runtime/time/units.js';
@@ -9,13 +13,15 @@ import type { HookSession, JobSession, MissingHook, ToolResults } from './contra
 
 const SESSION_KIND = 'hook-session';
 const MISSING_KIND = 'missing-hook';
-/** A kind of its own, because release 1.5 expects a device in every `MISSING_KIND`. */
+/**
+ * The flag of a workload. It has its own kind, as release 1.5 expects a device in `MISSING_KIND`.
+ */
 const MISSING_IN_JOB_KIND = 'missing-job-hook';
 /** Marks a session that was flagged. Unlike `wasFlagged`, no hook call can overwrite it. */
 const FLAGGED_KIND = 'flagged-hook-session';
 /** A session's time is rewritten at most this often. */
 const NOTED_EVERY_MS = 10_000;
-/** Covers `NOTED_EVERY_MS`, and the time that a gateway's report can take to arrive. */
+/** The slack of a check. It covers `NOTED_EVERY_MS`, and the delay of a gateway's report. */
 const MARGIN_MS = 30_000;
 /** The longest period that a report can cover. */
 export const WITHIN_MS_MAX = HOUR_MS;
@@ -27,7 +33,7 @@ const MISSING_IN_JOB_KEPT_MS = DAY_MS;
 const MISSING_LISTED_MAX = 100;
 
 interface SessionState {
-  /** 0 if it has had no hook call. */
+  /** The time of the session's last hook call, or 0 if it has had none. */
   readonly hookAtMs: number;
   /** Version 1.3 knows only this mark. */
   readonly wasFlagged?: boolean;

@@ -1,4 +1,9 @@
-/** Chooses between the two forms of a hook call's audit record, and verifies a command's hash. */
+/**
+ * Builds a hook call's audit record, in one of two forms. Normally it has the masked text. With
+ * `allowedCommands: programs`, a plainly allowed command is recorded by its programs and an HMAC,
+ * and its text goes into the activity log, where it can be erased. `verifyCommand` checks a text
+ * against that HMAC.
+ */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { COMMAND_BYTES_MAX } from '#coding-agents/hooks/actions.js';
@@ -12,7 +17,7 @@ import type { HookActivity, VerifyCommand } from './contract.js';
 import { RecordedHookCall } from './recorded-call.js';
 
 const COMMAND_LABEL = 'hook-command';
-/** Twice the longest command that `halod` sends, which leaves capacity for masks. */
+/** The longest text kept: twice the longest command that `halod` sends, to leave room for masks. */
 const TEXT_LENGTH_MAX = 2 * COMMAND_BYTES_MAX;
 /** The context fields that repeat a part of the command. */
 const TEXT_FIELDS = [
@@ -26,13 +31,15 @@ const TEXT_FIELDS = [
   'destinations',
   ...TARGET_FACTS,
 ];
-/** More than one command line reaches in practice. */
+/** The most targets recorded, which is more than one command line reaches in practice. */
 const TARGETS_MAX = 20;
 const OMITTED = '[omitted]';
 
 export interface HookRecord extends RecordedData {
   readonly resourceId: string;
-  /** Those of all its actions, if `context`, which is that of one action, lacks some. */
+  /**
+   * The targets of all the call's actions, if `context`, which is that of one action, lacks some.
+   */
   readonly targets?: readonly string[];
   readonly activity: HookActivity;
 }
@@ -47,7 +54,7 @@ export interface Recording {
   readonly keepTargets: boolean;
 }
 
-/** `data` is what `recordedData` selected. */
+/** Builds the record from `data`, which is what `recordedData` selected. */
 export function hookRecord(
   input: NormalizedDecide,
   data: RecordedData,
@@ -58,7 +65,7 @@ export function hookRecord(
   const { confirm = false, observed = null, confirmation } = input.hookOutcome ?? {};
   const isPlain = !confirm && !confirmation && (observed === null || observed === 'allow');
   if (omitsText && isPlain && call.command !== undefined) {
-    // PostgreSQL can store neither of these.
+    // PostgreSQL can store neither a lone surrogate nor U+0000.
     const command = call.command
       .slice(0, TEXT_LENGTH_MAX)
       .toWellFormed()
@@ -97,7 +104,7 @@ export function hidesPart(
   return canonicalJson(masked) !== canonicalJson(exact);
 }
 
-/** Null if the ref is not that of a decision with a command's hash. */
+/** Whether the command matches a record's HMAC. Null if the ref is not a decision that has one. */
 export async function verifyCommand(
   store: Store,
   recorder: EvidenceRecorder,
@@ -109,7 +116,7 @@ export async function verifyCommand(
   return recorder.isHmac(COMMAND_LABEL, hashedText(Date.parse(decision.at), command), hmac);
 }
 
-/** Includes the time, so that running a guessed command does not reproduce a record's hash. */
+/** The HMAC covers the time, so that running a guessed command does not reproduce a record's. */
 function hashedText(atMs: number, command: string): string {
   return `${new Date(atMs).toISOString()}\n${command}`;
 }

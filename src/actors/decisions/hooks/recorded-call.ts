@@ -1,4 +1,11 @@
-/** What the audit log and the activity log keep of a hook call. Policies never see this form. */
+/**
+ * Masks the secrets in a hook call for the audit log and the activity log. Policies never see this
+ * form.
+ *
+ * A call's context repeats parts of its command, such as arguments, paths and targets. A secret may
+ * be recognizable only in the whole command, so the command is masked first, and each field is then
+ * masked as the part of it that the field came from.
+ */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import {
@@ -14,7 +21,7 @@ import type { NormalizedDecide } from '../contract.js';
 import type { RecordedData } from '../exact-request.js';
 import { ArgumentMasking } from '../masked-arguments.js';
 
-/** As in a request's entity ID. */
+/** The longest resource ID, as in a request. */
 const ID_LENGTH_MAX = 256;
 const SHORT_OPTIONS = /(?<=^| )-[A-Za-z]+/g;
 
@@ -39,7 +46,7 @@ export class RecordedHookCall {
     return [...new Set(ids)].map((id) => this.name(id));
   }
 
-  /** Such as `kubeContext=prod` and `host=db`, masked and without duplicates. */
+  /** Returns targets such as `kubeContext=prod` and `host=db`, masked and without duplicates. */
   exactTargets(): string[] {
     const all = this.input.hook?.requests.flatMap(({ context = {} }) => this.exactIn(context));
     return [...new Set(all)];
@@ -98,7 +105,7 @@ export class RecordedHookCall {
     };
   }
 
-  /** The hook can mistake a secret for a program, as in `npx --token …`. */
+  /** Masks an ID. The hook can mistake a secret for a program, as in `npx --token …`. */
   private name(id: string): string {
     return this.shell.source.part(id) ?? maskedText(id, this.masking).masked;
   }
@@ -167,7 +174,7 @@ export class RecordedHookCall {
     return command.slice([program.length, command.original.length]);
   }
 
-  /** The relative forms of a path end like it, and are masked as that end is. */
+  /** Masks a path and its relative forms. They end like the path, and are masked as that end is. */
   private paths({ homePath, projectPath }: JsonObject, path: MaskedText): JsonObject {
     const masked = (text: string, start: string): string => {
       const rest = text.slice(start.length);
@@ -195,7 +202,7 @@ function fieldOf({ original, masked }: MaskedText): string {
   return premasked(original, masked);
 }
 
-/** `args` also has each letter of `-pSecret` as an option. Those of a secret are dropped. */
+/** Masks `args`, which also has each letter of `-pSecret` as an option. A secret's are dropped. */
 function maskedArguments(args: readonly string[], command: MaskedText): string[] {
   const lettersIn = (text: string) => new Set(text.match(SHORT_OPTIONS)?.join(''));
   const before = lettersIn(command.original);

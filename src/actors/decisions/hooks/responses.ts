@@ -1,4 +1,7 @@
-/** Words a hook call's decision for the model and its user, in `halod` and for a sign-in. */
+/**
+ * Turns the decision on a hook call into the text that the coding agent's model and its user see.
+ * `halod` uses it, and so does the server for an agent that signed in directly.
+ */
 
 import type { ResponseOf } from '#client/api/operations.js';
 import { confirmationAdvice } from '#coding-agents/hooks/links.js';
@@ -42,7 +45,10 @@ const JOB_EXPLANATIONS: Readonly<Record<string, string>> = {
   confirmation_required: 'It needs a confirmation, and no user is there to confirm it in this job.',
 };
 
-/** Empty for an allowed call: an explicit `allow` would skip the user's own permission prompt. */
+/**
+ * Returns the hook's output. It is empty for an allowed call, because an explicit `allow` would
+ * skip the user's own permission prompt.
+ */
 export function responseOf(part: Pick<HookPart, 'decisionOutput'>, result: HookResult): string {
   if (result.decision === 'allow') return '';
   const decision = result.decision === 'confirm' ? 'ask' : 'deny';
@@ -54,7 +60,7 @@ export function reasonOf(result: HookResult): Reason {
   return reasonFrom(...sentencesOf(result));
 }
 
-/** `instructions` are for the model alone. */
+/** Joins sentences into a reason. `instructions` are for the model alone. */
 export function reasonFrom(facts: Sentences, instructions: Sentences = []): Reason {
   const join = (sentences: Sentences) => printable(sentences.filter(Boolean).join(' '));
   return { text: join([...facts, ...instructions]), forUser: join(facts) };

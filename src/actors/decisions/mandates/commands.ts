@@ -1,3 +1,8 @@
+/**
+ * The `halo mandate` commands: keygen, sign, list and revoke. A mandate is an approval that an
+ * approver signs in advance. The last three run against a server, or directly on storage.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { operation } from '#client/api/operations.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
@@ -139,7 +144,7 @@ export function mandateCommands(withDecisions: WithDecisions): CommandGroup {
   };
 }
 
-/** Without the policy no signer key is known, so every mandate would show as `key_removed`. */
+/** Requires the policy. Without it no key is known, and every mandate would show `key_removed`. */
 function requirePolicy(policyDir: string | undefined): void {
   if (policyDir === undefined) throw new UsageError('--policy-dir is required without a server');
 }

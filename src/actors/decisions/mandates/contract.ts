@@ -1,3 +1,9 @@
+/**
+ * The part of the decisions actor's contract for mandates. A mandate is an approval given in
+ * advance: an approver signs that an agent may take certain actions on certain resources, for a
+ * limited time, number of uses and budget.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { Info } from '#http/schema/info.js';
@@ -30,12 +36,12 @@ export interface MandateCaller extends ByAdmin {
   readonly onlySigner?: string;
 }
 
-/** The terms come from `verifyMandate`. */
+/** A request to register a mandate. The terms come from `verifyMandate`. */
 export interface RegisterMandate extends MandateCaller {
   readonly terms: MandateTerms;
 }
 
-/** Revocation is permanent. */
+/** A request to revoke a mandate permanently. */
 export interface RevokeMandate extends MandateCaller {
   readonly id: string;
   readonly reason: string;
@@ -45,7 +51,7 @@ export interface ListMandates extends KeyPage {
   readonly status?: 'active' | 'inactive' | undefined;
 }
 
-/** In the order of the IDs. It may be short and still have a next page. */
+/** Mandates in the order of their IDs. A page may be short and still have a next page. */
 export interface MandatePage {
   readonly items: readonly MandateInfo[];
   readonly last?: string;
@@ -58,8 +64,8 @@ export const mandateCalls = {
   mandateSigner: read<string, Info<typeof mandateSigner>>(),
   /** Verifies a JWS outside of any commit. */
   verifyMandate: read<string, MandateTerms>(),
-  /** Registering the same terms again changes nothing. */
+  /** Registers a verified mandate. Registering the same terms again changes nothing. */
   registerMandate: write<RegisterMandate, Info<typeof registeredMandate>>(),
-  /** Revoking again changes nothing. */
+  /** Revokes a mandate. Revoking it again changes nothing. */
   revokeMandate: write<RevokeMandate, MandateInfo>({ operator: true, usesReserve: true }),
 };

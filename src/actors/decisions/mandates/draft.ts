@@ -1,3 +1,9 @@
+/**
+ * Registers, revokes and redeems mandates (approvals that are signed in advance) within one write
+ * batch of the decisions actor. A request redeems one in two steps: `check` decides whether the
+ * mandate covers it, and `consume` counts the use once the decision is recorded.
+ */
+
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { Info } from '#http/schema/info.js';
@@ -136,7 +142,7 @@ export class MandatesDraft {
     this.changed.set(id, { ...mandate, used: used + 1, spent: spent + amount });
   }
 
-  /** Call after the batch's last write. */
+  /** Writes the changed mandates. Call it after the batch's last write. */
   store(): void {
     for (const [id, mandate] of this.changed) {
       const keptUntilMs = mandate.expiresAtMs + MANDATE_KEPT_MS;

@@ -1,3 +1,8 @@
+/**
+ * Signs and verifies a mandate, an approval given in advance. It is a compact JWS that an approver
+ * signs with one of their Ed25519 keys in `mandates.yaml`.
+ */
+
 import { hash, type KeyObject } from 'node:crypto';
 import { canonicalJson, type JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
@@ -28,7 +33,10 @@ export function signMandate(claims: MandateClaims, key: KeyObject): Promise<stri
   return signClaims(MANDATE_TYPE, claims, key);
 }
 
-/** Rejects with `mandate_invalid` for a bad signature or claim. Ignores the current time. */
+/**
+ * Returns the terms, whatever the current time. Rejects with `mandate_invalid` for a bad signature
+ * or claim.
+ */
 export async function verifyMandate(
   jws: string,
   signers: Signers,
@@ -72,7 +80,9 @@ function claimsOf(jws: string): MandateClaims {
   throw invalid(`${path.join('.') || 'The payload'} must be ${message}.`);
 }
 
-/** RFC 7519 allows `aud` as a list and fractional times, and JWT libraries write both. */
+/**
+ * Normalizes `aud` as a list and fractional times, which RFC 7519 allows and JWT libraries write.
+ */
 function normalized(payload: unknown): unknown {
   if (!isRecord(payload)) return payload;
   const { aud, iat, exp } = payload;

@@ -1,3 +1,7 @@
+/**
+ * The decisions actor's reads of stored mandates, and of the audit log's ID, which is their `aud`.
+ */
+
 import { KIND_CHECKPOINT } from '#audit/format/format.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { fromJson } from '#runtime/json.js';
@@ -43,7 +47,7 @@ export async function listMandates(
   return { items, last };
 }
 
-/** Candidates for a hook call, which cannot specify a mandate. Sorted by earliest expiration. */
+/** Finds the mandates that may cover a hook call, which cannot name one. Earliest expiry first. */
 export async function findMandates(
   store: Store,
   { agent, user, resource }: FindMandates,
@@ -62,7 +66,7 @@ export async function findMandates(
     .map(({ id }) => id);
 }
 
-/** The hash of the audit log's first record. If that was archived, a checkpoint names it. */
+/** Returns the chain ID: the hash of the log's first record. If archived, a checkpoint names it. */
 export async function chainIdOf(evidence: EvidenceStore): Promise<string> {
   const [first] = await evidence.page(-1, 1);
   if (first?.seq === 0) return first.hash;

@@ -1,3 +1,5 @@
+/** The routes that register, list and revoke mandates: approvals that are signed in advance. */
+
 import { array, optional } from 'superstruct';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { defineRoute, principalOf, type RouteInput } from '#http/routes/route.js';
@@ -19,7 +21,10 @@ import { signerKey } from './settings.js';
 const byId = fields({ id: mandateId });
 const pages = paging('Mandates', BY_KEY, { standard: 50, most: 100 });
 
-/** The route has already checked an admin token's role. */
+/**
+ * Returns the caller, whom `onlySigner` confines to their own mandates unless they are an approver.
+ * The route has already checked an admin token's role.
+ */
 function callerOf(call: RouteInput<unknown, unknown, unknown>): MandateCaller {
   const { caller } = call;
   const requester = requesterOf(caller);

@@ -1,3 +1,7 @@
+/**
+ * The schemas of mandates (approvals given in advance): the signed claims, and the API's responses.
+ */
+
 import { array, optional } from 'superstruct';
 import {
   count,
@@ -15,7 +19,10 @@ import { DAY_MS } from '#runtime/time/units.js';
 export const MANDATE_TYPE = 'halo-mandate+jwt';
 export const MANDATE_BYTES_MAX = 8_192;
 export const USES_MAX = 10_000;
-/** Lifted kills are retained for eight days, so a mandate expires before a kill is forgotten. */
+/**
+ * The longest lifetime of a mandate. Lifted kills are retained for eight days, so a mandate expires
+ * before a kill is forgotten.
+ */
 export const LIFETIME_MAX_MS = 7 * DAY_MS;
 export const LISTED_MAX = 1_000;
 /** A type and an ID of full length. */
@@ -34,7 +41,7 @@ const budget = {
 const uses = integerBetween(1, USES_MAX, 'How many requests it can allow.');
 const entityName = opaque(ENTITY_LENGTH_MAX, 'An entity as `Type::id`.');
 
-/** Unknown claims are rejected: ignoring one could drop a restriction. */
+/** The claims of a mandate. Unknown ones are rejected, as ignoring one could drop a restriction. */
 export const mandateClaims = fields({
   iss: name('The signer.'),
   aud: name('The audit log’s chain ID.'),

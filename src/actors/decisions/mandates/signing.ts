@@ -1,4 +1,4 @@
-/** The work of `halo mandate sign`. */
+/** The client side of `halo mandate sign`: reads the terms and the private key, and signs. */
 
 import { othersCanRead } from '#command-line/files/private-file.js';
 import { publicKeyOf, readPrivateKey } from '#command-line/files/signing-key.js';
@@ -16,7 +16,7 @@ export interface PreparedMandate {
   sign(signer: typeof mandateSigner.TYPE): Promise<string>;
 }
 
-/** The time comes first, so that lists are in the order of signing. */
+/** Returns a new ID. It begins with the time, so that lists are in the order of signing. */
 export function newMandateId(nowMs: number): string {
   const random = Buffer.from(systemRandom.bytes(8)).toString('hex');
   return `mdt_${Math.floor(nowMs).toString(16).padStart(12, '0')}${random}`;

@@ -1,4 +1,7 @@
-/** A mandate's document, and its status under the current kills, roles and keys. */
+/**
+ * The stored form of a mandate (an approval signed in advance), and its status. The status is not
+ * stored: it follows from the current kills, roles and keys at each use.
+ */
 
 import { mayActAs } from '#identity/roles.js';
 import type { Policy } from '#policy/policy.js';
@@ -26,6 +29,7 @@ export interface Mandate extends MandateTerms {
   readonly revoked?: NonNullable<MandateInfo['revoked']>;
 }
 
+/** What a mandate's status depends on. */
 export interface Standing {
   readonly state: DecisionsState;
   readonly policy: Policy | undefined;
@@ -46,15 +50,15 @@ export function mandateOf(body: string): Mandate {
 }
 
 /**
- * Older releases ignore `user`, so a mandate with one is stored with empty `actions` and allows
- * nothing there.
+ * Serializes a mandate. Older releases ignore `user`, so a mandate with one is stored with empty
+ * `actions` and allows nothing there.
  */
 export function mandateBody(mandate: Mandate): string {
   if (mandate.user === undefined) return JSON.stringify(mandate);
   return JSON.stringify({ ...mandate, actions: [], actionsForUser: mandate.actions });
 }
 
-/** `ignoresUsage` is for a retry, whose use is already counted. */
+/** Returns the status now. `ignoresUsage` is for a retry, whose use is already counted. */
 export function statusOf(mandate: Mandate, at: Standing, ignoresUsage = false): Status {
   const { uses, used, budget, spent } = mandate;
   if (mandate.revoked !== undefined) return 'revoked';
@@ -83,14 +87,18 @@ export function blockOf(
   return wasKilled || killedParty(state.kills, parties, nowMs) ? 'killed' : undefined;
 }
 
-/** Groups from a sign-in do not count: no session exists to keep them current. */
+/**
+ * Whether the signer is an approver. A sign-in's groups do not count, as no session renews them.
+ */
 function mayApprove(user: string, policy: Policy, { state, nowMs }: Standing): boolean {
   const groups = state.groups.inDirectory(user);
   const held = rolesOf(policy.settings(rolesFile), { user, groups });
   return mayActAs(state.grants.rolesOf(user, held, state.directory, nowMs).roles, 'approver');
 }
 
-/** These are warnings, not errors, because a later policy or role can make the mandate usable. */
+/**
+ * Lists why a new mandate may allow nothing. A later policy or role can fix it, so it is no error.
+ */
 export function warningsOf(mandate: Mandate, at: Standing): string[] {
   const { policy, state } = at;
   const { signer, agent, actions, resources } = mandate;

@@ -1,3 +1,5 @@
+/** Reads the YAML file with a mandate's terms, for `halo mandate sign`. */
+
 import { array, define, object, optional, refine } from 'superstruct';
 import { loadConfigFile, USAGE_ERRORS } from '#command-line/files/config-file.js';
 import { parseDurationMs } from '#command-line/options/option-values.js';
@@ -35,7 +37,7 @@ const file = object({
   ),
 });
 
-/** Throws a `UsageError` for the first mistake. */
+/** Reads the terms. Throws a `UsageError` for the first mistake. */
 export async function readTerms(path: string): Promise<WrittenTerms> {
   // Warnings count too: `limit: 1.000` must not be signed as 1.
   const terms = await loadConfigFile(path, {

@@ -1,11 +1,16 @@
-/** Completes the summaries of one response. */
+/**
+ * Completes the call summaries of one response, on an HTTP thread. An audit record names only the
+ * IDs of rules, approvals and exceptions, so this fetches the rules' messages and who approved.
+ */
 
 import type { Ask } from '#runtime/actors/contract.js';
 import type { CallSummary, RecordedSummary } from '#summaries/summary.js';
 import { requests } from '../../requests/contract.js';
 import { decisions } from '../contract.js';
 
-/** By the same keys. Never rejects: a list is more useful without messages than not at all. */
+/**
+ * Returns the summaries by the same keys. Never rejects: a list is useful even without messages.
+ */
 export async function explain(
   ask: Ask,
   recorded: ReadonlyMap<string, RecordedSummary>,
@@ -33,7 +38,7 @@ export async function explain(
   return all;
 }
 
-/** An old request may be known only to the audit log. */
+/** Returns who granted each exception, if its request is still stored outside the audit log. */
 async function approversOfExceptions(ask: Ask, summaries: readonly CallSummary[]) {
   const all = summaries.flatMap(({ allowedBy = [] }) => allowedBy);
   const ids = new Set(all.flatMap(({ kind, id }) => (kind === 'exception' ? id : [])));

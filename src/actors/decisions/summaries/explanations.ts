@@ -43,7 +43,7 @@ export class Explanations {
     return explained;
   }
 
-  /** Those of the policy that decided, which may have been edited since. */
+  /** Returns the rules' messages in the policy that decided, which may have been edited since. */
   private async messagesOf(digest: string): Promise<Messages> {
     const known = this.messages.get(digest);
     if (known !== undefined) return known;
