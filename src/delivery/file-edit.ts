@@ -17,7 +17,7 @@ export interface FileEdit {
 /** Returns a file's content, which is empty for a missing file. */
 type ReadBytes = (name: string) => Promise<Buffer>;
 
-/** Undefined if the file already has the change. Throws `ObsoleteChange`. */
+/** Applies the edit. Returns undefined if the file already has it. Throws `ObsoleteChange`. */
 export async function editedBytes(
   edit: FileEdit,
   bytes: Buffer,
@@ -40,7 +40,7 @@ function decoded(name: string, bytes: Buffer): string {
   }
 }
 
-/** Keeps the encoding, byte-order mark and each line's ending, so that only the change differs. */
+/** Encodes the new text like the original, with its byte-order mark and each line's ending. */
 function encodedLike(original: Buffer, before: string, after: string): Buffer {
   const encoding = encodingOf(original);
   const written = new TextDecoder(encoding, { ignoreBOM: true }).decode(original);

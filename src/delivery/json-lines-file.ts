@@ -57,7 +57,7 @@ export class JsonLinesFile {
     }
   }
 
-  /** Idempotent. */
+  /** Closes the file. It is idempotent, and the next append reopens it. */
   async close(): Promise<void> {
     const { opened } = this;
     this.opened = undefined;

@@ -1,8 +1,11 @@
-/** A webhook as an effect. The receiver deduplicates by event ID. */
+/**
+ * Wraps a webhook as an `Effect`, the form in which a leader performs an outside action
+ * (`storage/writes/intents.ts`). The receiver deduplicates by event ID.
+ */
 import type { Effect } from '#storage/writes/effect.js';
 import { postWebhook, type WebhookEnvironment, type WebhookTarget } from './webhook.js';
 
-/** The payload is the JSON request body. */
+/** Returns the effect, whose payload is the JSON request body. */
 export function webhookEffect(target: WebhookTarget, environment: WebhookEnvironment): Effect {
   return {
     kind: 'webhook',

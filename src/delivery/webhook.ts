@@ -16,11 +16,11 @@ import type { Clock } from '#runtime/time/clock.js';
 import { retryAfterMs } from '#runtime/time/retry-after.js';
 import { SECOND_MS } from '#runtime/time/units.js';
 
-/** The same for every delivery attempt of an event. */
+/** The event's ID, which is the same for every delivery attempt. */
 const EVENT_ID_HEADER = 'x-halo-event-id';
 /** Seconds since the Unix epoch. The signature covers it. */
 const TIMESTAMP_HEADER = 'x-halo-timestamp';
-/** `v1=` and hex digits. During secret rotation there are two, separated by a comma. */
+/** The signature: `v1=` and hex digits. During a rotation there are two, separated by a comma. */
 const SIGNATURE_HEADER = 'x-halo-signature';
 
 export interface WebhookTarget {

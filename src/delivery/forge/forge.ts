@@ -49,7 +49,9 @@ const RETRY_AFTER_MAX_SECONDS = 3_600;
 /** A branch or pull request that already exists, or a file that changed meanwhile. */
 const CONFLICTS = [409, 422];
 
-/** Failures reject with `CodedError` `forge_unreachable`, `forge_refused` or `term_over`. */
+/**
+ * A client for one repository. Rejects with `forge_unreachable`, `forge_refused` or `term_over`.
+ */
 export class Forge {
   constructor(
     readonly settings: ForgeSettings,
@@ -75,7 +77,9 @@ export class Forge {
     return body.length === 0 ? undefined : pullRequestOf(body[0] as Reply['body']);
   }
 
-  /** Undefined if the forge reports a conflict, such as an open pull request from that branch. */
+  /**
+   * Opens a pull request. Returns undefined on a conflict, such as an open one from that branch.
+   */
   async openPullRequest(
     head: string,
     title: string,
@@ -129,7 +133,7 @@ export class Forge {
     return { bytes: Buffer.from(content, 'base64'), sha };
   }
 
-  /** `sha` is that of the version being replaced. Returns false if the file changed meanwhile. */
+  /** Commits a file in place of the version `sha`. Returns false if the file changed meanwhile. */
   async writeFile(
     name: string,
     bytes: Buffer,

@@ -1,5 +1,6 @@
 /**
- * Opens the pull request for an intent. Every step can be repeated, so an attempt that was cut off
+ * Opens a pull request for a change to the policy repository: creates its branch, commits the
+ * edited file, and opens the request. Every step can be repeated, so an attempt that was cut off
  * anywhere is completed by the next one, on any replica.
  */
 import { CodedError } from '#runtime/failure.js';
@@ -13,7 +14,7 @@ export interface PullRequestText {
   readonly body: string;
 }
 
-/** Few suffice: only another attempt for the same intent, or a reviewer, writes to the branch. */
+/** Few attempts suffice: only a retry of the same change, or a reviewer, writes to the branch. */
 const WRITE_ATTEMPTS = 3;
 
 export function branchOf(key: string): string {
@@ -21,7 +22,8 @@ export function branchOf(key: string): string {
 }
 
 /**
- * Undefined if the base branch already has the change. Throws `ObsoleteChange` or `Forge`'s errors.
+ * Returns the pull request, or undefined if the base branch already has the change. Throws
+ * `ObsoleteChange` or `Forge`'s errors.
  */
 export async function propose(
   forge: Forge,
@@ -63,7 +65,7 @@ async function commit(
   throw new CodedError('forge_refused', `the forge rejected the change to ${edit.file}`);
 }
 
-/** Undefined if the file on that branch already has the change. */
+/** Returns the edited file, or undefined if the file on that branch already has the change. */
 async function edited(
   forge: Forge,
   edit: FileEdit,

@@ -1,7 +1,8 @@
 /**
- * Delivers jobs that were committed as documents, while this replica holds the controller lease: at
- * least once, and with the same key on every attempt. See `storage/writes/intents.ts` for what a
- * deposed leader can do.
+ * The outbox sends what must reach another system, such as a webhook or a forge. An actor commits a
+ * job as a document together with its own change, and the replica that holds the controller lease
+ * delivers it: at least once, and with the same key on every attempt. See
+ * `storage/writes/intents.ts` for what a deposed leader can do.
  *
  * Jobs of one subject are delivered in the order of their document IDs. Every round starts at the
  * first document, so that order does not depend on what an earlier term knew. A failed job is
@@ -47,7 +48,9 @@ export interface Destination<Queued extends Job = Job> {
   /** Jobs wait while this is false. */
   isConfigured(): boolean;
   jobOf(document: JobDocument): Queued;
-  /** Calls `performFenced`. The changes it returns commit with the removal of the job. */
+  /**
+   * Delivers a job through `performFenced`. The changes it returns commit with the job's removal.
+   */
   deliver(job: Queued, term: ActiveTerm): Promise<readonly DocumentChange[]>;
   /** Runs after each periodic round. The changes it returns are committed. */
   maintain?(term: ActiveTerm): Promise<readonly DocumentChange[]>;
@@ -121,7 +124,9 @@ export class Outbox<Queued extends Job = Job> {
     return round;
   }
 
-  /** Call from the actor's `background`, on every replica. */
+  /**
+   * Rereads the backlog if that is due. Call it from the actor's `background`, on every replica.
+   */
   async refreshStatus(): Promise<void> {
     const { store, clock } = this.environment;
     if (clock.monotonicMs() - this.knownAtMs < STATUS_EVERY_MS) return;
@@ -131,7 +136,7 @@ export class Outbox<Queued extends Job = Job> {
       : undefined;
   }
 
-  /** For the actor's `deliveries` fact; empty if the destination is not configured. */
+  /** Returns the actor's `deliveries` fact, which is empty if the destination is not configured. */
   status(): DeliveryStatus[] {
     return this.known === undefined ? [] : [{ ...this.known, errors: this.errors }];
   }
@@ -209,7 +214,9 @@ export class Outbox<Queued extends Job = Job> {
     return 'done';
   }
 
-  /** Time without a configured receiver counts too, so that a new one gets no obsolete events. */
+  /**
+   * Whether a job is too old. Time without a receiver counts, so a new one gets no obsolete events.
+   */
   private hasExpired({ key, atMs }: Job): boolean {
     const { clock, log } = this.environment;
     if (clock.wallMs() - atMs <= KEPT_MS) return false;

@@ -15,7 +15,9 @@ export interface DeliveryStatus {
   readonly lastError?: string;
 }
 
-/** Keeps the periodic read small. Operators respond to any larger backlog the same way. */
+/**
+ * The most jobs counted, to keep the read small. Operators treat any larger backlog the same way.
+ */
 const BACKLOG_COUNTED_MAX = 1_000;
 
 export function failureKey(destination: string): DocumentKey {
@@ -51,7 +53,7 @@ export function deliveriesOf(
   return facts.flatMap(({ deliveries }) => (deliveries ?? []) as DeliveryStatus[]);
 }
 
-/** Has samples only for destinations that are configured. */
+/** Returns the delivery metrics, with samples only for the destinations that are configured. */
 export function deliveryFamilies(deliveries: readonly DeliveryStatus[]): MetricFamily[] {
   const each = (field: 'backlog' | 'oldestSeconds' | 'errors'): Sample[] =>
     deliveries.map((one) => ({ labels: { destination: one.destination }, value: one[field] }));

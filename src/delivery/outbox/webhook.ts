@@ -47,7 +47,9 @@ export interface WebhookDeliveryEnvironment extends OutboxEnvironment {
 /** An event whose `payload` is the JSON body, and whose `key` is its `x-halo-event-id`. */
 export type WebhookJob = Job & Omit<Intent, 'kind'>;
 
-/** `settings` is read for each attempt, so that a change applies immediately. */
+/**
+ * Returns the destination. `settings` is read for each attempt, so a change applies immediately.
+ */
 export function webhookDestination(
   environment: WebhookDeliveryEnvironment,
   queue: Pick<Destination<WebhookJob>, 'name' | 'kind' | 'jobOf'>,

@@ -25,7 +25,7 @@ const file = object({
   allowPrivate: defaulted(flag, false),
 });
 
-/** Throws `CodedError` `forge_invalid`, which never repeats a value from the file. */
+/** Reads the file and checks its token. Throws `forge_invalid`, which never repeats a value. */
 export async function readForgeFile(path: string): Promise<ForgeSettings> {
   const invalid = (why: string): CodedError =>
     new CodedError('forge_invalid', `The forge file ${path} is invalid: ${why}.`);
@@ -67,7 +67,7 @@ function parse(yaml: YamlReader, folder: string): ForgeSettings | undefined {
   return { type, apiUrl, repository, base: written.base, directory: folders.join('/'), tokenFile };
 }
 
-/** Throws `CodedError` `forge_token_invalid`, which never repeats the content. */
+/** Reads the token. Throws `CodedError` `forge_token_invalid`, which never repeats the content. */
 export async function readForgeToken(path: string): Promise<string> {
   const token = await readText(path)
     .then(onlySecret)

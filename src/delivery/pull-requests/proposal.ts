@@ -1,6 +1,7 @@
 /**
- * Proposed changes to the policy repository. A decision commits the proposal's status, which users
- * see, and, with a forge, a job for the outbox in `pull-requests.ts`.
+ * Proposed changes to the policy repository, which become pull requests on its forge (GitHub, Gitea
+ * or Forgejo). The write that decides on a change commits two documents: the proposal's status,
+ * which users see, and, if a forge is configured, a job for the outbox in `pull-requests.ts`.
  */
 import { enums, optional } from 'superstruct';
 import type { Received } from '#command-line/api/read-response.js';
@@ -9,7 +10,10 @@ import { fields, opaque } from '#http/schema/schema.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey } from '#storage/store.js';
 
-/** `manual`: no forge is configured. `unnecessary`: the base branch already has the change. */
+/**
+ * A proposal's status. `manual`: no forge is configured. `unnecessary`: the base branch already has
+ * the change.
+ */
 export const pullRequest = fields({
   state: enums(['manual', 'pending', 'open', 'merged', 'closed', 'unnecessary', 'failed']),
   change: opaque(4_096, 'The proposed change, in words.'),
@@ -24,7 +28,9 @@ export interface Proposal<Change> {
   readonly key: string;
   readonly atMs: number;
   readonly isUrgent?: boolean;
-  /** Without user text: forges act on mentions and issue references in titles and commits. */
+  /**
+   * It must have no user text: forges act on mentions and issue references in titles and commits.
+   */
   readonly title: string;
   /** Markdown; user text goes through `code`. */
   readonly body: string;
@@ -47,7 +53,7 @@ export interface Queued extends DocumentKey {
   readonly expiresAtMs: number | null;
 }
 
-/** Longer than an access request or a kill stays listed. */
+/** How long a status is kept: longer than an access request or a kill stays listed. */
 export const STATUS_KEPT_MS = 90 * DAY_MS;
 
 /** Text as a Markdown code span, in which links, mentions and HTML have no effect. */
@@ -88,7 +94,7 @@ export class ProposalQueue<Change> {
     return { kind: this.statusKind, id: key };
   }
 
-  /** Sorts after the job that opens the pull request. */
+  /** The key of the job that closes the pull request. It sorts after the job that opens it. */
   closeKeyOf(key: string): DocumentKey {
     return { kind: this.jobKind, id: `${key}/2` };
   }

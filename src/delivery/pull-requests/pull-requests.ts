@@ -20,7 +20,10 @@ export interface ForgeEnvironment extends OutboxEnvironment {
   readonly forge?: ForgeSettings | undefined;
 }
 
-/** Together these stay far below GitHub's limit of 5,000 requests an hour. */
+/**
+ * How often open pull requests are polled, and how many. This stays far below GitHub's limit of
+ * 5,000 requests an hour.
+ */
 const REFRESH_EVERY_MS = 60_000;
 const REFRESH_BATCH_MAX = 20;
 
@@ -123,7 +126,7 @@ class PullRequests<Change> {
     return changes;
   }
 
-  /** The token is read for each attempt, so that a renewed one applies immediately. */
+  /** Returns a client. The token is read each time, so that a renewed one applies immediately. */
   private async connect(term: ActiveTerm): Promise<Forge> {
     const { forge, outbound, clock } = this.environment;
     if (forge === undefined) throw new CodedError('forge_refused', 'no forge is configured');
