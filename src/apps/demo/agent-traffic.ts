@@ -23,7 +23,7 @@ export function serviceAccountOf(agent: string): string {
   return `system:serviceaccount:agents:${agent}`;
 }
 
-/** The traffic continues until the demo stops. */
+/** Starts the agents' model calls, which continue until the demo stops. */
 export async function startAgentTraffic(demo: Demo): Promise<void> {
   const gateway = demo.gateways[1] as DemoGateway;
   const tokens = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** 200 API keys. Two of them call a model, each with a limit of its own. */
+/** Demo sample: 200 API keys. Two of them call a model, each with a limit of its own. */
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { inBatches, type Sample } from './demo.js';
 import { completeCall } from './demo-gateway.js';

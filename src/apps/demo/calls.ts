@@ -32,7 +32,7 @@ function hex(demo: Demo, length: number): string {
   return Array.from({ length }, () => Math.floor(16 * demo.random()).toString(16)).join('');
 }
 
-/** The amounts of the day's records add up exactly to its spend. */
+/** Splits a day's spend into records, whose amounts add up to it exactly. */
 function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRecord[] {
   const nowMs = systemClock.wallMs();
   const dayMs = nowMs - daysAgo * DAY_MS;

@@ -1,4 +1,6 @@
-/** The coding agents that each device reports. Most are governed, and a few leave a gap. */
+/**
+ * Demo sample: the coding agents that each device reports. Most are governed, and a few are not.
+ */
 import { COVERAGE_REPORT_KIND, coverageFacts } from '#coding-agents/coverage.js';
 import type { Sample } from './demo.js';
 import { report } from './fleet.js';
@@ -17,7 +19,7 @@ export function agentsOn(deviceIndex: number): (typeof INSTALLED)[number][] {
   return INSTALLED.filter(({ every }) => (deviceIndex + 1) % every === 0);
 }
 
-/** Includes the idle devices, because this report does not expire. */
+/** Idle devices report too, because this report does not expire. */
 export const coverageSample: Sample = {
   async seed(demo) {
     const reports = [...demo.deviceCredentials, ...demo.idleCredentials].map((credential, at) => {

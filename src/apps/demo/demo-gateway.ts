@@ -14,7 +14,7 @@ export const DEMO_MODEL = 'demo-chat';
 const PRICE = { input: 15, output: 75 };
 const MODEL = { provider: 'mock', maxInputTokens: 128e3, maxOutputTokens: 4096 };
 
-interface Settings {
+interface DemoGatewaySettings {
   readonly name: string;
   readonly providerUrl: string;
   readonly budget: Budget;
@@ -27,7 +27,7 @@ interface Settings {
 /** Registers a gateway and resolves when it is ready. It stops with the demo. */
 export async function startDemoGateway(
   demo: Demo,
-  { name, providerUrl, budget, models = [DEMO_MODEL], more }: Settings,
+  { name, providerUrl, budget, models = [DEMO_MODEL], more }: DemoGatewaySettings,
 ): Promise<DemoGateway> {
   const { token } = await demo.call<{ token: string }>('POST', '/api/v1/gateways', { name });
   const directory = join(demo.directory, name);

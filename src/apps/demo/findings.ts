@@ -1,11 +1,14 @@
-/** A tool prints a made-up token, which the gateway notices in the agent's next model call. */
+/**
+ * Demo sample: a leaked secret. A tool prints a made-up token, which the gateway notices in the
+ * agent's next model call.
+ */
 import { hash } from 'node:crypto';
 import type { Sample } from './demo.js';
 import { completeCall } from './demo-gateway.js';
 import { laptopOf } from './people.js';
 
 const USER = 8;
-/** It must look random, because the gateway ignores evident examples. */
+/** The made-up token must look random, because the gateway ignores evident examples. */
 const TOKEN = `ghp_${hash('sha1', 'demo', 'hex').slice(0, 36)}`;
 const CALL = { name: 'Bash', arguments: '{"command":"git remote -v"}' };
 const MESSAGES = [

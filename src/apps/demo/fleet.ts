@@ -24,7 +24,7 @@ function factsOf(index: number): object {
   };
 }
 
-/** Returns the pointer's URL. The registry does not keep the process alive. */
+/** Serves the signed release pointer, and returns its URL. It does not keep the process alive. */
 async function startRegistry(jws: string): Promise<string> {
   const server = createServer((_request, response) => response.end(jws)).unref();
   await once(server.listen(0, '127.0.0.1'), 'listening');

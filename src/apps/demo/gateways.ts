@@ -35,7 +35,10 @@ async function createGateway(demo: Demo, name: string): Promise<string> {
   return (await demo.call<{ token: string }>('POST', '/api/v1/gateways', { name })).token;
 }
 
-/** Misses the first change, so it lags from the start, and acknowledges later ones slowly. */
+/**
+ * Connects a fake gateway that misses the first change, so it lags from the start, and acknowledges
+ * later ones slowly.
+ */
 async function connectSlowGateway(demo: Demo, token: string): Promise<void> {
   const headers = { authorization: `Bearer ${token}` };
   const socket = new WebSocket(demo.url.replace('http', 'ws') + STREAM_PATH, SUBPROTOCOL, {
@@ -56,7 +59,7 @@ async function connectSlowGateway(demo: Demo, token: string): Promise<void> {
   await once(socket, 'message');
 }
 
-/** Also kills one model, which the slow gateway has not acknowledged. */
+/** Starts the gateways, and kills one model, which the slow gateway does not acknowledge. */
 export const gatewaySample: Sample = {
   async seed(demo) {
     const provider = await openMockProvider(WORD_MS);

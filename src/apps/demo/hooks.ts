@@ -1,4 +1,7 @@
-/** A Claude Code session under the starter policy. Its `terraform apply` waits for approval. */
+/**
+ * Demo sample: a Claude Code session under the starter policy. Its `terraform apply` waits for
+ * approval.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readHookPolicies, readHookSchema } from '#apps/halo/init/starter-policy.js';

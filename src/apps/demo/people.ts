@@ -1,3 +1,8 @@
+/**
+ * Demo samples of users: their teams and roles, their devices, and their access requests. The other
+ * samples refer to a user by the index in `USERS`.
+ */
+
 import type { Demo, Sample } from './demo.js';
 
 const NAMES = `maya.chen omar.haddad priya.nair lucas.silva emma.larsen noah.okafor sofia.rossi

@@ -1,4 +1,7 @@
-/** A profile with one team's addition, which the devices in use fetch and confirm. */
+/**
+ * Demo sample: a profile of coding agent settings with one team's addition, which the devices in
+ * use fetch and confirm.
+ */
 import { PROFILE_REPORT_KIND, type ProfileOffer } from '#coding-agents/profiles/delivery.js';
 import { agentsOn } from './coverage.js';
 import type { Sample } from './demo.js';

@@ -1,4 +1,7 @@
-/** A rule on trial, and an exception to an enforced one. The commands are evaluated, never run. */
+/**
+ * Demo samples: a rule on trial, and an exception to an enforced rule. The commands are evaluated,
+ * never run.
+ */
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
 import type { Sample } from './demo.js';
 import { callHook } from './hooks.js';

@@ -1,4 +1,6 @@
-/** Users with a Claude subscription, whose usage arrives as Claude Code's telemetry. */
+/**
+ * Demo sample: users with a Claude subscription, whose usage arrives as Claude Code's telemetry.
+ */
 import { OTLP_PATH } from '#coding-agents/claude-code/usage-events.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';

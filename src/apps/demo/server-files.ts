@@ -1,3 +1,5 @@
+/** Writes the files that the demo's server starts with, and builds its options. */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readServeOptions, type ServeOptions } from '#apps/server/options.js';

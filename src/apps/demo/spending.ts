@@ -24,12 +24,12 @@ const TEAM_BUDGET = 'team-spend';
 export const USD = MICROUSD_PER_DOLLAR;
 /** Relative spend per day, today first. */
 const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
-/** A member of the team that the demo's employee leads. */
+/** The index of the user who requests more budget, in the team that the demo's employee leads. */
 const REQUESTER = 8;
 const DAYS = 30;
 const ACTIVE_USERS = USERS.slice(0, -1);
 
-/** Empty for days that are older than a week, because budgets reject such usage. */
+/** Returns a day's usage for the budgets, or none if older than a week, which they reject. */
 function usageOf({ caller: { user, team, agent }, daysAgo, microusd: amount }: DaySpend): object[] {
   const at = new Date(systemClock.wallMs() - daysAgo * DAY_MS).toISOString();
   const budget = agent === undefined ? USER_BUDGET : AGENT_BUDGET;

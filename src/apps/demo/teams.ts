@@ -1,4 +1,4 @@
-/** Teams that list their users by name, in the sizes and with the long names of a real company. */
+/** Demo sample: teams that list their users by name, with a real company's sizes and long names. */
 
 import { inBatches, type Sample } from './demo.js';
 import { provision, USERS } from './people.js';
