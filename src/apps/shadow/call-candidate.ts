@@ -1,6 +1,6 @@
 /**
- * One call to a candidate, bounded in time and size and canceled immediately on abort. It never
- * rejects, and masks the candidate's API key in the provider's errors.
+ * Sends one request to a candidate model, bounded in time and size and canceled immediately on
+ * abort. It never rejects, and masks the candidate's API key in the provider's errors.
  */
 import type { Clock } from '#runtime/time/clock.js';
 import type { CandidateRequest } from './candidate-request.js';
@@ -17,9 +17,9 @@ import {
 } from './response.js';
 
 const ERROR_BYTES_MAX = 64 * 1024;
-/** An intermediary gave up waiting, so the provider may have finished and billed the call. */
+/** The statuses of an intermediary that gave up waiting. The provider may have billed the call. */
 const GATEWAY_TIMEOUTS = new Set([502, 504, 524]);
-/** No connection was established, so nothing was sent. */
+/** The error codes with which no connection was established, so that nothing was sent. */
 const UNREACHABLE = new Set([
   'ECONNREFUSED',
   'ENOTFOUND',
@@ -34,7 +34,7 @@ const UNTRUSTED = /^(CERT_|UNABLE_TO_|DEPTH_ZERO_|SELF_SIGNED_|ERR_TLS_CERT_)/;
 
 export interface CallResult {
   readonly latencyMs: number;
-  /** Present with a failure too, if the response was filtered or empty. */
+  /** The response. It is present with a failure too, if the response was filtered or empty. */
   readonly completion?: Completion;
   readonly failure?: FailureReason;
   readonly status?: number;
@@ -46,7 +46,7 @@ export interface CallResult {
   readonly isFree: boolean;
 }
 
-/** The reason of an abort must be a `FailureReason`. */
+/** Calls the candidate. The reason of an abort must be a `FailureReason`. */
 export async function callCandidate(
   candidate: Candidate,
   { body }: CandidateRequest,

@@ -16,7 +16,7 @@ export interface CandidateRequest {
   readonly bounds: CallBounds;
 }
 
-/** Set by the worker, or bookkeeping that does not shape the response. */
+/** Fields that are dropped: the worker sets them, or they do not shape the response. */
 const REMOVED = new Set([
   'model',
   'n',
@@ -30,11 +30,12 @@ const REMOVED = new Set([
   'prompt_cache_retention',
   'prompt_cache_options',
 ]);
-/** `user`, `metadata`, `safety_identifier`, and the variations that proxies add. */
+/** Matches identifying fields: `user`, `metadata`, `safety_identifier`, and proxies' variations. */
 const IDENTIFYING = /(^|_)(user|metadata|identifier|id|headers|tags|key)$/i;
 /**
- * These shape the response, but a candidate would ignore them (Anthropic's format), misread them
- * (token IDs differ between models) or bill them beyond the reservation.
+ * Fields that rule out a replay. They shape the response, but a candidate would ignore them
+ * (Anthropic's format), misread them (token IDs differ between models) or bill them beyond the
+ * reservation.
  */
 const NOT_SHADOWABLE = [
   'system',
@@ -52,7 +53,7 @@ const TOOL_OPTIONS = new Set(['tool_choice', 'parallel_tool_calls', 'function_ca
 /** More than any provider counts for one image, whatever its size. */
 const IMAGE_TOKENS_MAX = 50_000;
 
-/** Undefined if the candidate cannot be given everything that shapes the response. */
+/** Returns undefined if the candidate cannot be given everything that shapes the response. */
 export function candidateRequest(
   production: Json,
   candidate: Candidate,
@@ -83,7 +84,7 @@ export function candidateRequest(
   return { body, bounds: { inputTokens: body.length + images * IMAGE_TOKENS_MAX, outputTokens } };
 }
 
-/** SDKs write absent values as `null` or `[]`, and providers reject some of those. */
+/** Whether a value is absent. SDKs write that as `null` or `[]`, which some providers reject. */
 export function isAbsent(value: unknown): boolean {
   return value === undefined || value === null || (Array.isArray(value) && value.length === 0);
 }
@@ -94,7 +95,7 @@ function withoutAbsent(object: Json, isRemoved: (name: string) => boolean): Json
   );
 }
 
-/** An assistant's tool call has `content: null`, which some providers require. */
+/** Drops a message's absent fields, except `content: null`, which some providers require. */
 function cleanMessage(message: unknown): unknown {
   if (!isRecord(message)) return message;
   const { content } = message;
@@ -128,7 +129,7 @@ function usesTools(request: Json, messages: readonly unknown[]): boolean {
   return 'tools' in request || 'functions' in request || messages.some(isOfTool);
 }
 
-/** Undefined if there is content other than text and images. */
+/** Counts the images. Returns undefined if there is content other than text and images. */
 function imagesIn(messages: readonly unknown[]): number | undefined {
   let images = 0;
   for (const message of messages) {

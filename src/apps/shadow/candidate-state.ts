@@ -1,4 +1,7 @@
-/** What this process has learned about a candidate from its responses. */
+/**
+ * What this process has learned about a candidate model from its responses: when a rate limit ends,
+ * and how far it exceeds its output cap, which later reservations must cover.
+ */
 import { Price } from '#pricing/price.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { CallResult } from './call-candidate.js';
@@ -11,7 +14,7 @@ const EXCESS_TOKENS_MAX = 200_000;
 export class CandidateState {
   readonly price: Price;
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** Some providers bill reasoning tokens in addition to the output cap. */
+  /** The most output tokens billed beyond the cap. Some providers add reasoning tokens to it. */
   private excessTokens = 0;
 
   constructor(
@@ -26,7 +29,7 @@ export class CandidateState {
     return this.clock.monotonicMs() < this.pausedUntilMs;
   }
 
-  /** Call before each request, so that a rotated key applies without a restart. */
+  /** Rereads the API key. Call it before each request, so that a rotation needs no restart. */
   async renewKey(): Promise<void> {
     this.candidate = { ...this.candidate, key: await currentKey(this.candidate) };
   }

@@ -1,4 +1,7 @@
-/** Compares each candidate with production on the requests it received. Needs no encryption key. */
+/**
+ * Compares each candidate model with production by cost, latency and response length, over the
+ * stored pairs of responses. It reads only their summaries, so it needs no encryption key.
+ */
 import { type Column, tableText } from '#command-line/program/console.js';
 import { fixedDollars, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { Side } from './pair.js';
@@ -15,7 +18,7 @@ export interface Measured {
 
 export interface Compared {
   readonly candidate: string;
-  /** Null for pairs that earlier releases stored. */
+  /** The candidate's model. Null for pairs that earlier releases stored. */
   readonly model: string | null;
   readonly pairs: number;
   /** Calls without a usable response, by reason. The figures of both sides exclude them. */
@@ -25,7 +28,7 @@ export interface Compared {
   /** The most recent reason that the provider gave. */
   readonly lastCause?: string;
   readonly answers: Measured;
-  /** On the same requests. */
+  /** Production's statistics on the same requests. */
   readonly production: Measured;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The `--config-file`: candidates, their prices and the spending limit. YAML, and therefore also
- * JSON. Numeric amounts are in microusd; inline prices are per million tokens.
+ * The `--config-file` of `halo-shadow`: the candidates (the models on which production requests are
+ * replayed), their prices and the spending limit. YAML, and therefore also JSON. Numeric amounts
+ * are in microusd; inline prices are per million tokens.
  */
 
 import { dirname, resolve } from 'node:path';
@@ -27,7 +28,7 @@ import { DAY_MS } from '#runtime/time/units.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { fraction, name, wholeNumber, word } from '#runtime/yaml/yaml-values.js';
 
-/** Each job may be sent to every candidate. */
+/** The most candidates, because each job may be sent to all of them. */
 const CANDIDATES_MAX = 16;
 /** $1,000 per million tokens, which keeps a call's cost a safe integer. */
 const PRICE_MAX = 1_000_000_000;
@@ -35,7 +36,9 @@ const PRICE_MAX = 1_000_000_000;
 const AMOUNT_MIN = 1_000;
 const OUTPUT_TOKENS_MAX = 1_000_000;
 const LIMIT_MAX = 999_999_999_999_999;
-/** Shorter than a reservation's lifetime, and within Node's own timeout for response headers. */
+/**
+ * A call's timeout must be below a reservation's lifetime, and within Node's for response headers.
+ */
 const TIMEOUT_BOUNDS = { minMs: 1_000, maxMs: 300_000 };
 const RETENTION_BOUNDS = { minMs: 60_000, maxMs: 90 * DAY_MS };
 
@@ -133,7 +136,7 @@ export interface ShadowConfig {
 /** Reports a nonfatal problem with a file. The message never contains a key. */
 export type Warn = (file: string, message: string) => void;
 
-/** Also reads the referenced key files. */
+/** Reads the configuration, and the key and price files that it names. */
 export async function readShadowConfig(path: string, warn: Warn): Promise<ShadowConfig> {
   const read = await loadConfigFile(path, {
     parse: parseConfig,

@@ -1,4 +1,6 @@
-/** Tracks killed candidates by following the kill list of a Halos server. */
+/**
+ * Tells `halo-shadow` which candidate models are killed, by following a Halos server's kill list.
+ */
 import { followKillList } from '#client/gateway.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';
 import type { Log } from '#runtime/log/log.js';

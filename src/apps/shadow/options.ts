@@ -1,3 +1,5 @@
+/** The flags of `halo-shadow serve`, and their parsing. */
+
 import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import {
   type ListenAddress,

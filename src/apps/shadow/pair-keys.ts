@@ -56,7 +56,7 @@ export function seal(key: PairKey | undefined, id: string, text: string, random:
   return { v: 1, keyId: key.id, sealed };
 }
 
-/** Throws `CodedError` `pair_key_missing`, or `pair_not_authentic` if the pair was modified. */
+/** Decrypts a pair. Throws `pair_key_missing`, or `pair_not_authentic` if it was modified. */
 export function unseal(keys: readonly PairKey[], id: string, pair: Sealed): string {
   if ('plain' in pair) return pair.plain;
   const key = keys.find((one) => one.id === pair.keyId);

@@ -1,5 +1,7 @@
 /**
- * A pair: the production response, a candidate's response, and the figures compared between them.
+ * A pair is what `halo-shadow` stores for each replayed request: the production response and one
+ * candidate model's. It has two parts: the full text, which is encrypted if there is a key, and a
+ * summary of the compared figures, which has no content.
  */
 import type { KeptPair } from '#actors/shadow-budget/contract.js';
 import type { Price } from '#pricing/price.js';

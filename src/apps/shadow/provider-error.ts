@@ -3,7 +3,7 @@ import { fromJson, isRecord } from '#runtime/json.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 
 const MESSAGE_CHARACTERS_MAX = 1_000;
-/** A longer pause is more likely a mistake than a rate limit. */
+/** The longest `Retry-After` that is followed. More is more likely a mistake than a rate limit. */
 const RETRY_AFTER_MAX_MS = HOUR_MS;
 const IDENTIFIER = /^[\w.[\]-]{1,64}$/;
 
@@ -44,7 +44,9 @@ export function providerError(error: unknown, key: string | null): ProviderError
   };
 }
 
-/** From `Retry-After` in seconds or as a date, or from the `retry-after-ms` of OpenAI and Azure. */
+/**
+ * Reads the wait from `Retry-After` (seconds or a date), or OpenAI's and Azure's `retry-after-ms`.
+ */
 export function retryAfterMs(headers: Headers, wallMs: number): number | undefined {
   const text = headers.get('retry-after') ?? '';
   const standard = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 1_000 : Date.parse(text) - wallMs;

@@ -6,7 +6,7 @@ import { isRecord, parseJson } from '#runtime/json.js';
 import { isAbsent, type Json } from './candidate-request.js';
 import { StreamedToolCalls } from './streamed-tool-calls.js';
 
-/** Exceeds the longest response of any model. SSE framing does not count. */
+/** The largest response, which exceeds that of any model. SSE framing does not count. */
 export const RESPONSE_SIZE_MAX = 4 * 1024 * 1024;
 
 /** A response that was read to its end. It may still be a failure: see `failureOf`. */
@@ -47,7 +47,7 @@ export class CallFailure extends Error {
 const FILTERED = /^(content_filter|refusal|safety|recitation|sensitive|prohibited_content)/i;
 const FAILED = /^(error|abort|insufficient_system_resource|malformed_function_call)/i;
 
-/** Undefined if the response is usable for the comparison. */
+/** Returns why the response is unusable for the comparison, or undefined if it is usable. */
 export function failureOf({
   text,
   toolCalls,
@@ -139,7 +139,7 @@ export class StreamedResponse {
   }
 }
 
-interface Parts {
+interface ResponseFields {
   readonly text: string;
   readonly toolCalls: readonly unknown[];
   readonly finishReason: unknown;
@@ -147,7 +147,13 @@ interface Parts {
   readonly usage: Usage | undefined;
 }
 
-function completionOf({ text, toolCalls, finishReason, refusal, usage }: Parts): Completion {
+function completionOf({
+  text,
+  toolCalls,
+  finishReason,
+  refusal,
+  usage,
+}: ResponseFields): Completion {
   // Output without output tokens means that the provider did not count them.
   const isCounted =
     usage !== undefined && (usage.output > 0 || (text === '' && toolCalls.length === 0));
@@ -171,7 +177,7 @@ function firstChoice(value: unknown): Json | undefined {
   return isRecord(first) ? first : undefined;
 }
 
-/** Some providers report an error with status 200, in the body or in its choice. */
+/** Parses a body or an event, and throws if it has an error, which some send with status 200. */
 function parsed(text: string): Json {
   const value = parseJson(text);
   if (value === undefined) throw new CallFailure('not_json');

@@ -1,4 +1,7 @@
-/** The HTTP thread of `halo-shadow`: its front end and the calls to candidates. */
+/**
+ * Sets up the HTTP thread of `halo-shadow`, which accepts jobs and calls the candidate models, and
+ * serves the main thread's control calls.
+ */
 import type { MessagePort } from 'node:worker_threads';
 import { limiter } from '#actors/limiter/contract.js';
 import { shadowBudget } from '#actors/shadow-budget/contract.js';
@@ -83,14 +86,14 @@ export async function serveShadowFront(make: (options: WorkerOptions) => Worker)
   serveControl(controlOf({ front, worker, actors, killed }));
 }
 
-interface Parts {
+interface FrontComponents {
   readonly front: ShadowFront;
   readonly worker: Worker;
   readonly actors: FrontActors;
   readonly killed: Killed;
 }
 
-function controlOf({ front, worker, actors, killed }: Parts): ShadowFrontControl {
+function controlOf({ front, worker, actors, killed }: FrontComponents): ShadowFrontControl {
   const clock = systemClock;
   return {
     open: () => front.listen(),

@@ -1,4 +1,8 @@
-/** A `halo-shadow` process, or worker: its main thread's components, and their startup order. */
+/**
+ * The main thread of a `halo-shadow` process (a worker). It opens storage, and supervises two
+ * threads: the actor thread, which keeps the budget and stores the results, and the HTTP thread,
+ * which accepts jobs and replays them on the candidate models (`worker.ts`).
+ */
 import { limiterFamilies } from '#actors/limiter/metrics.js';
 import type { ShadowBudgetStatus } from '#actors/shadow-budget/contract.js';
 import { shadowBudget } from '#actors/shadow-budget/contract.js';
@@ -31,7 +35,6 @@ import type { ShadowFrontControl, ShadowFrontData } from './serve-front.js';
 /** One actor thread, and one HTTP thread that also calls candidates. Scale by adding processes. */
 const COUNTS = { actors: 1, front: 1 } as const;
 
-/** For the main thread only. */
 export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontControl> {
   /** Resolves once it is ready for the first time. */
   readonly ready: Promise<ReadyFacts>;

@@ -1,4 +1,7 @@
-/** Stored pairs: reading in chronological order, export and decryption. */
+/**
+ * Reads the pairs that `halo-shadow` has stored (each a production response with a candidate's) in
+ * chronological order, and exports and decrypts them.
+ */
 
 import type { ListedPair } from '#actors/shadow-budget/contract.js';
 import { listPairs, pairsOf } from '#actors/shadow-budget/state.js';

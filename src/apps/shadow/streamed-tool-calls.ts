@@ -32,7 +32,10 @@ export class StreamedToolCalls {
     return this.calls;
   }
 
-  /** Some providers omit the index or always send 0; a new ID then starts the next call. */
+  /**
+   * Returns the call that a fragment belongs to. Some providers omit the index or always send 0; a
+   * new ID then starts the next call.
+   */
   private callFor(index: unknown, id: unknown): Call {
     const key = typeof index === 'number' ? index : 0;
     const current = this.byIndex.get(key);

@@ -1,6 +1,13 @@
 /**
- * Job processing: selects the candidates, reserves their maximum cost, responds, and then calls
- * them. Its state is in memory: the calls in flight, counters, and each candidate's status.
+ * Processes the jobs of `halo-shadow`. A job is a production request with its response, to be
+ * replayed on other models (the candidates). For each job, the worker:
+ *
+ * 1. selects the candidates, and reserves the most that each call can cost;
+ * 2. responds to the sender, without waiting for the calls;
+ * 3. calls each candidate;
+ * 4. settles the reservation at the actual cost, and stores both responses as a pair.
+ *
+ * Its state is in memory: the calls in flight, counters, and each candidate's status.
  */
 
 import { hash } from 'node:crypto';
@@ -34,14 +41,20 @@ import { chargeOf, type Job, keptPair } from './pair.js';
 import type { PairKey } from './pair-keys.js';
 import type { FailureReason } from './response.js';
 
-/** Each call holds a request, a response and a socket. Providers rarely allow more in parallel. */
+/**
+ * The most concurrent calls. Each holds a request, a response and a socket, and providers rarely
+ * allow more in parallel.
+ */
 const CALLS_MAX = 256;
-/** A finished call briefly needs several times its job's size on the heap, to encrypt its pair. */
+/**
+ * The most bytes of waiting jobs. A finished call briefly needs several times its job's size on the
+ * heap, to encrypt its pair.
+ */
 const QUEUED_BYTES_MAX = Math.min(getHeapStatistics().heap_size_limit / 12, 256 * 1024 * 1024);
 /** While storage is unavailable, settlement is retried for up to `SETTLE_WITHIN_MS`. */
 const SETTLE_BACKOFF = { backoffMinMs: 200, backoffMaxMs: 15_000 };
 const SETTLE_WITHIN_MS = 600_000;
-/** An aborted call settles immediately, unless storage is unavailable. */
+/** The time that `stop` leaves for aborted calls, which settle at once unless storage is down. */
 const ABORT_SETTLE_MS = 500;
 const STOP_POLL_MS = 20;
 const LOG_INTERVAL_MS = 60_000;
@@ -65,7 +78,7 @@ export interface WorkerOptions extends Pick<ShadowConfig, 'candidates' | 'produc
 /** A candidate call whose cost is reserved. */
 export interface CandidateCall {
   readonly pair: string;
-  /** As JSON outside the heap: parsed, it can take many times its size. */
+  /** The job as JSON, outside the heap. Parsed, it can take many times its size. */
   readonly job: Buffer;
   readonly state: CandidateState;
   readonly request: CandidateRequest;
@@ -93,7 +106,8 @@ export class Worker {
   }
 
   /**
-   * If the cost cannot be reserved, calls nothing and rejects with `CodedError` or `HttpProblem`.
+   * Reserves a job's cost and starts its calls. If the cost cannot be reserved, it calls nothing
+   * and rejects with `CodedError` or `HttpProblem`.
    */
   async take(job: Job): Promise<readonly JobPair[]> {
     const planned = this.states.map((state) => this.planCall(job, state));
@@ -123,7 +137,7 @@ export class Worker {
     }
   }
 
-  /** An idle worker accepts any job, so that none is rejected forever. */
+  /** Whether a job fits. An idle worker accepts any size, so that no job is rejected forever. */
   private hasCapacity(calls: number, bytes: number): boolean {
     if (this.isStopping || this.calls.size + this.reserving + calls > CALLS_MAX) return false;
     const { queuedBytesMax = QUEUED_BYTES_MAX } = this.options;
@@ -146,7 +160,7 @@ export class Worker {
     while (this.calls.size > 0 && clock.monotonicMs() < endMs) await delay(clock, STOP_POLL_MS);
   }
 
-  /** Retries once after an unknown outcome. Reserving the same pairs is idempotent. */
+  /** Reserves the cost, and retries once after an unknown outcome, because it is idempotent. */
   private async reserve(reservation: Reserve): Promise<readonly JobPair[]> {
     const { budget } = this.options;
     try {
@@ -243,7 +257,7 @@ export class Worker {
     this.options.log.warn({ candidate: name, reason, ...why }, 'A candidate call failed.');
   }
 
-  /** Retries on failure, which is safe because settling is idempotent. */
+  /** Records a call's cost and pair. It retries on failure, because settling is idempotent. */
   private async settle({ pair, charged, kept: made }: Settle): Promise<void> {
     const { budget, clock } = this.options;
     let kept = made;
@@ -284,7 +298,7 @@ interface PlannedCall {
   readonly request?: CandidateRequest;
 }
 
-/** Deterministic, so that all workers agree on a job. */
+/** Whether the job is in the candidate's sample. It is a hash, so that all workers agree. */
 function isSampled(job: string, { name, sample }: Candidate): boolean {
   const digits = hash('sha256', JSON.stringify([name, job]), 'hex').slice(0, SAMPLE_DIGITS);
   return Number.parseInt(digits, 16) < sample * 16 ** SAMPLE_DIGITS;

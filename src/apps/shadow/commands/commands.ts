@@ -1,3 +1,9 @@
+/**
+ * The `halo-shadow` commands that read results: `export-pairs`, `decrypt-pairs`, `compare` and
+ * `budget`, as well as `demo`. A pair is a production response with one candidate model's response
+ * to the same request.
+ */
+
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { BudgetReader } from '#actors/budgets/reading.js';
@@ -72,7 +78,7 @@ const decryptPairs: ShadowCommand = {
   run: (given, console) => decryptLines(process.stdin, givenPath(given, 'pair-key-file'), console),
 };
 
-/** Works line by line, so an export can be any size. Stops at the first line that fails. */
+/** Decrypts an export line by line, so it can be any size. Stops at the first line that fails. */
 async function decryptLines(
   input: Readable,
   keyFile: string | undefined,

@@ -44,7 +44,7 @@ export async function withStore<Result>(
   }
 }
 
-/** Returns undefined if the options select storage instead of a worker. */
+/** Sends the request to a worker. Returns undefined if the options select storage instead. */
 export async function queryWorker<Response>(
   given: GivenOptions<string>,
   request: ApiRequest<Response>,

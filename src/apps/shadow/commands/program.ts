@@ -1,3 +1,8 @@
+/**
+ * The command line of `halo-shadow`, which replays production requests on other models (candidates)
+ * within a budget. It declares `serve`, and adds the commands of `commands.ts`.
+ */
+
 import { Command } from 'commander';
 import { declareImport } from '#apps/server/commands/import/command.js';
 import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
