@@ -1,3 +1,5 @@
+/** Where `halo-verify` finds the audit log: in a file, a directory or a database. */
+
 import { join } from 'node:path';
 
 export type ChainLocation =

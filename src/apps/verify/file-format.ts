@@ -23,8 +23,8 @@ const RECOPY_ADVICE = [
 ];
 
 /**
- * Call this if the first record is invalid. Returns undefined if the file's format is not the
- * cause.
+ * Looks for such a problem after the first record has failed. Returns undefined if the file's
+ * format is not the cause.
  */
 export async function detectFormatProblem(path: string): Promise<FileFormatProblem | undefined> {
   const [first] = (await findChainFiles(path)).files;

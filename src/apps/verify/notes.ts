@@ -1,4 +1,7 @@
-/** Explains possible causes, other than tampering, when an audit log does not match a pin. */
+/**
+ * The notes of `halo-verify`: causes other than tampering for which an audit log does not match a
+ * pin, the public key or checkpoint that the auditor trusts.
+ */
 import type { VerificationResult } from '#audit/verifier/findings.js';
 
 export function notesOn(result: VerificationResult): readonly string[] {

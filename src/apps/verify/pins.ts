@@ -1,4 +1,7 @@
-/** Reads the files with the key and the checkpoint that an auditor pins. */
+/**
+ * Reads the files of `--key` and `--checkpoint`: the public key and the published checkpoint that
+ * an auditor trusts (pins), and against which the audit log is verified.
+ */
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import {
   KEY_ID_CHARACTERS,
@@ -55,7 +58,7 @@ function publicKeyOf(origin: string, text: string): string {
   return Buffer.from(x, 'base64url').toString('hex');
 }
 
-/** The file contains a published checkpoint record, as one line. */
+/** Reads a published checkpoint record, which the file has as one line. Throws `UsageError`. */
 export async function readPinnedCheckpoint(
   origin: string,
   path: string,

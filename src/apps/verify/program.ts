@@ -100,7 +100,7 @@ export async function runHaloVerify(
   }
 }
 
-/** Shared by `halo-verify` and `halo audit verify`. */
+/** Declares the command, for both `halo-verify` and `halo audit verify`. */
 export function declareVerify(
   command: Command,
   console: Console,
@@ -128,7 +128,7 @@ export function declareVerify(
   });
 }
 
-/** The command line takes precedence over the environment. */
+/** Returns where the log is. The command line takes precedence over the environment. */
 async function resolveLocation(
   path: string | undefined,
   given: GivenOptions<Name>,

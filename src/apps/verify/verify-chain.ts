@@ -1,6 +1,9 @@
 /**
- * Verifies an audit log in any location, using all CPU cores. Code that only some logs need is
- * loaded on demand, because most are short files.
+ * Verifies an audit log in a file, a data directory or a database. Each location becomes a source
+ * of lines, which the archives can precede. The lines are checked in order, and their signatures in
+ * batches on all CPU cores. If retention removes records meanwhile, verification starts over.
+ *
+ * Code that only some logs need is loaded on demand, because most are short files.
  */
 
 import { stat } from 'node:fs/promises';
@@ -40,7 +43,9 @@ type OnProgress = ((progress: Progress) => void) | undefined;
 
 /** One batch in progress and a few queued per worker, so that none idles. */
 const BATCHES_PER_WORKER = 4;
-/** Retention removes all that is due within moments, and then seldom. */
+/**
+ * How often verification starts over. Retention removes all that is due in moments, then seldom.
+ */
 const ATTEMPTS_MAX = 10;
 
 /** How to treat the records that retention has taken out of the live log. */
@@ -53,21 +58,21 @@ export interface Removed {
 }
 
 /** A live log, with the facts that verifying it needs. */
-interface Source extends LiveLog, Pick<VerifyOptions, 'endsAtHead' | 'head'> {
+interface LogSource extends LiveLog, Pick<VerifyOptions, 'endsAtHead' | 'head'> {
   /** The final value of `bytesRead`. */
   readonly total: number;
-  /** Where it started before its end was determined, so it has the record of that removal. */
+  /** Its first record before its end was determined, so that it has the record of that removal. */
   readonly openedFrom: number;
 }
 
-/** Rejects only if the log cannot be read. Verification failures are in the result. */
+/** Verifies the log. Rejects only if it cannot be read; a failed check is in the result. */
 export async function verifyChain(
   location: ChainLocation,
   pins: Pins,
   onProgress?: (progress: Progress) => void,
   removed: Removed = {},
 ): Promise<VerificationResult> {
-  const verify = (source: Source) => verifySource(source, pins, removed, onProgress);
+  const verify = (source: LogSource) => verifySource(source, pins, removed, onProgress);
   for (let attempt = 1; ; attempt += 1) {
     try {
       if (location.kind === 'database') return await verifyDatabase(location, verify);
@@ -80,7 +85,7 @@ export async function verifyChain(
 }
 
 function verifySource(
-  source: Source,
+  source: LogSource,
   pins: Pins,
   { archiveDir, isSkipped, isPeriod }: Removed,
   onProgress: OnProgress,
@@ -93,7 +98,7 @@ function verifySource(
   return withWorkers(all, options, onProgress, source.total);
 }
 
-async function fileSource(path: string, isBeingWritten: boolean): Promise<Source> {
+async function fileSource(path: string, isBeingWritten: boolean): Promise<LogSource> {
   const { files, bytes, endsAtHead } = await findChainFiles(path);
   return {
     total: bytes,
@@ -108,7 +113,7 @@ async function fileSource(path: string, isBeingWritten: boolean): Promise<Source
   };
 }
 
-/** 0 if the first line is not a record, which the verifier then reports. */
+/** Returns the first record's number, or 0 if that line is invalid, which the verifier reports. */
 async function firstSeqOf([first]: readonly ChainFile[]): Promise<number> {
   if (first === undefined) return 0;
   if (first.segmentSeq !== undefined) return first.segmentSeq;
@@ -124,7 +129,7 @@ async function firstSeqOf([first]: readonly ChainFile[]): Promise<number> {
 
 async function verifyDatabase(
   { url, insecureTls }: { readonly url: string; readonly insecureTls: boolean },
-  verify: (source: Source) => Promise<VerificationResult>,
+  verify: (source: LogSource) => Promise<VerificationResult>,
 ): Promise<VerificationResult> {
   const { EvidenceReader } = await import('#storage/postgres/audit/auditor-reader.js');
   const reader = await EvidenceReader.open({ url, insecureTls });
@@ -158,7 +163,7 @@ function withOutbox(result: VerificationResult, outbox: OutboxVerifier): Verific
   return { ...rest, status: finding.status, isPinned: false, finding };
 }
 
-/** For a database, `bytesRead` counts records instead of bytes. */
+/** Yields a database's records as lines. Here, `bytesRead` counts records instead of bytes. */
 async function* tableLines(
   reader: EvidenceReader,
   firstSeq: number,
