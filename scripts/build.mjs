@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import zlib from 'node:zlib';
 import { hasTestPackages, installTestPackages, updateTestPackagesLink } from './test-packages.mjs';
 
 const COMPILER = 'node_modules/typescript-native/bin/tsc';
@@ -38,6 +39,7 @@ const BUNDLE_STEPS = [
   'bundle-console',
   'bundled-licenses',
   'bill-of-materials',
+  'package-files',
 ];
 const STARTER_POLICY = 'src/policy/starter';
 const DIGEST_FILE = 'dist/.bundle-digest';
@@ -72,6 +74,28 @@ function hasLostOutput() {
     .map((name) => join('dist', name))
     .filter((file) => /^(src|test|load)\/.*(?<!\.d)\.ts$/.test(file) && existsSync(file))
     .some((file) => !existsSync(join('dist', file.replace(/ts$/, 'js'))));
+}
+
+/** Returns why this machine cannot build Halos, before a tool fails with a stack trace. */
+function findObstacle() {
+  if (zlib.crc32 === undefined) {
+    return (
+      'Halos needs Node.js 20 from 20.15, or 22.2 or newer, but this is Node.js ' +
+      `${process.versions.node}. Install a current version from https://nodejs.org, and try again.`
+    );
+  }
+  if (existsSync(COMPILER)) return undefined;
+  if (process.env.npm_config_global !== 'true') return 'The compiler is missing. Run: npm ci';
+  return (
+    'npm installs no build tools for a global installation from a git URL. Run `npm pack URL` ' +
+    'with that URL, and then `npm install --global ./FILE` with the file that it names.'
+  );
+}
+
+const obstacle = findObstacle();
+if (obstacle !== undefined) {
+  console.error(obstacle);
+  process.exit(1);
 }
 
 const options = { noCheck: { type: 'boolean' }, all: { type: 'boolean' } };

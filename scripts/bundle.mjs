@@ -6,47 +6,22 @@ import { hash } from 'node:crypto';
 import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, relative } from 'node:path';
 import { build } from 'esbuild';
+import { prepareBlocks } from '../dist/src/apps/halod/hook/prepared-blocks.js';
 import { recordBundledPackages } from './bundled-packages.mjs';
+import { OTHER_THREADS, PROGRAMS, SERVER_THREADS } from './entry-points.mjs';
 
-/**
- * Every server starts these threads, so each gets a bundle of its own. As parts of the shared one,
- * they would be over a hundred small chunks each.
- */
-const SERVER_THREADS = [
-  'apps/server/actor-thread',
-  'apps/server/front-thread',
-  'storage/file/writer/storage-worker',
-  'runtime/threads/watchdog-thread',
-];
-/** The other modules that are started by file name. They share chunks, to keep the package small. */
-const OTHER_ENTRIES = [
-  'cli/halo-server', // the programs
-  'cli/halo',
-  'cli/halo-verify',
-  'cli/halo-shadow',
-  'cli/halo-gateway',
-  'apps/shadow/actor-thread', // threads of a shadow worker
-  'apps/shadow/front-thread',
-  'apps/halo/up/gateway-thread',
-  'actors/audit-chain/cpu-tasks', // tasks of CPU pools
-  'apps/server/edits/plan-task',
-  'apps/server/policy/policy-tasks',
-  'actors/devices/cpu-tasks',
-  'apps/server/agent-sign-in/cpu-tasks',
-  'actors/audit-retention/reading/cpu-tasks',
-  'policy/changes/policy-difference',
-  'pricing/cpu-tasks',
-  'audit/verifier/signatures',
-];
 /**
  * Not bundled: these packages load their own files or each other, and `pg-native` is not installed.
  */
-const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'piscina', 'undici'];
+const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'piscina'];
 /**
  * These modules are imported on demand, and bundled without chunks: their libraries import CommonJS
  * packages dynamically, and such a chunk would have no named exports.
  */
 const CLOUDS = ['aws', 'azure', 'google'];
+
+/** The code that checks Node's version must run on the oldest that a current Linux still ships. */
+const OLDEST_NODE = 'node12.22';
 
 const CHUNKS = 'dist/src/chunks';
 const chunkOf = (entry) => entry.replaceAll('/', '-');
@@ -102,29 +77,41 @@ const require = requireFrom(import.meta.url);`,
 for (const folder of [CHUNKS, 'dist/code-cache'])
   await rm(folder, { recursive: true, force: true });
 
+// A server's threads get a bundle each, because as parts of the shared one, they would be over a
+// hundred small chunks each. The others share chunks, to keep the package small.
 const bundles = await Promise.all([
   ...SERVER_THREADS.map((entry) => bundle([entryPoint(entry)])),
-  bundle(OTHER_ENTRIES.map(entryPoint), { plugins: [separateClouds] }),
+  bundle([...PROGRAMS, ...OTHER_THREADS].map(entryPoint), { plugins: [separateClouds] }),
   bundle(CLOUDS.map(cloudEntryPoint), { splitting: false, sourcemap: false }),
 ]);
 const outputs = Object.assign({}, ...bundles.map((one) => one.outputs));
 await build({ ...forNode, entryPoints: ['src/runtime/compile-cache.ts'] });
+await build({ ...forNode, entryPoints: ['src/cli/start-program.ts'], target: OLDEST_NODE });
 
-// Each entry point's compiled module is replaced with a few lines that load its bundle. The import
-// is dynamic, because Node compiles static ones before the cache is enabled.
-for (const entry of [...SERVER_THREADS, ...OTHER_ENTRIES]) {
+/** Replaces an entry point's compiled module with a few lines that load its bundle. */
+async function replaceModule(entry, linesOf) {
   const file = `dist/src/${entry}.js`;
   const chunks = relative(dirname(file), CHUNKS);
-  const { exports } = outputs[`${CHUNKS}/${chunkOf(entry)}.js`];
-  const hashbang = /^#!.*\n/.exec(await readFile(`src/${entry}.ts`, 'utf8'))?.[0] ?? '';
-  const exported = exports.length === 0 ? '' : `export const { ${exports.join(', ')} } = `;
   await rm(`${file}.map`, { force: true });
-  await writeFile(
-    file,
-    `${hashbang}import { useCompileCache } from '${chunks}/compile-cache.js';\n` +
-      'useCompileCache();\n' +
-      `${exported}await import('${chunks}/${chunkOf(entry)}.js');\n`,
-  );
+  await writeFile(file, `${linesOf(chunks, `${chunks}/${chunkOf(entry)}.js`).join('\n')}\n`);
+}
+
+// The bundles are imported dynamically, because Node compiles static imports before any code runs.
+for (const entry of PROGRAMS) {
+  await replaceModule(entry, (chunks, bundled) => [
+    '#!/usr/bin/env node',
+    `import { startProgram } from '${chunks}/start-program.js';`,
+    `startProgram('${basename(entry)}', () => import('${bundled}'));`,
+  ]);
+}
+for (const entry of [...SERVER_THREADS, ...OTHER_THREADS]) {
+  const { exports } = outputs[`${CHUNKS}/${chunkOf(entry)}.js`];
+  const exported = exports.length === 0 ? '' : `export const { ${exports.join(', ')} } = `;
+  await replaceModule(entry, (chunks, bundled) => [
+    `import { useCompileCache } from '${chunks}/compile-cache.js';`,
+    'useCompileCache();',
+    `${exported}await import('${bundled}');`,
+  ]);
 }
 
 // `halod` is copied to devices as one file. It embeds its bundle as a string, so that it can cache
@@ -148,7 +135,9 @@ await build({
   ...standalone,
   entryPoints: ['src/cli/halod.ts'],
   outfile: 'dist/src/cli/halod.js',
+  target: OLDEST_NODE,
   define: {
+    HALOD_BLOCKS: JSON.stringify(prepareBlocks()),
     HALOD_SOURCE: JSON.stringify(source),
     HALOD_DIGEST: JSON.stringify(hash('sha256', source)),
   },

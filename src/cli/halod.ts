@@ -7,11 +7,15 @@
  */
 import { attempt } from '#apps/halod/attempt.js';
 import { PROGRAM_COPY, PROGRAM_LINK } from '#apps/halod/file-names.js';
+import type { PreparedBlocks } from '#apps/halod/hook/prepared-blocks.js';
 import type * as Main from '#apps/halod/main.js';
+import { oldNodeMessage } from '#runtime/node-version.js';
 
 /** Set by the bundler: the source of a function that returns `Main`, and its digest. */
 declare const HALOD_SOURCE: string;
 declare const HALOD_DIGEST: string;
+/** Also set by the bundler. */
+declare const HALOD_BLOCKS: PreparedBlocks;
 
 type Load = <Module>(name: string) => Module;
 
@@ -90,4 +94,20 @@ function statePathOf(args: readonly string[]): string | undefined {
   return directory || undefined;
 }
 
-void builtIns().then(start);
+/** Reports an old Node. A hook must block its call, since a client runs one whose hook crashed. */
+function rejectOldNode(message: string): void {
+  const [command, client = ''] = process.argv.slice(2);
+  const { placeholder, onWindows, elsewhere } = HALOD_BLOCKS;
+  const blocks = process.platform === 'win32' ? onWindows : elsewhere;
+  const blocked = command === 'hook' ? new Map(Object.entries(blocks)).get(client) : undefined;
+  const { stdout = '', stderr = `${placeholder}\n`, exitCode = 1 } = blocked ?? {};
+  // Node 12 has no `replaceAll`.
+  const filled = (text: string): string => text.split(placeholder).join(`halod: ${message}`);
+  process.stdout.write(filled(stdout));
+  process.stderr.write(filled(stderr));
+  process.exitCode = exitCode;
+}
+
+const oldNode = oldNodeMessage(process.versions.node);
+if (oldNode === undefined) void builtIns().then(start);
+else rejectOldNode(oldNode);

@@ -1,7 +1,6 @@
 /**
- * Works around a bug in undici 6, which throws an uncaught assertion error if a server closes the
- * connection while its response is paused for a slow client. undici 8 has a fix, so delete this
- * file with that upgrade.
+ * Corrects two results of undici when a server ends a connection while its response is paused for a
+ * slow client. undici would report a complete response as cut off, and a reset one as complete.
  */
 import type { Socket } from 'node:net';
 import { buildConnector } from 'undici';

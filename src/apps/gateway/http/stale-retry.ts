@@ -15,7 +15,7 @@ const KEPT_MS = 2 * RESET_WITHIN_MS;
 /** Linux's largest send buffer by default. A larger write completes only on a live connection. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 
-export interface UpstreamHandlers extends Dispatcher.DispatchHandlers {
+export interface UpstreamHandlers extends Dispatcher.DispatchHandler {
   /** Called when the request is written in full. undici calls it, but its types omit it. */
   onRequestSent?(): void;
 }

@@ -40,7 +40,7 @@ export interface McpRelayParts {
 }
 
 /** Aborts the upstream request when the pass ends or the client disconnects. */
-export class McpRelay implements Dispatcher.DispatchHandlers {
+export class McpRelay implements Dispatcher.DispatchHandler {
   private abort: (() => void) | undefined;
   private isFinished = false;
   private status = 0;
