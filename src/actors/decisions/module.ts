@@ -19,6 +19,7 @@ export const decisionsModule = defineModule({
       'confirmation',
       'confirmed-call',
       'exact-request',
+      'flagged-hook-session',
       'hook-session',
       'mandate',
       'missing-hook',
