@@ -57,16 +57,28 @@ const FORGET: Statement = {
   text: 'DELETE FROM halo_audit_blocks',
 };
 
-/** Does nothing if another replica has added the block. */
+const INSERT_MARKS = `
+  INSERT INTO halo_audit_marks (mark, block, numbers)
+  SELECT mark::int8, block, numbers::int2[]
+  FROM added, unnest(${linesOf('$5')}, ${linesOf('$6')}) AS m (mark, numbers)`;
+/**
+ * Whether `FORGET` has left marks of this block. Every block has mark 0, and its marks are written
+ * and removed together.
+ */
+const HAS_LEFTOVERS = 'EXISTS (SELECT FROM halo_audit_marks WHERE mark = 0 AND block = $1)';
+
+/**
+ * Adds a block with its marks, unless another replica has added it. `ON CONFLICT` makes a mark half
+ * again as expensive, so it is used only where there are leftovers to replace.
+ */
 const ADD: Statement = {
   name: 'halo_audit_index_add',
   text: `
     WITH added AS (
       INSERT INTO halo_audit_blocks (block, hash, first_at, last_at) VALUES ($1, $2, $3, $4)
-      ON CONFLICT DO NOTHING RETURNING block)
-    INSERT INTO halo_audit_marks (mark, block, numbers)
-    SELECT mark::int8, block, numbers::int2[]
-    FROM added, unnest(${linesOf('$5')}, ${linesOf('$6')}) AS m (mark, numbers)
+      ON CONFLICT DO NOTHING RETURNING block
+    ), fresh AS (${INSERT_MARKS} WHERE NOT ${HAS_LEFTOVERS})
+    ${INSERT_MARKS} WHERE ${HAS_LEFTOVERS}
     ON CONFLICT (mark, block) DO UPDATE SET numbers = excluded.numbers`,
 };
 
@@ -251,12 +263,14 @@ class BlockMarks {
   columns(lastSeq: number): readonly string[] {
     const { last } = this;
     const times = this.times.sort((one, other) => one - other);
+    // The marks are in the order of the primary key, so the insert visits each page once.
+    const marks = [...this.numbers].sort(([one], [other]) => one - other);
     return [
       last?.seq === lastSeq ? last.hash : '',
       timeText(times[0]) ?? '',
       timeText(times.at(-1)) ?? '',
-      lines([...this.numbers.keys()].map(String)),
-      lines([...this.numbers.values()].map((numbers) => `{${numbers.join()}}`)),
+      lines(marks.map(([mark]) => String(mark))),
+      lines(marks.map(([, numbers]) => `{${numbers.join()}}`)),
     ];
   }
 }
