@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { type DecisionInput, type DecisionKind, DIALECTS } from '../data/decision-dialects.js';
 import { type KindSamples, KindTally } from '../report/kind-tally.js';
 import { seededFractions } from '../report/statistics.js';
-import { nowMs } from './open-loop.js';
+import type { Stall } from './stalls.js';
 
 export interface DecisionsJob {
   readonly urls: readonly string[];
@@ -34,10 +34,10 @@ export interface DecisionsResult {
   readonly firstWrong: string;
   readonly broken: number;
   readonly lateP99Ms: number;
+  /** Only the paced generator records them. */
+  readonly stalls?: readonly Stall[];
   readonly generatorCpuMs: number;
   readonly elapsedMs: number;
-  /** On the monotonic clock, which all processes share. */
-  readonly endedMs: number;
 }
 
 /** A request kind: its expected decision and its cumulative share of all requests. */
@@ -113,7 +113,6 @@ export class DecisionTraffic {
       lateP99Ms,
       generatorCpuMs: (user + system) / 1000,
       elapsedMs,
-      endedMs: nowMs(),
     };
   }
 }

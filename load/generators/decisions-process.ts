@@ -4,10 +4,12 @@ import { type DecisionsJob, type DecisionsResult, DecisionTraffic } from './deci
 import { HttpConnections } from './http-connections.js';
 import { serveJobs } from './job-process.js';
 import { awaitResponses, nowMs, OpenLoop } from './open-loop.js';
+import { StallList } from './stalls.js';
 
 class DecisionsClient {
   readonly traffic: DecisionTraffic;
   readonly loop: OpenLoop;
+  readonly slow = new StallList();
   out = 0;
   private readonly servers: HttpConnections[];
   private measuring = false;
@@ -49,11 +51,14 @@ class DecisionsClient {
     const { kind, body } = this.traffic.next();
     this.out += 1;
     const { measuring } = this;
+    const sentMs = nowMs();
     server?.send({
       text: () => this.text(body),
       answered: (response) => {
         this.out -= 1;
-        const latencyMs = measuring ? nowMs() - dueMs : undefined;
+        const answeredMs = nowMs();
+        const latencyMs = measuring ? answeredMs - dueMs : undefined;
+        if (measuring) this.slow.record(dueMs, sentMs, answeredMs);
         this.traffic.check(kind, response.status, response.body, latencyMs);
         if (this.job.ratePerSecond !== undefined) this.loop.sendDue();
         else if (nowMs() < this.untilMs) this.send(nowMs());
@@ -75,7 +80,8 @@ async function run(job: DecisionsJob): Promise<DecisionsResult> {
   const client = new DecisionsClient(job);
   const elapsedMs = await client.run();
   client.stop();
-  return client.traffic.result(elapsedMs, client.out, client.loop.late.percentile(99) / 1000);
+  const lateP99Ms = client.loop.late.percentile(99) / 1000;
+  return { ...client.traffic.result(elapsedMs, client.out, lateP99Ms), stalls: client.slow.stalls };
 }
 
 serveJobs(run);

@@ -22,14 +22,14 @@ export async function cpuRatioOnOneCore(
   const servers = [...ours.servers, ...theirs.servers];
   progress(`${servers.map(({ name }) => name).join(' and ')} at once, on one core`);
   const cores = allowedCores();
-  const isPinned = servers.every((server) => pin(server, String(Number.parseInt(cores, 10))));
+  const isPinned = servers.every((server) => pin(server, String(cores[0])));
   if (!isPinned) note('Without taskset, the compared servers ran at once on all cores.');
   const ratios: number[] = [];
   while (ratios.length < rounds) {
     const [one, other] = await Promise.all([cpuPerRequest(ours), cpuPerRequest(theirs)]);
     ratios.push(one / other);
   }
-  for (const server of servers) pin(server, cores);
+  for (const server of servers) pin(server, cores.join());
   return median(ratios);
 }
 
@@ -39,10 +39,14 @@ export function pin({ ready }: ServerProcess, cores: string): boolean {
   return spawnSync('taskset', args).status === 0;
 }
 
-/** Such as `0-3`. A container need not have core 0. */
-function allowedCores(): string {
+/** The cores that this process may use, or none without taskset. A container can lack core 0. */
+export function allowedCores(): number[] {
   const args = ['--pid', '--cpu-list', String(process.pid)];
-  return spawnSync('taskset', args, { encoding: 'utf8' }).stdout?.trim().split(' ').at(-1) ?? '';
+  const printed = spawnSync('taskset', args, { encoding: 'utf8' }).stdout ?? '';
+  const list = printed.split(': ')[1] ?? '';
+  return [...list.matchAll(/(\d+)(?:-(\d+))?/g)].flatMap(([, first, last = first]) =>
+    Array.from({ length: Number(last) - Number(first) + 1 }, (_, at) => Number(first) + at),
+  );
 }
 
 async function cpuPerRequest({ servers, send }: LoadedBuild): Promise<number> {

@@ -1,5 +1,5 @@
 /** Reads the CPU time and memory of other processes from Linux's /proc. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isInTree, type ProcessUsage, type UsageSource } from './usage-source.js';
 
 /** USER_HZ, in which /proc counts CPU time: 100 on every Linux that Node runs on. */
@@ -74,4 +74,26 @@ function treeCpuMs(root: number): number {
     if (isInTree(pid, root, stats)) total += stat.cpuMs + stat.childrenCpuMs;
   }
   return total;
+}
+
+export interface ThreadTimes {
+  /** Its ID, and the name that it gave itself. */
+  readonly name: string;
+  readonly ranMs: number;
+  readonly waitedForCoreMs: number;
+}
+
+/** Returns the scheduler's totals for each thread of a process, or none without /proc. */
+export function threadTimes(pid: number): ThreadTimes[] {
+  const tasks = `/proc/${pid}/task`;
+  return (existsSync(tasks) ? readdirSync(tasks) : []).flatMap((id) => {
+    try {
+      const [ranNs, waitedNs] = readFileSync(`${tasks}/${id}/schedstat`, 'latin1').split(' ');
+      const name = `${id} (${readFileSync(`${tasks}/${id}/comm`, 'utf8').trim()})`;
+      return { name, ranMs: Number(ranNs) / 1e6, waitedForCoreMs: Number(waitedNs) / 1e6 };
+    } catch {
+      // The thread ended after the listing, or the kernel keeps no such totals.
+      return [];
+    }
+  });
 }

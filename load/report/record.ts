@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { LoadOptions } from '../harness/options.js';
 import { PROFILES, profileNamed } from '../harness/profile-list.js';
-import { figure, NOT_MEASURED } from './figures.js';
+import { figure, fixed, NOT_MEASURED } from './figures.js';
 import { RECORD_COLUMNS, type RecordColumn } from './record-columns.js';
 import type { LoadReport } from './report.js';
 
@@ -117,9 +117,10 @@ export function commandOf(options: LoadOptions): string {
 }
 
 function machineText({ machine, front }: LoadReport): string {
-  const { cores, processor, node, postgres, fsync, postgresFsync } = machine;
+  const { cores, processor, emptyRequestUs, node, postgres, fsync, postgresFsync } = machine;
   return [
     `${cores} × ${processor}`,
+    `empty request ${fixed(emptyRequestUs, 0)} µs`,
     `Node ${node.slice(1)}`,
     ...(front === 'portable' ? ['portable front end'] : []),
     ...(postgres === '' ? [] : [`PostgreSQL ${postgres}`]),

@@ -69,6 +69,7 @@ function machineLines(machine: Machine): string[] {
   const other = machine.postgresFsync;
   return [
     `${machine.cores} cores (${machine.processor}), Node ${machine.node}${postgres}`,
+    `host speed: an empty HTTP request takes ${fixed(machine.emptyRequestUs, 0)} µs`,
     `load average ${figure(machine.loadAverage)}; fsync of 4 KiB ${disk(machine.fsync)}` +
       (other === undefined ? '' : `; PostgreSQL’s ${disk(other)}`),
   ];

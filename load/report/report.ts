@@ -1,6 +1,7 @@
 /** The final report of a load run, and its verdicts. */
 import { arch, cpus, loadavg, release, totalmem } from 'node:os';
 import { type FsyncTimes, fsyncTimes } from '../harness/disk.js';
+import { emptyRequestUs } from '../harness/host-speed.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { Measured } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
@@ -23,6 +24,8 @@ export interface Verdict {
 export interface Machine {
   readonly cores: number;
   readonly processor: string;
+  /** The host's speed: the time of one request to an empty `node:http` server. */
+  readonly emptyRequestUs: number;
   readonly architecture: string;
   readonly memoryBytes: number;
   readonly kernel: string;
@@ -125,14 +128,15 @@ export async function reportOf(
 }
 
 /**
- * Machine details that affect the figures, without anything that identifies the machine. Runs an
- * fsync benchmark in `directory` and the database's, so do not call it during a measurement.
+ * Machine details that affect the figures, without anything that identifies the machine. It
+ * measures the processor and the disks, so do not call it during a measurement.
  */
 export async function machineFacts(directory: string, databases?: LoadDatabases): Promise<Machine> {
   const all = cpus();
   return {
     cores: all.length,
     processor: all[0]?.model.trim() ?? 'unknown',
+    emptyRequestUs: await emptyRequestUs(),
     architecture: arch(),
     memoryBytes: totalmem(),
     kernel: release().split('-')[0] ?? '',

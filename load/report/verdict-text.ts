@@ -1,4 +1,4 @@
-/** The end of a report: the requirements, the tuning goals, and whether the run passed. */
+/** The end of a report: the tuning goals, the requirements, and whether the run passed. */
 import { figure, fixed, NOT_MEASURED } from './figures.js';
 import { HALOS, type LoadReport, mandatoryVerdicts, type Verdict } from './report.js';
 
@@ -11,8 +11,9 @@ export function verdictLines(report: LoadReport): string[] {
   const goals = listed.filter(({ mandatory }) => !mandatory);
   const goalsTitle = options.enforce
     ? 'Tuning goals, which --enforce makes requirements'
-    : 'Tuning goals, which fail a run only with --enforce';
+    : 'The project’s tuning goals, which do not affect the result without --enforce';
   return [
+    ...section(goalsTitle, goals.map(verdictLine)),
     ...section('Requirements', [
       ...(areAllCorrect ? ['met     every server answered, with no error or wrong response'] : []),
       ...listed.filter(({ mandatory }) => mandatory).map(verdictLine),
@@ -20,7 +21,6 @@ export function verdictLines(report: LoadReport): string[] {
         .filter(({ firstWrong }) => firstWrong !== '')
         .map(({ name, firstWrong }) => `first incorrect response from ${name}: ${firstWrong}`),
     ]),
-    ...section(goalsTitle, goals.map(verdictLine)),
     '',
     ...measured
       .filter(({ name }) => name.startsWith(HALOS))
@@ -44,9 +44,9 @@ function verdictLine({ what, measured, bound, limit, unit, met, mandatory }: Ver
   return `${mark}  ${what}: ${value}, target ${bound} ${figure(limit)}${unit}`;
 }
 
-function summaryOf({ verdicts, ok }: LoadReport): string {
+function summaryOf({ verdicts, ok, options }: LoadReport): string {
   const failed = verdicts.filter(({ mandatory, met }) => mandatory && !met).length;
-  const goals = verdicts.filter(({ mandatory }) => !mandatory);
+  const goals = options.enforce ? verdicts.filter(({ mandatory }) => !mandatory) : [];
   const reached = goals.filter(({ met }) => met).length;
   const requirements =
     failed === 0 ? 'Every requirement is met' : `Requirements that are not met: ${failed}`;

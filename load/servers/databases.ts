@@ -98,11 +98,15 @@ export class LoadDatabases {
   async recycleWal(): Promise<void> {
     const { server } = this;
     await server.sql(`ALTER SYSTEM SET min_wal_size = '${RECYCLED_SEGMENTS * SEGMENT_MB}MB'`);
+    // A checkpoint during the loop would recycle segments early, and leave only half as many.
+    await server.sql(`ALTER SYSTEM SET max_wal_size = '${4 * RECYCLED_SEGMENTS * SEGMENT_MB}MB'`);
     await server.sql('SELECT pg_reload_conf()');
     for (let segment = 0; segment < RECYCLED_SEGMENTS; segment += 1) {
       await server.sql("SELECT pg_logical_emit_message(false, 'load', ''), pg_switch_wal()");
     }
     await server.sql('CHECKPOINT');
+    await server.sql('ALTER SYSTEM RESET max_wal_size');
+    await server.sql('SELECT pg_reload_conf()');
   }
 
   /** Does now what autovacuum would do soon after a bulk load. */

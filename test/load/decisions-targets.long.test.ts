@@ -4,6 +4,7 @@ import {
   decisionVerdicts,
   highestRate,
   holdsLimit,
+  verdictSeconds,
 } from '#load/profiles/decisions/decisions-targets.js';
 import { KindTally } from '#load/report/kind-tally.js';
 import { isOk } from '#load/report/report.js';
@@ -18,7 +19,6 @@ function resultOf(slow: number, changes: Partial<DecisionsResult> = {}): Decisio
     kinds: tally.samples(),
     refs: [],
     firstWrong: '',
-    endedMs: 0,
     elapsedMs: 1,
     ...changes,
   };
@@ -50,4 +50,19 @@ t.test('the search reports only a rate that it saw hold', async (t) => {
   ] as const) {
     t.equal(await highestRate(1_000, async (rate) => rate <= capacity), found);
   }
+});
+
+t.test('one stall in any step of the search does not lower the highest rate', async (t) => {
+  for (const stalled of [0, 1, 2, 3]) {
+    let step = -1;
+    const holds = async (rate: number) => {
+      step += 1;
+      return step !== stalled && rate <= 999;
+    };
+    t.equal(await highestRate(1_000, holds), 938, `in step ${stalled}`);
+  }
+});
+
+t.test('the p95 is measured for at least 15 seconds, except in a smoke test', async (t) => {
+  t.strictSame([0.3, 3, 15, 60].map(verdictSeconds), [0.3, 15, 15, 60]);
 });

@@ -12,11 +12,17 @@ t.test('decisions run at a fixed and at maximum rate, and each is in the audit l
     '100',
     '--duration',
     '0.3',
+    '--against',
+    process.cwd(),
     '--json',
     json,
   );
-  const { verdicts } = checkedReport(t, ended, json);
+  const { verdicts, facts, notes } = checkedReport(t, ended, json);
   t.ok(verdicts.some(({ what, met }) => what === 'decisions missing from the audit log' && met));
+  t.ok(notes?.some((line) => line.includes(' pause ')));
+  for (const checkout of ['thisCheckout', 'otherCheckout']) {
+    t.ok(facts[`${checkout}ServerCpuUs`]! > 0 && facts[`${checkout}DatabaseCpuUs`]! >= 0, checkout);
+  }
 });
 
 t.test('holds and usage of one subject are counted exactly, on files and PostgreSQL', async (t) => {

@@ -34,6 +34,7 @@ function report(command: string, found: Partial<LoadReport> = {}): LoadReport {
       postgres: '18.4',
       loadAverage: 0.5,
       fsync: { p50Ms: 1, p99Ms: 2 },
+      emptyRequestUs: 40,
       postgresFsync: { p50Ms: 3, p99Ms: 4 },
     },
     measured: [],
@@ -71,7 +72,9 @@ t.test('a recorded run replaces the row with the same command', async (t) => {
   matches(
     t,
     rows[1],
-    containing('| 0.013 | – | 2 × Some CPU, Node 20.1.0, PostgreSQL 18.4, fsync 3'),
+    containing(
+      '| 0.013 | – | 2 × Some CPU, empty request 40 µs, Node 20.1.0, PostgreSQL 18.4, fsync 3',
+    ),
   );
   t.notMatch(again, /missed|\*\*|\(</, 'targets stay out of the manual');
   const headings = again.split('\n').filter((line) => line.startsWith('#'));

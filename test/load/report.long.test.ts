@@ -159,6 +159,7 @@ t.test('the report fits the line width and does not identify the machine', async
     '6 times',
     '0.25 cores',
     'load average',
+    'host speed: an empty HTTP request takes',
     'fsync of 4 KiB',
     'enroll',
     'FAILED',
@@ -167,9 +168,11 @@ t.test('the report fits the line width and does not identify the machine', async
   }
   matches(t, text, containing('first incorrect response from halos: status 500'));
   matches(t, text, containing('Something: 123456 a second'));
+  t.ok(report.machine.emptyRequestUs > 1, 'the host’s speed is measured');
   t.strictSame(Object.keys(report.machine).sort(), [
     'architecture',
     'cores',
+    'emptyRequestUs',
     'fsync',
     'kernel',
     'loadAverage',
@@ -242,8 +245,13 @@ t.test('a figure that was not measured is shown as missing and meets no target',
   matches(t, text, containing('Background load was not measured.'));
   t.strictSame(JSON.parse(JSON.stringify(report)).facts.cpuOfFloor, null);
   t.ok(report.ok, 'the run passes');
-  t.match(text, /\nRequirements\nmet +every server answered.*\nmet +halos p95.*\n\nTuning goals/);
-  t.match(text, /\nhalos: \d+ requests a second, p95 .*\nPASSED\. .* goals met: 1 of 2\.$/);
+  t.match(
+    text,
+    /tuning goals.*\n(.+\n)+\nRequirements\nmet +every server answered.*\nmet +halos p95/,
+  );
+  t.match(text, /\nhalos: \d+ requests a second, p95 .*\nPASSED\. Every requirement is met\.$/);
+  const enforced = { ...report, options: { ...report.options, enforce: true }, ok: false };
+  t.match(reportText(enforced), /\nFAILED\. .* goals met: 1 of 2\.$/);
   t.notOk(isOk(report.verdicts, true), 'unless targets are enforced');
 });
 

@@ -8,9 +8,10 @@ import { postJson } from '../../data/devices.js';
 import type { DecisionsJob, DecisionsResult } from '../../generators/decision-traffic.js';
 import { nowMs } from '../../generators/open-loop.js';
 import type { LoadOptions } from '../../harness/options.js';
-import { describePauses, sampleWaits } from '../../harness/pauses.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
+import { explainStalls, type Pause } from '../../harness/stalls/causes.js';
+import { recordDuring } from '../../harness/stalls/recording.js';
 import { untilVerified, warmUp } from '../../harness/warm-up.js';
 import { startBaseline } from '../../servers/baseline-servers.js';
 import type { LoadDatabases } from '../../servers/databases.js';
@@ -21,7 +22,7 @@ import {
   measureSaturation,
   type SaturationResult,
 } from './decisions-saturated.js';
-import { p95Of } from './decisions-targets.js';
+import { totalOf } from './decisions-targets.js';
 
 /** Before each measurement, for its new generator. */
 const WARM_UP_MS = 1_000;
@@ -120,18 +121,16 @@ export class DecidingServers {
     return measured;
   }
 
-  /**
-   * Repeats a measurement, and says what caused its longest pause. The sampler takes CPU time from
-   * the servers, so it runs only in such a repeat.
-   */
-  async describePauses(differs: Partial<DecisionsJob>): Promise<string> {
-    // The proxy would delay the sampler's statements, and count them.
-    if (this.databases.network) return 'Pauses were not sampled.';
-    const [{ result }, samples] = await this.connected((client) =>
-      sampleWaits(client, this.measure(differs)),
-    );
-    const p95Ms = Math.round(p95Of(result));
-    return `A repeat had a p95 of ${p95Ms} ms. ${describePauses(samples, result)}`;
+  /** Measures, and explains each pause. The recording costs the database a little CPU time. */
+  measureWithPauses(differs: Partial<DecisionsJob>): Promise<[SaturationResult, Pause[]]> {
+    return this.connected(async (client) => {
+      // The proxy that simulates a network would delay the recording's statements, and count them.
+      const database = this.databases.network ? undefined : client;
+      const work = () => this.measure(differs);
+      const [measured, recording] = await recordDuring(this.servers, database, work);
+      const { result } = measured;
+      return [measured, explainStalls(result.stalls ?? [], totalOf(result).p50Ms, recording)];
+    });
   }
 
   drained(): Promise<void> {

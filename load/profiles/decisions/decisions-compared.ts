@@ -12,12 +12,20 @@ const ROUNDS = 3;
 /** Twice the replicas share half of the cores. */
 const RATE_SHARE_ON_ONE_CORE = 1 / 4;
 
+/** The p95 of one installation, and its CPU time per decision. */
+interface RoundFigures {
+  readonly p95Ms: number;
+  readonly serverCpuUs: number;
+  readonly databaseCpuUs: number;
+}
+
 /** Medians at the run's rate. The ratios are Halos's figure divided by the other's. */
 export interface Comparison {
   readonly cpuRatio: number;
   readonly databaseCpuRatio: number;
   readonly p95Ratio: number;
-  readonly otherP95Ms: number;
+  readonly ours: RoundFigures;
+  readonly theirs: RoundFigures;
 }
 
 export async function compare(
@@ -28,19 +36,30 @@ export async function compare(
   context.progress(`alternating with ${other.servers[0]?.name}`);
   const { durationSeconds, rate = 0 } = options;
   const job = { ratePerSecond: rate, durationMs: preparationMs(SHORT_MS, durationSeconds) };
-  const rounds = [];
+  const measure = async (installation: DecidingServers): Promise<RoundFigures> => {
+    const { result, facts } = await installation.measure(job);
+    return { ...facts, p95Ms: p95Of(result) };
+  };
+  const rounds: { ours: RoundFigures; theirs: RoundFigures }[] = [];
   while (rounds.length < (isSmokeTest(durationSeconds) ? 1 : ROUNDS)) {
-    rounds.push({ ours: await halos.measure(job), theirs: await other.measure(job) });
+    rounds.push({ ours: await measure(halos), theirs: await measure(other) });
   }
+  const ratioOf = (name: keyof RoundFigures): number =>
+    median(rounds.map(({ ours, theirs }) => ours[name] / theirs[name]));
   return {
-    cpuRatio: median(
-      rounds.map(({ ours, theirs }) => ours.facts.serverCpuUs / theirs.facts.serverCpuUs),
-    ),
-    databaseCpuRatio: median(
-      rounds.map(({ ours, theirs }) => ours.facts.databaseCpuUs / theirs.facts.databaseCpuUs),
-    ),
-    p95Ratio: median(rounds.map(({ ours, theirs }) => p95Of(ours.result) / p95Of(theirs.result))),
-    otherP95Ms: median(rounds.map(({ theirs }) => p95Of(theirs.result))),
+    cpuRatio: ratioOf('serverCpuUs'),
+    databaseCpuRatio: ratioOf('databaseCpuUs'),
+    p95Ratio: ratioOf('p95Ms'),
+    ours: mediansOf(rounds.map(({ ours }) => ours)),
+    theirs: mediansOf(rounds.map(({ theirs }) => theirs)),
+  };
+}
+
+function mediansOf(rounds: readonly RoundFigures[]): RoundFigures {
+  return {
+    p95Ms: median(rounds.map(({ p95Ms }) => p95Ms)),
+    serverCpuUs: median(rounds.map(({ serverCpuUs }) => serverCpuUs)),
+    databaseCpuUs: median(rounds.map(({ databaseCpuUs }) => databaseCpuUs)),
   };
 }
 

@@ -1,5 +1,6 @@
 /** The verdicts of the decisions profile, and the search for the highest rate that meets them. */
 import type { DecisionsResult } from '../../generators/decision-traffic.js';
+import { isSmokeTest } from '../../harness/warm-up.js';
 import { ALL_KINDS } from '../../report/kind-tally.js';
 import {
   type KindMeasured,
@@ -12,6 +13,14 @@ import { rowsOf } from './decisions-saturated.js';
 
 /** The search ends within a sixteenth of the rate that was missed. */
 const SEARCH_STEPS = 4;
+/** A pause of 200 ms delays about 2% of the requests in this time, so it cannot decide the p95. */
+const VERDICT_SECONDS_MIN = 15;
+
+/** How long each generator measures the p95 that decides a run. A smoke test stays short. */
+export function verdictSeconds(durationSeconds: number): number {
+  if (isSmokeTest(durationSeconds)) return durationSeconds;
+  return Math.max(durationSeconds, VERDICT_SECONDS_MIN);
+}
 
 export interface DecisionRuns {
   readonly paced: DecisionsResult;
@@ -50,7 +59,10 @@ export function decisionVerdicts(runs: DecisionRuns): Verdict[] {
   ];
 }
 
-/** Bisects the rates below one that was missed. Returns 0 if none of those tried holds. */
+/**
+ * Bisects the rates below one that was missed. Returns 0 if none of those tried holds. A step is so
+ * short that one pause fails it, so a rate counts as too high only after a second miss.
+ */
 export async function highestRate(
   missed: number,
   holds: (rate: number) => Promise<boolean>,
@@ -59,7 +71,7 @@ export async function highestRate(
   let high = missed;
   for (let step = 0; step < SEARCH_STEPS && high - low > 1; step += 1) {
     const rate = Math.round((low + high) / 2);
-    if (await holds(rate)) low = rate;
+    if ((await holds(rate)) || (await holds(rate))) low = rate;
     else high = rate;
   }
   return low;

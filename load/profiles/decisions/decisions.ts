@@ -13,6 +13,7 @@ import { OTHER_CHECKOUT } from '../../harness/device-auth-targets.js';
 import type { LoadOptions } from '../../harness/options.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
+import { describePauses } from '../../harness/stalls/causes.js';
 import { isSmokeTest, warmUp } from '../../harness/warm-up.js';
 import { HALOS, type LoadReport, P95_LIMIT_MS, reportOf, verdict } from '../../report/report.js';
 import { LoadDatabases } from '../../servers/databases.js';
@@ -21,10 +22,12 @@ import { DecidingServers, type Site } from './deciding-servers.js';
 import { compareWithCerbos } from './decisions-cerbos.js';
 import { type Comparison, compare, compareOnOneCore, searchRates } from './decisions-compared.js';
 import { rowsOf } from './decisions-saturated.js';
-import { decisionVerdicts, holdsLimit, p95Of } from './decisions-targets.js';
+import { decisionVerdicts, holdsLimit, p95Of, verdictSeconds } from './decisions-targets.js';
 
 const SATURATED_MS = 8_000;
 const P95_OF_FLOOR_MAX = 1.2;
+/** The longest that Halos itself may delay a request, beyond the median. */
+const PAUSE_MS_MAX = 50;
 
 export async function runDecisions(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const policy = join(context.directory, 'policy');
@@ -40,17 +43,16 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
 
   context.progress(`at maximum rate, seed ${halos.job.seed}`);
   const fast = await halos.measure(saturating);
-  context.progress(`${ratePerSecond} decisions/s for ${durationSeconds} s, evenly paced`);
-  const paced = await halos.measure({ ratePerSecond });
+  const seconds = verdictSeconds(durationSeconds);
+  const steady = { ratePerSecond, durationMs: seconds * 1000 };
+  context.progress(`${ratePerSecond} decisions/s for ${seconds} s, evenly paced`);
+  const [paced, pauses] = await halos.measureWithPauses(steady);
   const endedMs = nowMs();
   await halos.drained();
   const chainedAfterMs = nowMs() - endedMs;
-  if (!holdsLimit(paced.result)) {
-    context.progress('the same again, sampling the database’s wait events');
-    context.note(await halos.describePauses({ ratePerSecond }));
-  }
+  for (const line of describePauses(pauses, PAUSE_MS_MAX)) context.note(line);
   context.progress('the same with autocannon');
-  const autocannon = await halos.measure({ ratePerSecond }, 'autocannon');
+  const autocannon = await halos.measure(steady, 'autocannon');
   const isHeld = holdsLimit(paced.result) && holdsLimit(autocannon.result);
   const ceiling = fast.facts.saturatedPerSecond;
   const [ratePerSecondWithinLimit = 0] = await searchRates(
@@ -60,7 +62,7 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   );
   const floor = await compareWithFloor(halos, site);
   if (!isHeld) {
-    const outcome = floor.otherP95Ms < P95_LIMIT_MS ? 'held it' : 'missed it too';
+    const outcome = floor.theirs.p95Ms < P95_LIMIT_MS ? 'held it' : 'missed it too';
     context.note(`Halos missed the p95 of ${P95_LIMIT_MS} ms. The floor ${outcome}.`);
   }
   const compared = against ? await compareCheckouts(halos, against, ceiling, site) : undefined;
@@ -84,6 +86,7 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   const firstWrong = all.find((result) => result.firstWrong !== '')?.firstWrong;
   if (firstWrong !== undefined) context.progress(`first incorrect response: ${firstWrong}`);
   const runs = { paced: paced.result, autocannon: autocannon.result };
+  const ownPauseMs = pauses.find(({ isOurs }) => isOurs)?.ms ?? 0;
   const others = [fast.result, ...results];
   return reportOf(options, context, databases, {
     kinds: rowsOf(paced.result),
@@ -97,7 +100,7 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
       cpuOfFloor: floor.cpuRatio,
       p95OfFloor: floor.p95Ratio,
       ...paced.network,
-      floorP95Ms: floor.otherP95Ms,
+      floorP95Ms: floor.theirs.p95Ms,
       ...compared,
       ...fast.facts,
       ...facts,
@@ -105,6 +108,11 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
     },
     verdicts: [
       ...decisionVerdicts({ ...runs, others, missingFromLog }),
+      verdict('longest pause that Halos may have caused', ownPauseMs, [
+        'at most',
+        PAUSE_MS_MAX,
+        ' ms',
+      ]),
       verdict('p95 / the floor’s', floor.p95Ratio, ['at most', P95_OF_FLOOR_MAX, ' ×']),
       ...(ofCerbos === undefined
         ? []
@@ -140,14 +148,18 @@ async function compareCheckouts(
   await warmUp(count(halos) - count(other), durationSeconds, send);
   await other.drained();
   const [rate = 0, otherRate = 0] = await searchRates([halos, other], ceiling, site);
-  const { databaseCpuRatio, p95Ratio, otherP95Ms } = await compare(halos, other, site);
+  const { ours, theirs, databaseCpuRatio, p95Ratio } = await compare(halos, other, site);
   const cpuRatio = await compareOnOneCore(halos, other, site);
   for (const server of other.servers) await server.stop();
   return {
+    thisCheckoutServerCpuUs: ours.serverCpuUs,
+    otherCheckoutServerCpuUs: theirs.serverCpuUs,
+    thisCheckoutDatabaseCpuUs: ours.databaseCpuUs,
+    otherCheckoutDatabaseCpuUs: theirs.databaseCpuUs,
     cpuOfOtherCheckout: cpuRatio,
     databaseCpuOfOtherCheckout: databaseCpuRatio,
     highestRateOfOtherCheckout: rate / otherRate,
     p95OfOtherCheckout: p95Ratio,
-    otherCheckoutP95Ms: otherP95Ms,
+    otherCheckoutP95Ms: theirs.p95Ms,
   };
 }
