@@ -1,9 +1,12 @@
 /**
- * The user directory actor.
+ * The user directory actor decides which users are allowed. An administrator or a SCIM client (the
+ * identity provider) deprovisions a user, which increases the user's generation, a counter. Every
+ * credential stores the generation under which it was issued, so all older ones stop working. The
+ * actor thus revokes nothing itself: the actors that issue credentials follow its streams.
  *
- * Owns two streams, which one commit can change together with `bindings`: `directory` (user status
- * and generations) and `scim` (users and groups from SCIM clients). It revokes nothing itself: the
- * actors that issue credentials follow these streams. Calls: `contract.ts`. Logic: `decide.ts`.
+ * Owns two streams: `directory` (user status and generations) and `scim` (users and groups from
+ * SCIM clients). One commit can change both together with `bindings`, which links user names to
+ * identities at the provider. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed. Bounds: the runtime's queues and batches.
  */

@@ -1,3 +1,8 @@
+/**
+ * The user directory's audit events. Each `restore` rule says how to redo the event if restoring a
+ * backup loses it.
+ */
+
 import { type BodyOf, operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import type { Redo } from '#storage/writes/redo.js';
@@ -42,7 +47,10 @@ const relinkAgain: RedoEvent = ({ text, data }) => {
   ];
 };
 
-/** Only a SCIM client can change a group. Joining one can forbid something, as can leaving it. */
+/**
+ * Reports a lost group change, which only a SCIM client can repeat. An operator must accept the
+ * loss, because both joining and leaving a group can restrict a user.
+ */
 const provisionAgain: RedoEvent<Report> = ({ text, data }) => {
   const changes = ['added', 'removed'].flatMap((field) => {
     const users = [data[field] ?? []].flat();

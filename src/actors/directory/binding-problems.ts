@@ -1,3 +1,5 @@
+/** The error codes for binding a user name to an identity at the provider, and for relinking it. */
+
 import { problems } from '#runtime/problem.js';
 
 export const bindingProblems = problems({

@@ -1,4 +1,7 @@
-/** The directory actor's view, and one write batch's draft of it. */
+/**
+ * The directory actor's state across its streams (`DirectoryView`), and the uncommitted changes
+ * that one write batch makes to that state (`CombinedDraft`).
+ */
 
 import { BindingsDraft } from '#identity/bindings/draft.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';

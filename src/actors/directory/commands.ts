@@ -1,3 +1,5 @@
+/** The `halo user` commands: show, deprovision, reinstate and relink. */
+
 import type { Api } from '#command-line/api/api.js';
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import { warnOfUnknownUser } from '#command-line/api/unknown-user.js';

@@ -1,3 +1,5 @@
+/** The calls of the user directory actor: user status, relinking, and SCIM users and groups. */
+
 import type { Party } from '#audit/format/event.js';
 import type { Binding, OidcIdentity } from '#identity/bindings/record.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
@@ -11,9 +13,9 @@ import type {
   DeleteEntry,
   FindEntries,
   FindGroups,
-  Found,
   GetGroup,
   GroupInfo,
+  MatchPage,
   PersonInfo,
   UnknownUser,
 } from './scim/calls.js';
@@ -29,7 +31,9 @@ export interface StatusChange {
   readonly ref: string;
 }
 
-/** Without a record, all counters are 0, and the user is active unless SCIM is required. */
+/**
+ * A user's status. A user with no record has counters of 0, and is active unless SCIM is required.
+ */
 export interface DirectoryUser {
   /** The canonical name. */
   readonly user: string;
@@ -43,7 +47,7 @@ export interface DirectoryUser {
   readonly isProvisioned: boolean;
   /** When `generation` last increased, in Unix epoch ms on the storage clock; 0 if never. */
   readonly endedAtMs: number;
-  /** Absent if the status never changed. */
+  /** The last deprovisioning or reinstatement, if there was any. */
   readonly last?: StatusChange;
 }
 
@@ -139,7 +143,7 @@ export const directory = actor(
       usesReserve: true,
     }),
     identityOf: read<string, UserIdentity>(),
-    /** The result includes the audit record's ref. */
+    /** Releases a name from its identity. The result includes the audit record's ref. */
     relink: write<Relink, StatusChange>({ revokes: true, usesReserve: true }),
     relinkAll: write<RelinkAll, RelinkedPage>({ revokes: true }),
     /** Binds SCIM users that an earlier release stored. Returns whether some remain. */
@@ -152,10 +156,12 @@ export const directory = actor(
     require: write<RequireDirectory, RequiredDirectory>({ revokes: true }),
     /** The SCIM reads. Code: `directory_entry_not_found`. */
     getPerson: read<string, PersonInfo>(),
-    findPeople: read<FindEntries, Found<PersonInfo>>(),
+    findPeople: read<FindEntries, MatchPage<PersonInfo>>(),
     getGroup: read<GetGroup, GroupInfo>(),
-    findGroups: read<FindGroups, Found<GroupInfo>>(),
-    /** Revokes nothing, so unlike the following writes it has no commit wait. */
+    findGroups: read<FindGroups, MatchPage<GroupInfo>>(),
+    /**
+     * Creates an active user. It revokes nothing, so unlike the next writes it has no commit wait.
+     */
     createPerson: write<CreatePerson, PersonInfo>(),
     createInactivePerson: write<CreatePerson, PersonInfo>({ revokes: true, usesReserve: true }),
     changePerson: write<ChangePerson, PersonInfo>({

@@ -1,3 +1,5 @@
+/** Maps each write of the directory actor to the function that decides it. */
+
 import type { Writes } from '#storage/writes/actor-parts.js';
 import type { CombinedDraft } from './combined-draft.js';
 import type { directory } from './contract.js';

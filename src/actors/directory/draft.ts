@@ -1,4 +1,9 @@
-/** A write batch's pending user changes, and the status transitions of a user. */
+/**
+ * The rules for changing one user's status (deprovision, reinstate, sign out), applied to a write
+ * batch's uncommitted state. An administrator outranks a SCIM client, which cannot undo an
+ * administrator's deprovisioning. `linked-users.ts` extends each change to a user's other names.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { problemError } from '#runtime/problem.js';
 import type { Followed } from '#runtime/streams/followed.js';
@@ -36,7 +41,7 @@ export class DirectoryDraft {
     return this.put(now, 'user.deprovisioned', by, reason);
   }
 
-  /** A SCIM client cannot reinstate a user whom an administrator deprovisioned. */
+  /** Reactivates the user. A SCIM client cannot undo an administrator's deprovisioning. */
   reinstate(name: string, by: Party, reason: string): DirectoryUser {
     const user = this.get(name);
     if (isAdministrator(by) && this.isRequired && !user.isProvisioned) {

@@ -1,4 +1,8 @@
-/** Deprovisioning, reinstatement and sign-out apply to every name of an identity. */
+/**
+ * Applies deprovisioning, reinstatement and sign-out to every name of a user. One identity at the
+ * provider can have several linked names, such as after a change of email address, and must not
+ * keep access under any of them.
+ */
 
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
 import type { CombinedDraft, DirectoryView } from './combined-draft.js';
@@ -42,7 +46,7 @@ export function deprovisionAll(
   return deprovisioned;
 }
 
-/** For administrators. Names that a SCIM rename retired stay inactive. */
+/** Reinstates a user under all names, for an administrator. Names retired by SCIM stay inactive. */
 export function reinstateAll(
   { users, bindings }: CombinedDraft,
   { user, by, reason }: Reinstate,

@@ -7,7 +7,7 @@ interface DirectoryFacts {
   readonly massRemovalAtMs: number;
 }
 
-/** Empty while the actor's thread does not respond. */
+/** Returns the user directory's gauges, or none while the actor's thread does not respond. */
 export function directoryFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const found = actors.find(({ name }) => name === directory.name);
   if (found === undefined) return [];

@@ -1,4 +1,7 @@
-/** The response of the user routes, gathered from every actor that holds data about a user. */
+/**
+ * Builds the receipt that the user routes return: a user's status, what their last deprovisioning
+ * ended, and which credentials still work. It is gathered from every actor that holds such data.
+ */
 
 import type { Answer, RouteContext } from '#http/routes/route.js';
 import { isClosed } from '#identity/bindings/record.js';
@@ -49,10 +52,12 @@ export interface UserSources {
   readonly seedBindings: (ask: Ask) => Promise<void>;
 }
 
-/** Keeps the receipt small; `total` is always exact. */
+/** The most created credentials that a receipt lists. Its `total` is always exact. */
 const LISTED_MAX = 1_000;
 
-/** Deprovisioning a name does not make it known: it may have been a typo. */
+/**
+ * Whether any actor knows the user. Deprovisioning alone does not count, as it may be of a typo.
+ */
 export async function isKnown(
   ask: Ask,
   user: string,
@@ -64,8 +69,8 @@ export async function isKnown(
 }
 
 /**
- * Call after the commit, so that a credential issued concurrently is either counted or was
- * rejected.
+ * Builds the receipt. Call it after the commit, so that a credential issued concurrently is either
+ * counted or was rejected.
  */
 export async function receiptOf(
   context: RouteContext,

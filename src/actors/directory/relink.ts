@@ -1,4 +1,9 @@
-/** Releases user names from their identities, so that other identities can take them. */
+/**
+ * Relinking: an administrator releases a user name from its identity, so that another can take it.
+ * A name is bound to one account at the identity provider, so this is needed after an account is
+ * re-created or the provider changes. It ends all the user's credentials.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { distinct } from '#identity/bindings/draft.js';
 import { type OidcIdentity, oidcKey } from '#identity/bindings/record.js';
@@ -12,7 +17,7 @@ import { seedPerson } from './scim/identity-binding.js';
 /** Identities per commit. */
 const RELINK_BATCH_MAX = 250;
 
-/** Throws `relink_own` or `identity_conflict`. */
+/** Relinks one name. Throws `relink_own` or `identity_conflict`. */
 export function relink(draft: CombinedDraft, input: Relink): StatusChange {
   const { bindings, scim } = draft;
   const { user, to, by } = input;
@@ -60,6 +65,7 @@ function barredBy({ bindings }: CombinedDraft, by: Party, user: string): string 
   return own === undefined || own.names.includes(user) ? '' : oidcKey(own);
 }
 
+/** Detaches the name and binds it to `to`, or leaves it open. Returns the audit record's ref. */
 function release(draft: CombinedDraft, { user, to, by, reason }: Relink, barred: string): string {
   const { bindings, users, scim, unit } = draft;
   const before = bindings.ofName(user);

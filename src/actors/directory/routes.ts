@@ -1,3 +1,5 @@
+/** The routes that show, deprovision, reinstate and relink users. */
+
 import { optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import {
@@ -61,6 +63,7 @@ function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources) {
   });
 }
 
+/** Creates the bindings that are missing for users whom an earlier release stored. */
 async function seedAll(ask: Ask, { seedBindings }: UserSources): Promise<void> {
   await seedBindings(ask);
   let hasMore = true;

@@ -1,3 +1,5 @@
+/** The response schemas of the user routes. `receipt` is what `receipt.ts` builds. */
+
 import { array, boolean, optional } from 'superstruct';
 import { count, fields, name, time, userName, word, yesOrNo } from '#http/schema/schema.js';
 
@@ -22,7 +24,7 @@ export const adminTokens = fields({
 
 const namedKey = fields({ id: name('The key ID.'), name: name('What the key is for.') });
 
-/** A deprovisioning would end those in `held`, and the last one ended those in `ended`. */
+/** The API keys that a deprovisioning would end (`held`), and that the last one ended (`ended`). */
 export const apiKeys = fields({ held: array(namedKey), ended: array(namedKey) });
 
 /** What a policy file still gives a deprovisioned user. It applies again if the name returns. */

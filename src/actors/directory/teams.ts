@@ -1,4 +1,10 @@
-/** Determines a caller's teams, using SCIM groups, sign-in groups and linked names. */
+/**
+ * Determines which teams of `teams.yaml` a caller is in: by any of their linked names, by their
+ * SCIM groups, or by the groups that their last sign-in claimed.
+ *
+ * A membership that is known only from a stale or an earlier sign-in is unconfirmed. It grants
+ * nothing, but the team's bans, kills and budgets still apply.
+ */
 
 import { isListedIn, type Teams, teamsWith } from '#policy/files/teams-file.js';
 import type { Followed } from '#runtime/streams/followed.js';
@@ -86,7 +92,7 @@ function teamsOfNames(
   return teamsWith(teams, { users, groups: [...inGroups, ...claimed], agents: [] });
 }
 
-/** The user's teams that grant: all, except those known only from a stale or earlier sign-in. */
+/** Returns the user's teams that can grant access: all except the unconfirmed ones. */
 export function confirmedTeamsOf(
   teams: Teams,
   views: TeamViews,
@@ -101,7 +107,7 @@ export function confirmedTeamsOf(
   return teamsOfNames(teams, groups, users, isFresh ? groups.unmanaged(last) : []);
 }
 
-/** The user's other teams. They grant nothing, and keep their bans, kills and budgets. */
+/** Returns the user's unconfirmed teams, which grant nothing but keep their restrictions. */
 export function unconfirmedTeamsOf(
   teams: Teams,
   views: TeamViews,

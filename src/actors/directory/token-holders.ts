@@ -16,15 +16,15 @@ import type { UserBlock } from './user-block.js';
 const REFRESH_MS = 2_000;
 /** How long a request waits for the directory while storage is failing. */
 const OUTAGE_WAIT_MS = 100;
-/** It needs no storage, and is how an operator diagnoses a replica that has none. */
+/** The status route needs no storage, and is how an operator diagnoses a replica that has none. */
 const STATUS_PATH = '/v1/status';
 const ADD_TOKEN =
   'To add one, remove this token from the server’s --admin-token-file, and ' +
   'run there: echo "NAME:halo_admin_$(openssl rand -hex 24)" >> FILE';
 
-/** One per HTTP thread. */
+/** Caches which holders of admin tokens are blocked. Each HTTP thread has one. */
 export class TokenHolders {
-  /** Undefined until the directory has responded once. */
+  /** The cause for each blocked holder. Undefined until the directory has responded once. */
   private blocked: Map<string, UserBlock['cause']> | undefined;
   private isFailing = false;
   private refreshAtMs = 0;
@@ -34,7 +34,7 @@ export class TokenHolders {
     private readonly clock: Clock,
   ) {}
 
-  /** Call it often, with the current tokens. */
+  /** Looks up all holders again, at most every `REFRESH_MS`. Call it often. */
   refresh(tokens: readonly AdminToken[]): void {
     const holders = tokens.flatMap(({ holder }) => holder ?? []);
     if (holders.length === 0 || this.clock.monotonicMs() < this.refreshAtMs) return;
@@ -50,7 +50,10 @@ export class TokenHolders {
     });
   }
 
-  /** Rejects only if no state is known yet, and the request is not for the status. */
+  /**
+   * Returns why the holder is blocked, if so. It rejects only if no state is known yet and the
+   * request is not for the status.
+   */
   async blockOf(holder: string, isForStatus = false): Promise<UserBlock['cause'] | undefined> {
     const lookup = this.lookUp([holder]);
     if (this.blocked === undefined && !isForStatus) await lookup;

@@ -1,4 +1,8 @@
-/** The admin tokens in a user's receipt. */
+/**
+ * Lists the admin tokens for a user's receipt (`receipt.ts`): those that the user holds, those that
+ * have ended, and for an inactive user all others that still work.
+ */
+
 import type { AdminToken } from '#http/callers/authorization.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { directory } from './contract.js';
@@ -13,7 +17,9 @@ declare module '#http/routes/route.js' {
 
 const NONE_BLOCKED: Record<'departed' | 'killed', readonly string[]> = { departed: [], killed: [] };
 
-/** `names` are all names of the user. Undefined for an active user who holds no token. */
+/**
+ * Returns the lists, or undefined for an active user with no token. `names` are all their names.
+ */
 export async function tokensOf(
   context: Pick<RouteContext, 'ask' | 'adminTokens'>,
   names: readonly string[],

@@ -21,7 +21,10 @@ export interface BlockViews {
 /** The generation of a credential that would be issued now, which no deprovisioning has ended. */
 const CURRENT = Number.POSITIVE_INFINITY;
 
-/** Deprovisioning takes precedence. `generation` is that of the user's credential, if any. */
+/**
+ * Returns why the user is blocked, if so; deprovisioning takes precedence over a kill. `generation`
+ * is the one under which the user's credential was issued, if there is a credential.
+ */
 export function userBlockOf(
   { directory, kills, bindings }: BlockViews,
   user: string,
@@ -44,7 +47,10 @@ export function isDeprovisioned(user: DirectoryUser | undefined, generation = CU
   return user !== undefined && (!user.active || wasDeprovisionedSince(user, generation));
 }
 
-/** Permanent, unlike a lack of SCIM provisioning: reinstating the user revives no credential. */
+/**
+ * Whether the user was deprovisioned after `generation`. Unlike a lack of SCIM provisioning, that
+ * is permanent: reinstating the user revives no credential.
+ */
 export function wasDeprovisionedSince(
   user: DirectoryUser | undefined,
   generation: number,

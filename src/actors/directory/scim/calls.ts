@@ -1,3 +1,8 @@
+/**
+ * The inputs and results of the directory actor's SCIM calls. A "person" is a SCIM user resource,
+ * and an "entry" is a person or a group.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import type { Condition } from './http/filters.js';
 import type { GroupChange, NewGroup } from './http/parse-group.js';
@@ -55,7 +60,7 @@ export interface GetGroup {
   readonly withMembers: boolean;
 }
 
-export interface Found<Info> {
+export interface MatchPage<Info> {
   /** The number of matches across all pages. */
   readonly total: number;
   readonly items: readonly Info[];
@@ -66,14 +71,14 @@ interface ByScimClient {
   readonly by: Party;
 }
 
-/** Codes: `user_name_taken`, `directory_value_invalid`. */
+/** Creates a SCIM user. Codes: `user_name_taken`, `directory_value_invalid`. */
 export interface CreatePerson extends ByScimClient {
   /** The ID for a new user. A reactivated user keeps their old one. */
   readonly id: string;
   readonly person: NewPerson;
 }
 
-/** Codes: those of `CreatePerson`, and `directory_entry_not_found`. */
+/** Changes a SCIM user. Codes: those of `CreatePerson`, and `directory_entry_not_found`. */
 export interface ChangePerson extends ByScimClient {
   readonly id: string;
   readonly change: PersonChange;
@@ -84,14 +89,14 @@ export interface DeleteEntry extends ByScimClient {
   readonly id: string;
 }
 
-/** Codes: `group_name_taken`, `directory_value_invalid`. */
+/** Creates a group. Codes: `group_name_taken`, `directory_value_invalid`. */
 export interface CreateGroup extends ByScimClient {
   readonly id: string;
   readonly group: NewGroup;
   readonly withMembers: boolean;
 }
 
-/** Codes: those of `CreateGroup`, and `directory_entry_not_found`. */
+/** Changes a group. Codes: those of `CreateGroup`, and `directory_entry_not_found`. */
 export interface ChangeGroup extends ByScimClient {
   readonly id: string;
   readonly change: GroupChange;

@@ -1,3 +1,5 @@
+/** Decides the SCIM writes that create, change and delete groups, inside the directory actor. */
+
 import type { Party } from '#audit/format/event.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
@@ -13,7 +15,7 @@ import type { KnownGroup, KnownPerson } from './records.js';
 /** Users per audit record. One record for a whole company would take megabytes. */
 const USERS_PER_EVENT = 100;
 
-/** The name must be unused, and all members must exist. */
+/** Creates a group. Its name must be unused, and all members must exist. */
 export function createGroup(
   draft: CombinedDraft,
   { id, group, withMembers, by }: CreateGroup,
@@ -68,7 +70,7 @@ export function changeGroup(
   return infoOfGroup(scim, after, withMembers);
 }
 
-/** Also ends the memberships that came from the group claims of earlier sign-ins. */
+/** Deletes a group, which also ends the memberships that earlier sign-ins claimed for it. */
 export function deleteGroup(draft: CombinedDraft, { id, by }: DeleteEntry): void {
   const { scim, unit } = draft;
   const group = requireGroup(scim.groups.get(id));
@@ -90,9 +92,9 @@ interface KnownEdit {
 }
 
 /**
- * An unknown ID, such as a deleted user or a nested group, is skipped in a change that removes or
- * replaces members, and rejected otherwise. Skipping it is safe: Halos assigns the IDs, so no later
- * user can have it.
+ * Looks up the members' IDs. An unknown ID, such as a deleted user or a nested group, is skipped in
+ * a change that removes or replaces members, and rejected otherwise. Skipping it is safe: Halos
+ * assigns the IDs, so no later user can have it.
  */
 function resolveMembers(
   { scim }: CombinedDraft,
@@ -109,7 +111,10 @@ function resolveMembers(
   }));
 }
 
-/** Returns whether any membership changed. Only `replace` and `retain` read the whole group. */
+/**
+ * Applies the edits, records the net changes, and returns whether there were any. Only `replace`
+ * and `retain` read the whole group.
+ */
 function changeMembers(
   { scim, unit }: CombinedDraft,
   group: KnownGroup,
@@ -140,7 +145,7 @@ function changeMembers(
     const name = scim.people.at(person)?.name;
     if (name !== undefined) changed[isIn ? 'added' : 'removed'].push(name);
   }
-  // A provider's routine additions must not spend the space that kills need.
+  // Only removals may use the disk reserve: routine additions must leave that space for kills.
   if (changed.removed.length > 0) unit.useReserve(true);
   for (const [what, all] of Object.entries(changed)) {
     for (let at = 0; at < all.length; at += USERS_PER_EVENT) {

@@ -1,3 +1,9 @@
+/**
+ * Decides the SCIM writes that create, change and delete users, inside the directory actor. One
+ * commit stores the SCIM resource, binds its name to the identity (`identity-binding.ts`), and
+ * deprovisions or reinstates the Halos user to match `active`.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
@@ -16,8 +22,8 @@ import type { KnownPerson } from './records.js';
 const ATTRIBUTES_LENGTH_MAX = 32 * 1024;
 
 /**
- * A user whom the SCIM client deactivated is reactivated under their old ID, as happens when Okta
- * reassigns a user.
+ * Creates a user. If the SCIM client had deactivated a user of that name, it reactivates them under
+ * their old ID, as happens when Okta reassigns a user.
  */
 export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonInfo {
   const { scim, users, unit } = draft;
@@ -51,7 +57,9 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
   return { ...put(draft, stored, isActive, by), ...bound };
 }
 
-/** Atomic. A new `userName` is a different Halos user, so the old name is deprovisioned. */
+/**
+ * Changes a user atomically. A new `userName` is another Halos user, so the old is deprovisioned.
+ */
 export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePerson): PersonInfo {
   const { scim, unit } = draft;
   const before = requirePerson(scim.people.get(id));

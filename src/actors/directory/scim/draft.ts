@@ -1,3 +1,8 @@
+/**
+ * A write batch's uncommitted changes to SCIM users, groups and memberships. It also records a mass
+ * removal: SCIM clients removing a large share of the users within a few minutes.
+ */
+
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { MembershipsDraft } from './memberships.js';
@@ -35,7 +40,7 @@ export class ScimDraft {
     this.unit.append(scimRecord({ type, data } as ScimRecord, this.unit.format));
   }
 
-  /** Call when the SCIM client removes an active user. */
+  /** Counts an active user whom the SCIM client has removed. */
   noteRemoval(): void {
     this.removed += 1;
   }

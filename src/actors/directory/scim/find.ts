@@ -4,7 +4,7 @@ import { fromJson } from '#runtime/json.js';
 import type { DirectoryView } from '../combined-draft.js';
 import { userIn } from '../views/state.js';
 import { attributeOf, PERSON_ATTRIBUTES } from './attributes.js';
-import type { FindEntries, FindGroups, Found, GroupInfo, PersonInfo } from './calls.js';
+import type { FindEntries, FindGroups, GroupInfo, MatchPage, PersonInfo } from './calls.js';
 import { isSame } from './edits.js';
 import { type Condition, filterInvalid } from './http/filters.js';
 import { infoOfGroup, infoOfPerson } from './info.js';
@@ -19,7 +19,9 @@ interface Matcher<One> {
   readonly isCostly?: boolean;
 }
 
-/** By attribute. Returns undefined for a condition that the attribute does not support. */
+/**
+ * The matcher factories, by attribute. One returns undefined for a condition it does not support.
+ */
 type Searches<One> = Readonly<Record<string, (condition: Condition) => Matcher<One> | undefined>>;
 
 const EMAIL_PARTS = attributeOf(PERSON_ATTRIBUTES, 'emails')?.parts ?? [];
@@ -99,7 +101,7 @@ function byMember({ scim }: DirectoryView, condition: Condition): Matcher<KnownG
 }
 
 /** The users that meet all conditions, in creation order. */
-export function findPeople(view: DirectoryView, query: FindEntries): Found<PersonInfo> {
+export function findPeople(view: DirectoryView, query: FindEntries): MatchPage<PersonInfo> {
   const { scim } = view;
   const isActive = ({ name }: KnownPerson): boolean => userIn(view.users, name).active;
   const emails = (condition: Condition) => byEmail(view, condition);
@@ -122,7 +124,7 @@ export function findPeople(view: DirectoryView, query: FindEntries): Found<Perso
 }
 
 /** Like `findPeople`. The page ends early once its groups exceed `MEMBERS_OF_PAGE_MAX` members. */
-export function findGroups(view: DirectoryView, query: FindGroups): Found<GroupInfo> {
+export function findGroups(view: DirectoryView, query: FindGroups): MatchPage<GroupInfo> {
   const { scim } = view;
   const members = (condition: Condition) => byMember(view, condition);
   const searches = {

@@ -9,7 +9,7 @@ interface Names {
   readonly name?: Readonly<Partial<Record<'formatted' | 'givenName' | 'familyName', string>>>;
 }
 
-/** A changed user is a new record, so an entry never goes stale. */
+/** Caches each user's folded names. A changed user is a new object, so no entry goes stale. */
 const searchedTexts = new WeakMap<KnownPerson, string>();
 
 /** Lowercase and without accents, so that `zoe` finds Zoë. */

@@ -1,4 +1,13 @@
-/** Binds user names to SCIM identities (`id` and `externalId`). */
+/**
+ * Binds user names to SCIM identities (`id` and `externalId`). A binding links the names of one
+ * user to their identity at the provider. It serves two rules:
+ *
+ * - A name that is reused for another person is rejected until an administrator relinks it.
+ * - A user who is renamed or re-created keeps their binding, so a kill or an administrator's
+ *   deprovisioning still applies under the new name.
+ *
+ * Earlier releases stored SCIM users without bindings. "Seeding" creates the missing ones.
+ */
 
 import type { Party } from '#audit/format/event.js';
 import { distinct, mergedNames } from '#identity/bindings/draft.js';
@@ -11,7 +20,7 @@ import { isDeprovisioned, isUserKilled } from '../user-block.js';
 import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
 
-/** Users per commit; the rest follow in the next background round. */
+/** The most users to seed per commit. The rest follow in the next background round. */
 const SEED_BATCH_MAX = 1_000;
 
 /** A SCIM write, as it affects the binding. */
@@ -21,7 +30,7 @@ export interface Claim {
   readonly after: KnownPerson;
   /** Whether the user is active in SCIM after the write. */
   readonly isActive: boolean;
-  /** A POST has no `id`, so only `externalId` identifies the user. */
+  /** Whether the write is a POST, which has no `id`, so only `externalId` identifies the user. */
   readonly isCreation: boolean;
   readonly by: Party;
 }

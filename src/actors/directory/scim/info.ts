@@ -1,3 +1,5 @@
+/** Converts stored SCIM users and groups to the results of the directory actor's calls. */
+
 import type { EntryInfo, GroupInfo, NamedEntry, PersonInfo } from './calls.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { ScimState } from './state.js';
@@ -6,7 +8,10 @@ function entry({ id, writtenName, externalId, createdAtMs, changedAtMs }: Resour
   return { id, writtenName, externalId, createdAtMs, changedAtMs };
 }
 
-/** Groups come from the committed state, as if concurrent group changes happened afterward. */
+/**
+ * Describes a user. The groups come from the committed state, as if concurrent group changes
+ * happened afterward.
+ */
 export function infoOfPerson(
   { groups, memberships }: ScimState,
   person: KnownPerson,
@@ -23,7 +28,7 @@ interface Members {
   readonly memberships: { peopleIn(group: number): Iterable<number> };
 }
 
-/** With members, takes time proportional to their number. */
+/** Describes a group. Listing its members takes time proportional to their number. */
 export function infoOfGroup(from: Members, group: KnownGroup, withMembers: boolean): GroupInfo {
   if (!withMembers) return entry(group);
   const members: NamedEntry[] = [];

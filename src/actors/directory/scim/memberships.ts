@@ -1,4 +1,7 @@
-/** Group memberships, indexed by ordinal, so that a change takes constant time in any group. */
+/**
+ * Which SCIM users are in which groups, indexed both ways, so that a change takes constant time in
+ * any group. Users and groups are identified by their ordinals (see `records.ts`).
+ */
 
 const EMPTY: ReadonlySet<number> = new Set();
 

@@ -31,7 +31,7 @@ export class Resources<One extends Resource> {
     if (one.externalId !== null) this.byExternalId.add(one.externalId, one);
   }
 
-  /** The ordinal is not reused. */
+  /** Removes and returns a resource. Its ordinal is not reused. */
   forget(ordinal: number): One | undefined {
     // Pad the array, because V8 turns one with large holes into a hash table.
     while (this.byOrdinal.length <= ordinal) this.byOrdinal.push(undefined);

@@ -2,7 +2,7 @@
 
 import { fromJson } from '#runtime/json.js';
 import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
-import type { EntryInfo, Found, GroupInfo, PersonInfo } from './calls.js';
+import type { EntryInfo, GroupInfo, MatchPage, PersonInfo } from './calls.js';
 
 export interface AttributeSelection {
   /** Lowercase names. Undefined selects all. */
@@ -73,7 +73,7 @@ export function serializeGroup(base: Base, group: GroupInfo): ScimDocument {
   });
 }
 
-/** Always includes `id` and `schemas`. */
+/** Keeps the selected attributes of a resource, and always `id` and `schemas`. */
 export function selectAttributes(
   resource: ScimDocument,
   { only, without }: AttributeSelection,
@@ -87,7 +87,7 @@ export function selectAttributes(
 }
 
 export function serializePage<Info>(
-  { total, items }: Found<Info>,
+  { total, items }: MatchPage<Info>,
   skipped: number,
   show: (info: Info) => ScimDocument,
 ): ScimDocument {

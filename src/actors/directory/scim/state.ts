@@ -1,3 +1,7 @@
+/**
+ * The directory actor's in-memory SCIM users, groups and memberships, built from the `scim` stream.
+ */
+
 import { MultiMap } from '#runtime/collections/multi-map.js';
 import type { StoredRecord } from '#storage/store.js';
 import { addressesIn } from './attributes.js';
@@ -5,6 +9,7 @@ import { Memberships } from './memberships.js';
 import { type KnownGroup, type KnownPerson, type MassRemoval, readScimRecord } from './records.js';
 import { Resources } from './resources.js';
 
+/** The window in which removed users are counted, to detect a mass removal. */
 export const REMOVALS_WITHIN_MS = 10 * 60 * 1000;
 
 export class ScimState {
@@ -21,7 +26,7 @@ export class ScimState {
   /** IDs of users that may have no binding yet. */
   readonly unseeded = new Set<string>();
 
-  /** Built at the first lookup: most SCIM clients never filter by address. */
+  /** Users by email address. It is built on first use, as most SCIM clients never filter by it. */
   get byAddress(): MultiMap<KnownPerson> {
     if (this.addresses !== undefined) return this.addresses;
     this.addresses = new MultiMap();
@@ -57,7 +62,7 @@ export class ScimState {
     }
   }
 
-  /** `user` must be canonical. */
+  /** Returns the names of a user's groups. `user` must be canonical. */
   groupNamesOf(user: string): readonly string[] {
     const person = this.people.byName.get(user);
     const groups = person === undefined ? [] : [...this.memberships.groupsOf(person.ordinal)];

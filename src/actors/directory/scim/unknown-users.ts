@@ -1,15 +1,21 @@
-/** Finds the user names whose access no SCIM client can end. */
+/**
+ * Finds active users whom SCIM has not provisioned. The identity provider cannot end their access
+ * when they leave, so the overview reports them.
+ */
 
 import type { DirectoryView } from '../combined-draft.js';
 import { userIn } from '../views/state.js';
 import type { UnknownUser } from './calls.js';
 
-/** Once provisioning is required, a user whom SCIM does not know has no access. */
+/** Whether such users can exist: SCIM is in use, but provisioning is not required for access. */
 export function mayMissUsers({ users, scim }: DirectoryView): boolean {
   return scim.people.byId.size > 0 && !users.isRequired;
 }
 
-/** Omits a name that is linked to a provisioned one, because a deactivation covers both. */
+/**
+ * Returns those of `names` that are active but not provisioned. It omits a name that is linked to a
+ * provisioned one, because a deactivation covers both.
+ */
 export function unknownUsers(
   { users, scim, bindings }: DirectoryView,
   names: readonly string[],

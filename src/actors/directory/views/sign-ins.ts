@@ -1,7 +1,9 @@
 /**
- * The groups of each user's last sign-in, which outlive its session, and when the next is due. The
- * sessions actor writes this stream. Release 1.0 does not read it.
+ * Remembers the groups that each user's last sign-in claimed, and when the user must sign in again.
+ * These outlive the session, so that teams also apply to the user's devices. The sessions actor
+ * writes this stream. Release 1.0 does not read it.
  */
+
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
@@ -19,7 +21,10 @@ export interface LastSignIn {
   readonly unconfirmed: readonly string[];
 }
 
-/** Only a complete claim ends a membership. */
+/**
+ * Returns the user's record after a sign-in. Only a complete claim ends a membership: after an
+ * incomplete one, the earlier groups that it lacks become unconfirmed.
+ */
 export function afterSignIn(
   before: LastSignIn | undefined,
   claim: Omit<LastSignIn, 'unconfirmed'>,
@@ -34,7 +39,7 @@ export function afterSignIn(
 /** Postpones sign-ins that would be due. */
 export interface Extension {
   readonly untilMs: number;
-  /** It does not cover a user whose last sign-in was before this time. 0 covers everyone. */
+  /** Only users whose last sign-in was at or after this time are covered. 0 covers everyone. */
   readonly coversSinceMs: number;
 }
 

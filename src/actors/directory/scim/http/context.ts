@@ -1,3 +1,5 @@
+/** What the SCIM routes share: their base URL, body limits and the identity of the caller. */
+
 import type { Party } from '#audit/format/event.js';
 import type { RouteCaller, RouteInput } from '#http/routes/route.js';
 import type { Base } from '../serialize.js';
@@ -11,9 +13,9 @@ declare module '#http/routes/route.js' {
 
 export const SCIM_PATH = '/scim/v2';
 
-/** 20,000 members with addresses and names take 5 MB. */
+/** The largest body of a group. 20,000 members with addresses and names take 5 MB. */
 export const GROUP_BYTES_MAX = 16 * 1024 * 1024;
-/** Fits a user with every attribute that a SCIM client may send. */
+/** The largest body of a user, which fits every attribute that a SCIM client may send. */
 export const PERSON_BYTES_MAX = 256 * 1024;
 
 /** Accepts only a host and port, so that the header cannot inject anything into URLs. */

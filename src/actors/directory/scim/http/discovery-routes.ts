@@ -1,3 +1,7 @@
+/**
+ * The routes from which a SCIM client learns the supported schemas, resource types and features.
+ */
+
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, opaque } from '#http/schema/schema.js';
 import { problemError } from '#runtime/problem.js';

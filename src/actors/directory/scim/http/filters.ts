@@ -9,13 +9,15 @@ import { scimProblems } from '../problems.js';
 export interface Condition {
   /** In lower case, without the URN of the core schema; `emails.value` for a sub-attribute. */
   readonly attribute: string;
-  /** Absent: the attribute must have a value. */
+  /** The required value. If absent, the attribute only has to be present (`pr`). */
   readonly equals?: string | boolean;
   /** For `emails[…]`: conditions on sub-attributes, which one single value has to meet. */
   readonly where?: readonly Condition[];
 }
 
-/** Fits a fully escaped user name of 256 characters, plus further conditions. */
+/**
+ * The longest filter. It fits a fully escaped user name of 256 characters, and other conditions.
+ */
 const LENGTH_MAX = 4_096;
 /** The prefixes of fully qualified core attributes. */
 const CORE_SCHEMAS = [CORE_USER, CORE_GROUP].map((urn) => `${urn.toLowerCase()}:`);
@@ -76,7 +78,7 @@ function conditionsIn(filter: Filter, strings: readonly string[]): readonly Cond
   }
 }
 
-/** Strips only core URNs, because another schema may have an attribute of the same name. */
+/** Returns the lowercase name without a core URN. Other URNs stay, as their names may collide. */
 function attributeName(path: string): string {
   const name = path.toLowerCase();
   const schema = CORE_SCHEMAS.find((urn) => name.startsWith(urn)) ?? '';

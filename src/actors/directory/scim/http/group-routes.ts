@@ -1,3 +1,5 @@
+/** The SCIM routes under `/Groups`, through which an identity provider manages groups. */
+
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, jsonObject } from '#http/schema/schema.js';
 import { uuidV7 } from '#runtime/random.js';

@@ -75,7 +75,7 @@ function* splitByAttribute(op: 'add' | 'replace', object: Received): Generator<O
   }
 }
 
-/** Without this check, an `add` or a `replace` that lacks its value would clear the attribute. */
+/** Throws if an `add` or a `replace` lacks its value, which would otherwise clear the attribute. */
 export function requireValue({ op, value }: Operation): void {
   if (op !== 'remove' && value === undefined) throw valueInvalid(`The value of ${op}`, 'present');
 }

@@ -1,3 +1,5 @@
+/** Parses the body of a SCIM POST, PUT or PATCH of a group into a `GroupChange` for the actor. */
+
 import { isRecord } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { CORE_GROUP } from '../attributes.js';
@@ -65,7 +67,7 @@ export function parseGroupPatch(body: Received): GroupChange {
   return { ...change, members };
 }
 
-/** Undefined if the operation affects no member. */
+/** Converts an operation on `members` to an edit, or to undefined if it affects no member. */
 export function membersEdit({ op, path, value }: Operation): MembersEdit | undefined {
   if (path.part !== undefined)
     throw pathInvalid('Members can only be added or removed as a whole.');

@@ -1,3 +1,9 @@
+/**
+ * Parses the body of a SCIM POST, PUT or PATCH of a user into a `PersonChange` for the actor. Only
+ * the attributes in `../attributes.ts` are kept. A PATCH becomes a list of edits, which the actor
+ * applies to the latest stored attributes.
+ */
+
 import { NAME_LENGTH_MAX } from '#http/schema/schema.js';
 import { isRecord } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -102,7 +108,7 @@ export function parseUserPatch(body: Received): PersonChange {
   return { ...change, edits };
 }
 
-/** Empty for an attribute that is not stored. */
+/** Converts an operation to edits of the stored attributes: none if its attribute is not stored. */
 function editsOf(operation: Operation): readonly Edit[] {
   const { op, path, value } = operation;
   const ofCore = attributeOf(PERSON_ATTRIBUTES, nameIn(CORE_USER, path));
@@ -135,7 +141,7 @@ function editsOf(operation: Operation): readonly Edit[] {
   return Object.entries(named).flatMap(([key, partValue]) => editOfPart(key, partValue));
 }
 
-/** Undefined if no value was sent: a `remove` then removes every value. */
+/** Returns an operation's values, or undefined if it has none: a `remove` then removes them all. */
 function listValue(attribute: Attribute, { value }: Operation): readonly Received[] | undefined {
   if (value === undefined || value === null) return undefined;
   const all = (storedValue(attribute, value) ?? []) as readonly Received[];

@@ -26,7 +26,10 @@ export interface WantedQuery {
   readonly excludedAttributes?: string | undefined;
 }
 
-/** Including a sub-attribute includes its whole attribute. Excluding one has no effect. */
+/**
+ * Parses `attributes` and `excludedAttributes`. Including a sub-attribute includes its whole
+ * attribute, and excluding one has no effect.
+ */
 export function parseAttributeSelection({
   attributes,
   excludedAttributes,

@@ -85,13 +85,13 @@ function readableMembers(operation: Operation): MembersEdit | undefined {
 }
 
 /** Applies `read` to each operation of a request, and skips the invalid ones. */
-function readable<Found>(
+function readable<Result>(
   method: Method,
   body: Received,
-  read: (operation: Operation) => Found | undefined,
-): readonly Found[] {
+  read: (operation: Operation) => Result | undefined,
+): readonly Result[] {
   const sent = method === 'PUT' ? [{ op: 'replace', value: body }] : memberOf(body, 'Operations');
-  const found: Found[] = [];
+  const found: Result[] = [];
   let invalid = 0;
   for (const one of Array.isArray(sent) ? sent.flatMap(perAttribute) : []) {
     try {

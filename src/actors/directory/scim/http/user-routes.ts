@@ -1,3 +1,5 @@
+/** The SCIM routes under `/Users`, through which an identity provider provisions users. */
+
 import { killList } from '#actors/kill-list/contract.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { jsonObject } from '#http/schema/schema.js';

@@ -8,7 +8,7 @@ import { scimProblems } from '../problems.js';
 
 export type Received = Readonly<Record<string, unknown>>;
 
-/** Far more than any real list of addresses or phone numbers. */
+/** The most values of a multi-valued attribute: far more than any real list of addresses. */
 const MANY_MAX = 100;
 
 export function requireShortList(name: string, all: readonly unknown[]): void {
@@ -55,7 +55,7 @@ export function onlyOne(value: unknown): unknown {
   return Array.isArray(value) && value.length === 1 ? value[0] : value;
 }
 
-/** Also accepts strings, because Entra sends `"True"`. */
+/** Parses a boolean. It also accepts strings, because Entra sends `"True"`. */
 export function flag(name: string, value: unknown): boolean {
   const one = bare(value);
   if (typeof one === 'boolean') return one;
@@ -71,6 +71,7 @@ export function text(name: string, value: unknown): string {
   throw valueInvalid(name, 'text');
 }
 
+/** Unwraps a value that was sent as a list of one, or as `{ value }`. */
 function bare(value: unknown): unknown {
   const one = onlyOne(value);
   return isRecord(one) && Object.hasOwn(one, 'value') ? one['value'] : one;
