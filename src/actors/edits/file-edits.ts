@@ -25,7 +25,9 @@ import { textDigest } from './text-digest.js';
 
 const VERBS = { create: 'Create', update: 'Change', remove: 'Remove' };
 
-/** The file is parsed again for each team's limit, so more than these are written as one map. */
+/**
+ * The most team limits to edit one by one, each of which parses the file. More are written at once.
+ */
 const EDITED_IN_PLACE_MAX = 50;
 
 export interface DescribedEdit extends FileEdit {

@@ -1,4 +1,13 @@
-/** Takes a requested edit to its outcome: writes its file, or waits until the file is loaded. */
+/**
+ * Takes a requested edit to its outcome, applied or abandoned. How depends on the edit's method:
+ *
+ * - `write`: `complete` replaces the file, and waits until the server has loaded it.
+ * - `pull-request`: the periodic `review` waits until the change is deployed or closed.
+ * - `manual`: `review` waits up to a week for an administrator to make the change.
+ *
+ * `review` also settles interrupted writes, and ends the budget overrides that would hide a change
+ * once it is loaded.
+ */
 
 import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -58,7 +67,7 @@ const INTERRUPTED_AFTER_MS = 10_000;
  * it reworked or reverted.
  */
 const DEPLOYED_WITHIN_MS = 15 * MINUTE_MS;
-/** A hand edit may need a review, but one that takes longer has been given up. */
+/** How long to wait for a hand edit. It may need a review, but after a week it is given up. */
 const EDITED_BY_HAND_WITHIN_MS = 7 * DAY_MS;
 
 export class EditProgress {
@@ -112,7 +121,7 @@ export class EditProgress {
     return pending.length > 0;
   }
 
-  /** Waits for the edit to be loaded, because its pull request may still be refused. */
+  /** Ends an edit's overrides, but only once it is loaded: its pull request may be rejected. */
   private async endOverrides({ id, subjects, by, atMs }: EndingOverrides): Promise<void> {
     const { store, ask } = this.environment;
     const edit = await findEdit(store, id);

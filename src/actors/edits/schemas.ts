@@ -19,9 +19,9 @@ import { ROLES } from '#identity/roles.js';
 import { LISTED_MODELS_MAX } from '#policy/files/teams-file.js';
 import { AMOUNT_MAX, UNITS } from '../budgets/schemas.js';
 
-/** A larger team is better kept as a group. */
+/** The most names in one list of a team. A larger team is better kept as a group. */
 const NAMES_MAX = 1_000;
-/** A change of period converts the limit of every team. */
+/** The most team limits in one change. A change of period converts the limit of every team. */
 const TEAM_LIMITS_MAX = 1_000;
 
 const action = word(['create', 'update', 'remove'], 'An update keeps the fields that it omits.');
@@ -75,7 +75,9 @@ export const budgetChange = fields({
   ),
 });
 
-/** Exactly one of these. Null removes an amount. */
+/**
+ * A change to the policy, with exactly one of these fields. In a budget, null removes an amount.
+ */
 export const policyChange = fields({
   team: optional(teamChange),
   role: optional(roleChange),

@@ -28,7 +28,10 @@ export interface EndingOverrides {
   readonly atMs: number;
 }
 
-/** Kept apart from the edit, which ends before its file is loaded, or on a 1.6 replica. */
+/**
+ * The overrides to end are stored apart from their edit, because the edit can end before its file
+ * is loaded, or on a 1.6 replica.
+ */
 export const ENDING = new DocumentKind<EndingOverrides>('policy-edit-overrides', null);
 
 const PAGE_SIZE = 500;
