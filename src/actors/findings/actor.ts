@@ -1,9 +1,12 @@
 /**
- * The findings actor.
+ * The findings actor keeps track of secrets that gateways have seen in model calls, so that their
+ * owners can rotate them. A finding is open if the secret reached a provider, hidden if the gateway
+ * replaced it, and closed once a user marks it as rotated or harmless.
  *
- * Owns what gateways have seen in model calls: secrets, and conversations that a provider has
- * stopped. They are documents, so it follows no stream and keeps nothing in memory.
+ * Owns the findings, and the conversations that a provider's safety system has stopped. Both are
+ * documents, so it follows no stream and keeps nothing in memory.
  */
+
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { documentActor } from '#storage/writes/actors.js';

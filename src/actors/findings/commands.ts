@@ -1,3 +1,7 @@
+/**
+ * The `halo finding` commands, which list and close findings of secrets that were sent to a model.
+ */
+
 import { operation } from '#client/api/operations.js';
 import { providersText } from '#client/secret-findings.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
@@ -9,7 +13,7 @@ import { finding, RESOLUTIONS } from './schemas.js';
 
 const PAGE_MAX = 500;
 
-/** An ID takes most of a line, so a table would not fit. */
+/** Formats a finding as a block of lines. Its ID takes most of a line, so a table would not fit. */
 function findingText(one: Received<typeof finding>, isHidden: boolean): string {
   const source = one.tool ?? 'a tool';
   return blockText([

@@ -52,9 +52,11 @@ export const secretFindings = actor(
     listHidden: read<ListFindings, readonly Finding[]>(),
     /** The safety stops of the 24 hours before the given time, newest first. */
     stops: read<number, readonly SafetyStop[]>(),
-    /** A conversation's further stops within a day are ignored. */
+    /** Records a safety stop. A conversation's further stops within a day are ignored. */
     noteStop: write<NoteStop, null>(),
-    /** With `full`, the user has too many open findings, and this one is not stored. */
+    /**
+     * Records a finding. It returns `full`, and stores none, if the user has too many open ones.
+     */
     note: write<NoteFinding, NoteOutcome>(),
     close: write<CloseFinding, Finding>(),
   },

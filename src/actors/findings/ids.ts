@@ -1,4 +1,8 @@
-/** A finding's ID names its owner's documents, and has a keyed hash of the secret. */
+/**
+ * Builds the IDs of secret findings: a prefix, a hash of the owner, and a keyed hash of the secret.
+ * The owner's part is the key of the documents that store the finding.
+ */
+
 import { createHmac, hash } from 'node:crypto';
 import { FINDING_PREFIX, type FindingReport } from '#client/secret-findings.js';
 
@@ -10,7 +14,7 @@ export function isFindingId(text: string): boolean {
   return FINDING_ID.test(text);
 }
 
-/** An agent that acts for no user owns its findings. */
+/** Returns the hash of a finding's owner: its user, or else the agent that acts for no user. */
 export function ownerIdOf({ user, agent }: Pick<FindingReport, 'user' | 'agent'>): string {
   const owner = user === undefined ? `agent ${agent}` : `user ${user}`;
   return hash('sha256', owner, 'hex').slice(0, OWNER_LENGTH);

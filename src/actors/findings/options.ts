@@ -2,7 +2,9 @@ import { defineOptions } from '#command-line/options/module-options.js';
 
 const KEY_LABEL = 'halos/secret-findings/v1';
 
-/** It has no flags. It derives the keys of findings' hashes, which all replicas share. */
+/**
+ * Derives the keys that hash the secrets in finding IDs. All replicas share them. It has no flags.
+ */
 export const findingOptions = defineOptions({
   name: 'findings',
   flags: [],

@@ -1,7 +1,9 @@
 /**
- * The conversations that providers have stopped in the last day, in one document for each owner.
- * The calls' own records can be displaced, and cause neither an audit event nor a notification.
+ * Stores safety stops: the conversations that a provider's safety system has stopped in the last
+ * day, in one document per user or agent. The calls' own records are not enough, because they can
+ * be displaced, and cause neither an audit event nor a notification.
  */
+
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { DocumentKind } from '#storage/writes/document-kind.js';
@@ -10,9 +12,9 @@ import type { NoteStop, SafetyStop } from './contract.js';
 import { ownerIdOf } from './ids.js';
 
 const KEPT_MS = DAY_MS;
-/** A caller that opens sessions in a loop causes no more audit events than this in a day. */
+/** The most stops per owner and day, which bounds the audit events of a caller in a loop. */
 const OWNER_STOPS_MAX = 20;
-/** The overview names only a few, so it need not read more. */
+/** The most owners whose stops are read. The overview names only a few. */
 const OWNERS_MAX = 200;
 
 const STOPS = new DocumentKind<SafetyStop[]>('safety-stops', KEPT_MS);
@@ -29,7 +31,7 @@ export async function listStops(store: Store, nowMs: number): Promise<SafetyStop
 export function noteStop(unit: OpenUnitOfWork, { stop, by }: NoteStop): null {
   const owner = ownerIdOf(stop);
   const stops = recent(STOPS.get(unit, owner) ?? [], unit.nowMs);
-  // The client chooses its session's ID.
+  // The client chooses its session's ID, so it is masked.
   const session = stop.session && unit.evidence.mask('session', stop.session);
   const isKnown = stops.some((one) => one.session === session && one.agent === stop.agent);
   if (isKnown || stops.length >= OWNER_STOPS_MAX) return null;

@@ -1,3 +1,5 @@
+/** The schemas of a gateway's report of a secret, and of the finding that the API returns. */
+
 import { array, boolean, optional } from 'superstruct';
 import { fields, name, textLike, time, userName, word, yesOrNo } from '#http/schema/schema.js';
 
@@ -27,7 +29,7 @@ export const finding = fields({
   ...origin,
   otherProviders: optional(array(name('A further provider that received it.'))),
   foundAt: time('When a gateway first reported it.'),
-  /** Set on a user's newest finding. */
+  /** Set on a user's newest finding if later ones were not recorded, because the list was full. */
   hasMore: optional(boolean()),
 });
 

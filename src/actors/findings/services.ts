@@ -1,3 +1,5 @@
+/** Gives routes `findingIds`, which computes a finding's IDs with the server's keys. */
+
 import type { FindingReport } from '#client/secret-findings.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { NoteFinding } from './contract.js';
@@ -5,7 +7,9 @@ import { findingIdOf } from './ids.js';
 
 declare module '#http/routes/route.js' {
   interface RouteContext {
-    /** With every signing key, so that a rotation does not repeat a finding. */
+    /**
+     * Returns a finding's ID under each key, so that it is still recognized after a key rotation.
+     */
     readonly findingIds: (report: FindingReport) => NoteFinding['ids'];
   }
 }

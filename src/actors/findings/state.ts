@@ -14,10 +14,10 @@ import type { CloseFinding, Finding, ListFindings, NoteFinding, NoteOutcome } fr
 import { ownerIdIn, ownerIdOf } from './ids.js';
 import { findingProblems } from './problems.js';
 
-/** More than a gateway usually has. */
+/** The most further providers that a finding lists: more than a gateway usually has. */
 const OTHER_PROVIDERS_MAX = 16;
 const CLOSED_MAX = 1_000;
-/** A user is told again of a hidden secret that this many newer ones have displaced. */
+/** The most hidden findings per owner. A displaced one is reported to the user again. */
 const HIDDEN_MAX = 200;
 /** A document of closed or hidden findings lasts this long after its last change. */
 const CLOSED_KEPT_MS = 400 * DAY_MS;
@@ -47,7 +47,10 @@ export async function listHidden(store: Store, page: ListFindings): Promise<Find
   return found.slice(0, page.limit);
 }
 
-/** A replica of release 1.6 opens a finding without removing it from the hidden ones. */
+/**
+ * Returns the IDs of the owners' open and closed findings. They can also be among the hidden ones,
+ * because a replica of release 1.6 opens a finding without removing it there.
+ */
 async function leakedIds(store: Store, owners: readonly string[]): Promise<Set<string>> {
   const [open, closed] = await Promise.all([OPEN.read(store, owners), CLOSED.read(store, owners)]);
   return new Set([
@@ -72,6 +75,7 @@ async function pageOf(
     .slice(0, limit);
 }
 
+/** Stores a reported secret as open or hidden. A hidden secret that later leaks becomes open. */
 export function noteFinding(unit: OpenUnitOfWork, input: NoteFinding): NoteOutcome {
   const { ids, by, hidden, ...report } = input;
   const [id] = ids;
@@ -84,7 +88,7 @@ export function noteFinding(unit: OpenUnitOfWork, input: NoteFinding): NoteOutco
     return 'known';
   }
   if (CLOSED.get(unit, owner)?.some((one) => ids.includes(one))) return 'known';
-  // The client chooses these two.
+  // The client chooses the session and the tool's name, so both are masked.
   const session = report.session && unit.evidence.mask('session', report.session);
   const tool = report.tool && unit.evidence.mask('tool', report.tool);
   // JSON omits the fields that are undefined.
