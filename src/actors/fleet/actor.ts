@@ -1,5 +1,8 @@
 /**
- * The fleet actor.
+ * The fleet actor tracks the state of enrolled devices. Each device regularly reports facts, such
+ * as its `halod` version or disk encryption. The actor evaluates them against `posture.yaml` to get
+ * the device's posture: compliant, noncompliant or unknown. It also assigns coding agent settings
+ * (`profiles/`), and stores the signed pointer to the release that devices must run (`pointer/`).
  *
  * Owns the `fleet` stream: the latest report of each reporter and kind, and the release pointer.
  * One catch-up read covers it, the devices, the directory and the kill list, so posture is never

@@ -1,3 +1,5 @@
+/** Formats the text output of `halo fleet list` and `halo fleet show`. */
+
 import type { Received } from '#command-line/api/read-response.js';
 import {
   below,

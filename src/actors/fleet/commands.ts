@@ -1,3 +1,5 @@
+/** The `halo fleet` commands, which show devices' posture and versions. */
+
 import { operation } from '#client/api/operations.js';
 import type { Api } from '#command-line/api/api.js';
 import { forDevice } from '#command-line/api/device-name.js';

@@ -1,3 +1,5 @@
+/** The calls of the fleet actor: storing devices' reports, and reading their posture and counts. */
+
 import type { CoverageState } from '#coding-agents/coverage.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { Info } from '#http/schema/info.js';
@@ -33,7 +35,7 @@ export const DEVICE_REPORTER = 'device:';
 /** The audience that an agent token needs to report. */
 export const REPORTS_AUDIENCE = 'halo:reports';
 
-/** The caller has authenticated the reporter and validated the facts. */
+/** A report to store. The caller has authenticated the reporter and validated the facts. */
 export type PutReport = Omit<Report, 'receivedAtMs'>;
 
 /** One page of reports. `after` is a `reportKey`. */
@@ -56,7 +58,7 @@ export interface ListFleetDevices {
   /** Distinct device IDs. */
   readonly ids?: readonly string[] | undefined;
   readonly agent?: string | undefined;
-  /** The state of `agent`, or without that of any coding agent. */
+  /** The hook state of `agent`, or of any coding agent if `agent` is absent. */
   readonly coverage?: CoverageState | undefined;
   /** The beginning of the name, ID or user, in lowercase. */
   readonly prefix?: string | undefined;
@@ -64,19 +66,19 @@ export interface ListFleetDevices {
   readonly part?: string | undefined;
 }
 
-/** A cursor is valid only within its epoch. */
+/** A page of devices. Its cursor, `next`, is valid only within `epoch`. */
 export interface FleetDevicePage {
   readonly items: readonly FleetDevice[];
   readonly next?: number;
   readonly epoch: string;
 }
 
-/** Sorts by reporter, then by kind. Neither contains a control character. */
+/** Returns a report's key, which sorts by reporter and then kind. Neither contains a tab. */
 export function reportKey({ reporter, kind }: Pick<Report, 'reporter' | 'kind'>): string {
   return `${reporter}\t${kind}`;
 }
 
-/** On the thread of the devices actor, whose views it shares. */
+/** The fleet actor runs on the thread of the devices actor, whose views it shares. */
 export const fleet = actor(
   'fleet',
   { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
@@ -91,9 +93,9 @@ export const fleet = actor(
     devices: read<ListFleetDevices, FleetDevicePage>(),
     reports: read<ListReports, readonly Report[]>(),
     summary: read<void, FleetSummary>({ shared: true }),
-    /** As of the last count in the background. */
+    /** The devices with an older `halod` than the server, as of the last background count. */
     outdated: read<void, OutdatedDevices>({ shared: true }),
-    /** A report can end compliance, so the response waits for read leases. */
+    /** Stores a report. It can end compliance, so the response waits for read leases. */
     putReport: write<PutReport, ReportReceipt>({ revokes: true }),
     ...POINTER_CALLS,
     ...PROFILE_CALLS,

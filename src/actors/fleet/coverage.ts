@@ -1,4 +1,8 @@
-/** The coding agents that devices report. A report does not expire, so an idle laptop is no gap. */
+/**
+ * Reads and counts hook coverage: which coding agents on each device run the Halos hook. Coverage
+ * reports do not expire, so an idle laptop does not show as a gap.
+ */
+
 import { type AgentCoverage, COVERAGE_REPORT_KIND, coverageIn } from '#coding-agents/coverage.js';
 import { CODING_AGENTS, perAgent } from '#coding-agents/names.js';
 import { DEVICE_REPORTER, type FleetSummary, reportKey } from './contract.js';

@@ -1,3 +1,8 @@
+/**
+ * Decides the fleet actor's writes. A report is checked against the rate limit and the number of
+ * kinds, masked, and stored in place of the previous one. A device gets its new posture back.
+ */
+
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { failure, toError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
@@ -17,6 +22,7 @@ import type { ReportRate } from './report-rate.js';
 import type { PostureSettings } from './settings.js';
 import { deviceOf, type FleetState, reportRecord } from './state.js';
 
+/** The most kinds of report that one reporter can have. */
 const KINDS_MAX = 8;
 
 export class FleetDraft implements Snapshot {
@@ -61,7 +67,9 @@ export class FleetDraft implements Snapshot {
     return { ...receipt, ...postureOf(this, device, latest) };
   }
 
-  /** A batch may be decided more than once, so only its commit counts toward the rate limit. */
+  /**
+   * Counts the batch's reports toward the rate limit, only now, as it may be decided repeatedly.
+   */
   committed(): void {
     for (const [key, count] of this.accepted) {
       for (let added = 0; added < count; added += 1) this.services.rate.add(key);

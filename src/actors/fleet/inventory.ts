@@ -30,7 +30,7 @@ const VERSION = /^[!-~]{1,64}$/;
 const UNKNOWN = 'unknown';
 
 interface Scanned extends Pick<ListFleetDevices, 'after' | 'user' | 'ids'> {
-  /** Sign-ins are left out by default, because they send no reports and would count as silent. */
+  /** Includes coding agents' own sign-ins, which send no reports and so would count as silent. */
   readonly withSignIns?: boolean;
 }
 

@@ -11,7 +11,7 @@ export interface FleetFacts {
   readonly pointerExpiresAtMs?: number | undefined;
 }
 
-/** A family is absent while its value is unknown. */
+/** Returns the fleet's gauges. A gauge is absent while its value is unknown. */
 export function fleetFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const facts = actors.find(({ name }) => name === fleet.name)?.facts ?? {};
   return [...deviceFamilies(facts), ...pointerFamilies(facts)];

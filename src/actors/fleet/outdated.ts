@@ -1,10 +1,10 @@
-/** The devices whose `halod` is older than the server. */
+/** Counts the devices whose `halod` is older than the server, for a warning on the overview. */
 
 import { compareVersions, isVersion } from '#coding-agents/profiles/client-version.js';
 import { packageVersion } from '#command-line/program/version.js';
 import type { Device } from '../devices/views/state.js';
 
-/** As many as one problem on the overview can name. */
+/** The most devices to name, which is as many as one problem on the overview can show. */
 const NAMED_MAX = 10;
 
 let ownVersion: string | undefined;
@@ -14,7 +14,7 @@ export function serverVersion(): string {
   return ownVersion;
 }
 
-/** Devices report their version themselves, so it can be any text. */
+/** Whether `version` is older than `current`. Devices report it, so it can be any text. */
 export function isBehind(version: string, current: string): boolean {
   return version !== current && isVersion(version) && compareVersions(version, current) < 0;
 }
@@ -23,7 +23,7 @@ export interface OutdatedDevices {
   /** The version of the server that counted them. */
   readonly current: string;
   count: number;
-  /** In enrollment order. */
+  /** The first few of them, in enrollment order. */
   readonly first: { readonly name: string; readonly user: string; readonly version: string }[];
 }
 

@@ -1,4 +1,9 @@
-/** Evaluates a device's posture. Anything unknown or expired keeps it from being `compliant`. */
+/**
+ * Evaluates a device's posture from its last report, the rules of `posture.yaml` and the release
+ * pointer. Each problem adds a reason. With no reason, the device is `compliant`. A definite
+ * failure (`FAILURES`) makes it `noncompliant`, and anything missing or expired makes it `unknown`.
+ */
+
 import { isSignIn } from '#identity/agent-sign-in.js';
 import { revocationOf } from '../devices/generations.js';
 import { type Device, isKilled } from '../devices/views/state.js';
@@ -84,7 +89,7 @@ function ruleReasons(settings: PostureSettings, report: Report, device: Device):
   return reasons;
 }
 
-/** `report` replaces the stored one, for a report that is not committed yet. */
+/** Evaluates one device. Pass `report` to use one that is not committed yet. */
 export function postureOf(
   at: Snapshot,
   device: Device,

@@ -4,7 +4,7 @@ import type { Clock } from '#runtime/time/clock.js';
 const REPORTS_MAX = 6;
 const WINDOW_MS = 60_000;
 
-/** Holds only the keys of the last two windows. */
+/** Keeps report times in two maps that rotate each window, so that idle keys are dropped. */
 export class ReportRate {
   /** Monotonic times of the latest reports, oldest first. */
   private young = new Map<string, readonly number[]>();

@@ -1,3 +1,5 @@
+/** The routes through which devices, gateways and agents report facts, and viewers list reports. */
+
 import { array, optional } from 'superstruct';
 import { PROFILE_REPORT_KIND } from '#coding-agents/profiles/delivery.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
@@ -50,7 +52,10 @@ async function reporterOf(caller: RouteCaller, ask: Ask): Promise<string> {
   return `${type}:${id}`;
 }
 
-/** Without `profile`, as from an older server, a device keeps the one that it has. */
+/**
+ * Returns the profile fields of a response to a device. If they lack `profile`, as from an older
+ * server, the device keeps the one that it has.
+ */
 async function profileFields(receipt: ReportReceipt, context: StagingContext): Promise<object> {
   const device = deviceOf(receipt);
   if (device === undefined) return {};

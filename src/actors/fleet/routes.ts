@@ -1,3 +1,7 @@
+/**
+ * The routes that read the fleet: its counts, its devices, and the posture of a device or a user.
+ */
+
 import { array, optional } from 'superstruct';
 import { COVERAGE_STATES } from '#coding-agents/coverage.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -58,7 +62,7 @@ const getFleet = defineRoute({
   handle: async (_call, { ask }) => ({ status: 200, info: await ask(fleet).summary() }),
 });
 
-/** Enough for the devices on one page of the console. */
+/** The longest `ids` parameter, which fits the devices on one page of the console. */
 const IDS_LENGTH_MAX = 2_100;
 
 const pages = paging('Devices', BY_EPOCH_POSITION);

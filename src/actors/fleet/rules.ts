@@ -16,7 +16,7 @@ export interface Rule {
   readonly platforms?: readonly string[] | undefined;
 }
 
-/** A suffix, as in the kernel version `6.8.0-45-generic`, is ignored. */
+/** Matches a dotted version. A suffix, as in the kernel version `6.8.0-45-generic`, is ignored. */
 const VERSION = /^v?(\d{1,15}(?:\.\d{1,15}){0,15})(?:$|[-+_~ ])/;
 /** Matches the placeholders that masking substitutes for a secret. */
 const MASKED = /\[masked\]|\[hmac-sha256:/;
@@ -47,7 +47,7 @@ export function isScalarFact(value: unknown): value is Scalar {
   return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
 }
 
-/** A fraction is not a version, because JSON does not distinguish 14.1 from 14.10. */
+/** Parses a version. A fractional number is none, as JSON does not distinguish 14.1 from 14.10. */
 export function versionOf(value: unknown): readonly number[] | undefined {
   if (typeof value !== 'string' && !Number.isSafeInteger(value)) return undefined;
   return VERSION.exec(String(value))?.[1]?.split('.').map(Number);
@@ -89,7 +89,7 @@ function checkRule(rule: Rule, actual: Scalar | undefined): Reason | undefined {
       };
 }
 
-/** Undefined if the fact's type does not fit the rule. */
+/** Returns whether the fact passes the rule, or undefined if its type does not fit the rule. */
 function compare({ op, value }: Rule, actual: Scalar): boolean | undefined {
   if (op === 'versionGte') return isAtLeast(versionOf(actual), versionOf(value) ?? []);
   if (typeof value === 'object') {

@@ -1,3 +1,5 @@
+/** The API's schemas for devices' reports, their posture, and the counts of the whole fleet. */
+
 import { array, optional } from 'superstruct';
 import {
   COVERAGE_STATES,
@@ -156,7 +158,7 @@ function tally(what: string) {
   return array(fields({ name: name(what), devices: count('The number of devices.') }));
 }
 
-/** Revoked devices are not counted. */
+/** The counts of the fleet's devices, without revoked ones. */
 export const fleetCounts = {
   configured: yesOrNo('Whether `posture.yaml` exists.'),
   maxAgeSeconds: count('The age at which a report no longer counts.'),

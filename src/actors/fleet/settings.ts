@@ -13,7 +13,7 @@ import { isScalarFact, OPERATORS, platformOf, type Rule, versionOf } from './rul
 
 export const MAX_AGE_DEFAULT_MS = 30 * 60_000;
 const MAX_AGE_MAX_MS = 90 * DAY_MS;
-/** `halod` reports every five minutes, with jitter. */
+/** A lower `maxAge` gets a warning, because `halod` reports every five minutes, with jitter. */
 const MAX_AGE_ADVISED_MS = 10 * 60_000;
 const HALOD_PLATFORMS = ['linux', 'macos', 'windows'];
 const RULES_MAX = 100;
@@ -112,7 +112,7 @@ function checkRelease(yaml: YamlReader, { url, allowPrivate, keys }: ReleaseSett
   }
 }
 
-/** Null without the file: no device is then compliant. */
+/** The file's settings are null if it is absent, and no device is then compliant. */
 export const postureFile: SettingsFile<PostureSettings | null> = {
   name: POSTURE_FILE,
   absent: null,

@@ -38,7 +38,7 @@ export class FleetState {
   /** Devices, the directory and kills. Its `outdated` collects this actor's cache evictions. */
   readonly devices: Followed<DevicesState>;
   readonly bindings: Followed<Bindings>;
-  /** For the teams that select a device's profile. */
+  /** Group memberships, which determine the teams that select a device's profile. */
   readonly groups: Followed<UserGroups>;
   /** By `reportKey`. */
   readonly reports = new Map<string, Report>();

@@ -1,3 +1,5 @@
+/** The audit events for accepting, rejecting and discarding a release pointer. */
+
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { CHANGES_NOTHING } from '#storage/writes/redo.js';
 

@@ -1,4 +1,8 @@
-/** `halo fleet keygen | sign-pointer`. Neither contacts a server. */
+/**
+ * `halo fleet keygen` and `halo fleet sign-pointer`, with which an operator signs the pointer to
+ * the release that devices must run. Neither contacts a server.
+ */
+
 import { resolve } from 'node:path';
 import { keygenCommand } from '#command-line/files/signing-key.js';
 import {

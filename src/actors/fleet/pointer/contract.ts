@@ -1,3 +1,9 @@
+/**
+ * The types and calls of the release pointer: a signed statement of which release devices must run.
+ * An operator signs and publishes it, the leader fetches it (`poller.ts`), and a device that
+ * reports another release is not compliant.
+ */
+
 import type { Info } from '#http/schema/info.js';
 import { read, write } from '#runtime/actors/contract.js';
 import type { UnderTerm } from '#runtime/leases/lease.js';
@@ -39,9 +45,9 @@ export interface Fetched extends UnderTerm, Trust {
 
 export type PointerStatus = Info<typeof pointerStatus>;
 
-/** The writes store nothing unless something changed. */
+/** The fleet actor's calls for the pointer. The writes store nothing unless something changed. */
 export const POINTER_CALLS = {
-  /** Null unless `posture.yaml` has `release`. */
+  /** Returns the pointer's status, or null unless `posture.yaml` has `release`. */
   pointer: read<void, PointerStatus | null>(),
   /** Returns why the pointer was not accepted, or null. */
   recordPointer: write<Fetched, FetchFailure | null>({ fenced: true, revokes: true }),

@@ -1,3 +1,9 @@
+/**
+ * Decides whether to accept a fetched release pointer, whose signature is already verified. It must
+ * not have expired or last too long, and its sequence number must not go back, so that a registry
+ * cannot replay an old pointer. A rejected pointer leaves the stored one in place.
+ */
+
 import { hash } from 'node:crypto';
 import { timeText } from '#runtime/time/instant.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
@@ -113,7 +119,9 @@ export class PointerDraft {
   }
 }
 
-/** Independent of the key, so that a pointer can be signed again when keys are rotated. */
+/**
+ * Hashes a pointer's claims without its key, so that it can be signed again after a key rotation.
+ */
 function contentOf({ pointer: { version, digest, expiresAtMs, previous } }: SignedPointer): string {
   const older = previous.map((one) => [one.digest, one.untilMs]);
   return hash('sha256', JSON.stringify([version, digest, expiresAtMs, older]), 'base64url');

@@ -1,3 +1,5 @@
+/** Signs and verifies release pointers, which are compact JWS documents. */
+
 import type { KeyObject } from 'node:crypto';
 import { parseJsonBody } from '#http/request/json-body.js';
 import { headerFault, payloadOf, signClaims, signingKeyOf } from '#identity/signed-claims.js';
@@ -15,7 +17,10 @@ export function signPointer(claims: PointerClaims, key: KeyObject): Promise<stri
   return signClaims(POINTER_TYPE, claims, key);
 }
 
-/** Checks all but expiry and sequence, which the commit checks. Rejects with `CodedError`. */
+/**
+ * Verifies the signature, claims and channel, or rejects with `CodedError`. The commit checks
+ * expiry and sequence (`decide.ts`).
+ */
 export async function verifyPointer(
   jws: string,
   trusted: { readonly channel: string; readonly keys: readonly string[] },

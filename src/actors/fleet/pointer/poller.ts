@@ -1,4 +1,9 @@
-/** While this replica holds the `controller` lease, fetches the release pointer every minute. */
+/**
+ * Fetches the release pointer, which names the release that devices must run, every minute. It
+ * verifies the signature and passes the outcome to the fleet actor. It runs only on the replica
+ * that holds the `controller` lease.
+ */
+
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import { untilAborted } from '#runtime/leases/term-waiting.js';

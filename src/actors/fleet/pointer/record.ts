@@ -13,7 +13,9 @@ export interface StoredPointer extends Pointer {
   readonly acceptedAtMs: number;
 }
 
-/** Stored apart from the pointer, because it affects no device's posture. */
+/**
+ * Accepted sequences and the last failure. They affect no posture, so they are a separate record.
+ */
 export interface FetchState {
   /** The last accepted pointer of each channel and key. `content` is a hash of its claims. */
   readonly sequences: readonly {
@@ -31,7 +33,7 @@ export function encodePointer(pointer: StoredPointer | null, format: Format): st
   return encodeFields(format, POINTER_RECORD, { pointer });
 }
 
-/** Undefined for a discarded pointer. */
+/** Decodes a record's pointer, or returns undefined if it was discarded. */
 export function decodePointer(envelope: Envelope): StoredPointer | undefined {
   return (decodedFields(envelope, ['pointer'])[0] as StoredPointer | null) ?? undefined;
 }

@@ -69,7 +69,7 @@ async function download(registry: Registry, outbound: OutboundClient, signal: Ab
   return readCapped(response, POINTER_BYTES_MAX, () => new CodedError('too_large', message));
 }
 
-/** Messages omit the URL, whose query may hold a secret. */
+/** Converts a download error. Its message omits the URL, whose query may hold a secret. */
 function toCodedError(error: unknown): CodedError {
   if (error instanceof TextError) return new CodedError('malformed', 'The pointer is not text.');
   if (error instanceof CodedError) return error;

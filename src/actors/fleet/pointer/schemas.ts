@@ -7,10 +7,10 @@ export const POINTER_TYPE = 'halo-pointer+jwt';
 export const POINTER_BYTES_MAX = 16 * 1024;
 export const POINTER_LIFETIME_MAX_MS = 90 * DAY_MS;
 
-/** Up to the year 9999, which also rejects milliseconds. */
+/** A time up to the year 9999. The bound also rejects a time in milliseconds. */
 const unixTime = integerBetween(0, 253_402_300_799, 'Seconds since the Unix epoch.');
 
-/** Other claims, such as the `iat` that JWT libraries add, are ignored. */
+/** A pointer's payload. Other claims, such as the `iat` that JWT libraries add, are ignored. */
 export const pointerClaims = type({
   channel: name('Release channel.'),
   sequence: integerBetween(0, Number.MAX_SAFE_INTEGER, 'Increases with every change.'),

@@ -2,7 +2,9 @@ import type { Snapshot } from '../posture.js';
 import type { PointerStatus } from './contract.js';
 import { validPointer } from './record.js';
 
-/** Undefined unless the policy requires a release. */
+/**
+ * Describes the stored release pointer for the API. Undefined unless the policy requires a release.
+ */
 export function pointerStatusOf({ state, settings, nowMs }: Snapshot): PointerStatus | undefined {
   const release = settings?.release;
   if (release === undefined) return undefined;

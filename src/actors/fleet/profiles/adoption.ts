@@ -1,4 +1,7 @@
-/** Compares the profiles and client versions that devices report with the assigned ones. */
+/**
+ * Compares the profiles and client versions that devices report with the assigned ones. The results
+ * feed `halo profile status`, the Fleet screen, and the verdict on a profile's rollout.
+ */
 
 import { CODING_AGENTS, isProfileAgent, PROFILE_AGENTS, perAgent } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf } from '#coding-agents/profiles/client-version.js';
@@ -21,15 +24,18 @@ import type {
 import { membershipOf, type ProfileSnapshot } from './offers.js';
 import type { Profiles } from './settings.js';
 
-/** More than an administrator works through at a time. */
+/** The most devices to list: more than an administrator works through at a time. */
 const LISTED_MAX = 200;
 const PROBLEM_LENGTH_MAX = 500;
 const WORD = /^[!-~]{1,64}$/;
 const CLIENT_VERSION = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[\w.]{1,16})?$/;
-/** The devices that need a decision come before those that only have to be used again. */
+/** The list's order: devices that need a decision precede those that only have to be used again. */
 const ORDER = ['rejected', 'excluded', 'behind', 'unreported'] as const;
 
-/** Any holder of the device's credential can report anything, so each fact is validated. */
+/**
+ * Returns a device's profile report. Whoever has its credential can report anything, so each fact
+ * is validated.
+ */
 function reportOf(
   { state }: Snapshot,
   { id }: Device,
@@ -89,7 +95,7 @@ export async function summarizeProfiles(
   const assigned = new Map<string, number>();
   const clients = CODING_AGENTS.map((client) => ({ client, counts: new Map<string, number>() }));
   const listed = new Map(ORDER.map((reason) => [reason as string, [] as ProfileDevice[]]));
-  /** Null for a user whose devices differ. */
+  /** The version that each user's devices report, or null if they differ. */
   const versionByUser = new Map<string, string | null>();
   let excluded = 0;
   await scan(at, clock, { after: 0 }, (device) => {
@@ -165,7 +171,10 @@ function releaseFacts(
   return { ...facts, stage };
 }
 
-/** Counts users rather than devices, because one user can enroll several. */
+/**
+ * Counts who accepted or rejected a candidate. Rejections count per user, who may have many
+ * devices.
+ */
 export async function trialReports(
   at: Snapshot,
   clock: Clock,

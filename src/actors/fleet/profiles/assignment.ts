@@ -1,4 +1,9 @@
-/** Decides which version of the profile a device gets. Pure. */
+/**
+ * Decides which version of `profiles.yaml` a device gets, and merges that version's settings for
+ * the user's teams. A device gets the stable version, unless a rollout or an experiment (`Staging`)
+ * assigns it the candidate. A rollout's pilot teams get the candidate first.
+ */
+
 import { assign } from '#client/releases/assignment.js';
 import {
   type Membership,
@@ -14,12 +19,12 @@ export interface Assignment {
   readonly trial?: { readonly run: string; readonly stable: string };
 }
 
-/** During a rollout's first step, only the pilot teams get the candidate. */
+/** Whether this is a rollout's first step, in which only the pilot teams get the candidate. */
 export function isPilotStep({ pilot }: Profiles, staging: Staging | null): boolean {
   return pilot.length > 0 && staging?.config.kind === 'rollout' && staging.step === 1;
 }
 
-/** Undefined until the leader has stored the release. */
+/** Returns the stable version's name, or undefined until the leader has stored the release. */
 export function stableVersion(profiles: Profiles, staging: Staging | null): string | undefined {
   return profiles.release === undefined
     ? [...profiles.versions.keys()][0]
@@ -43,11 +48,14 @@ export function assignVersion(
   return isTried ? { version: value, trial: { run, stable } } : { version: value };
 }
 
-/** Most users share their teams with others. Cleared when full, which a fleet hardly reaches. */
+/**
+ * The most merged profiles to cache. Most users share their teams, so it is rarely full and
+ * cleared.
+ */
 const MERGED_MAX = 2_000;
 const merged = new WeakMap<Profiles, Map<string, UserProfile>>();
 
-/** Undefined if the file no longer has that version. */
+/** Returns a version's settings merged for the teams, or undefined if the file no longer has it. */
 export function profileOf(
   profiles: Profiles,
   name: string,

@@ -1,4 +1,8 @@
-/** Validates one version of `profiles.yaml`: each key, and what its layers leave when merged. */
+/**
+ * Validates one version of `profiles.yaml`. A version has layers: `base`, and one per team. This
+ * checks each key, and then merges each team with the base and with the other teams, to find
+ * conflicts before a device does.
+ */
 
 import { PROFILE_AGENTS, type ProfileAgent } from '#coding-agents/names.js';
 import { entriesOf, listsKey, problemText } from '#coding-agents/profiles/entries.js';
@@ -12,7 +16,7 @@ import { PROFILE_PARTS } from '#coding-agents/registry/profile.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 
-/** Claude Code accepts 1 MB, and a response to a device holds two merged profiles. */
+/** The largest version. Claude Code accepts 1 MB, and a response holds two merged profiles. */
 const VERSION_BYTES_MAX = 262_144;
 /** Bounds the pairs that are compared. A device still rejects a conflict among the others. */
 const COMPARED_TEAMS_MAX = 100;
@@ -20,7 +24,9 @@ const CONFLICTING: readonly unknown[] = ['models', 'highest', 'lowest'];
 
 type Path = readonly string[];
 
-/** The keys that the laptops' consent files are said to list. Only those files permit anything. */
+/**
+ * The file's `consent`: keys that devices' consent files should list. It only silences warnings.
+ */
 type DeclaredConsent = { readonly [Client in ProfileAgent]?: readonly string[] | undefined };
 
 export function checkVersion(
@@ -96,7 +102,9 @@ function checkMerges(yaml: YamlReader, root: Path, { version, client, teams }: M
   }
 }
 
-/** As far as `teams.yaml` shows: different groups can have common members too. */
+/**
+ * Whether two teams list a common user or group. Members that different groups share are missed.
+ */
 function overlap({ all }: Teams, ...names: readonly string[]): boolean {
   const [one, other] = all.filter(({ name }) => names.includes(name));
   return (['users', 'groups'] as const).some((kind) => {

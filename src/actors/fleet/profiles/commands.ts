@@ -1,3 +1,5 @@
+/** The `halo profile` commands, which show coding agent settings and which devices have them. */
+
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import { forKnownUser } from '#command-line/api/unknown-user.js';
 import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
@@ -42,7 +44,7 @@ const DEVICES: ReadonlyArray<Column<Summary['items'][number]>> = [
   },
 ];
 
-/** On a terminal, the items of a list that have the same origin share a row. */
+/** Formats the table of settings. On a terminal, a list's items of the same origin share a row. */
 function valuesText(values: readonly Value[]): string {
   if (terminalWidth() === undefined) return tableText(VALUES, values);
   const rows = new Map<string, Value>();

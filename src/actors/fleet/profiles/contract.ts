@@ -1,4 +1,7 @@
-/** The fleet actor's calls for profiles. Callers pass in the state of the profiles' release. */
+/**
+ * The fleet actor's calls for profiles, the coding agent settings of `profiles.yaml`. The releases
+ * actor owns the rollout of a profile version, so callers pass in its state (`Staging`).
+ */
 
 import type { ModelList } from '#client/admissions/admission-types.js';
 import type { ProfileOffer } from '#coding-agents/profiles/delivery.js';
@@ -36,7 +39,7 @@ export interface TrialReports {
 }
 
 export const PROFILE_CALLS = {
-  /** Null if the device must keep what it has, because its version is not available. */
+  /** Returns a device's profile, or null if its version is unavailable and it must keep its own. */
   profileOffer: read<Staged & { readonly device: string }, ProfileOffer | null>(),
   /** The lists of models of the teams of a device's user. */
   deviceModelLists: read<string, readonly ModelList[]>(),

@@ -39,7 +39,7 @@ export function defaultModelsOf(
   return Object.fromEntries(entries);
 }
 
-/** Snapshots come last, because their dates would count as versions. */
+/** Sorts model names newest first. Snapshots come last, as their dates would count as versions. */
 function preferredFirst(one: string, other: string): number {
   return Number(DATE.test(one)) - Number(DATE.test(other)) || newestFirst(one, other);
 }

@@ -1,4 +1,7 @@
-/** The profile of one device or one user. */
+/**
+ * Builds the merged coding agent settings that a device is offered in response to its report, and
+ * explains a user's settings for `halo profile show`.
+ */
 
 import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import { without } from '#coding-agents/profiles/combine.js';
@@ -29,6 +32,7 @@ export function membershipOf({ state, teams, nowMs }: ProfileSnapshot, user: str
   };
 }
 
+/** Returns a device's stable profile and any candidate, or null if it must keep what it has. */
 export function offerFor(
   at: ProfileSnapshot,
   { device, staging }: Staged & { readonly device: string },
@@ -79,7 +83,9 @@ export async function profilesOfUser(
   return { user, teams, items };
 }
 
-/** A list that adds up has one row per item, because each item has its own source. */
+/**
+ * Lists each setting with its layers. A list that adds up has a row per item, with its own source.
+ */
 function valuesOf(profile: UserProfile, profiles: Profiles, name: string): Value[] {
   const version = profiles.versions.get(name);
   const layerNamed = (layer: string) =>

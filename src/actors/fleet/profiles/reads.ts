@@ -1,4 +1,5 @@
-/** The fleet actor's side of `contract.ts`. */
+/** Implements the fleet actor's reads for profiles, which `contract.ts` declares. */
+
 import { httpProblems } from '#http/problems/problems.js';
 import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
 import { problemError } from '#runtime/problem.js';

@@ -1,3 +1,7 @@
+/**
+ * The API's schemas for profiles: a device's offer, a user's settings, and the fleet's adoption.
+ */
+
 import { array, optional } from 'superstruct';
 import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import {
@@ -29,7 +33,7 @@ const offeredProfile = fields({
   problems,
 });
 
-/** Empty if there is no `profiles.yaml`. */
+/** The profile that a device is offered. It is empty if there is no `profiles.yaml`. */
 export const profileOffer = fields({
   stable: optional(offeredProfile),
   candidate: optional(offeredProfile),

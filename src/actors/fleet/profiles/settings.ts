@@ -23,7 +23,7 @@ import { type ReleaseSettings, releasesFile } from '../../releases/settings.js';
 import { checkVersion } from './check-version.js';
 import { withEmptyValues } from './empty-keys.js';
 
-/** A stable version, a candidate, and some to return to. */
+/** The most versions: a stable one, a candidate, and some to return to. */
 const VERSIONS_MAX = 16;
 const VERSION_NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
@@ -57,7 +57,7 @@ export interface Profiles {
   readonly versions: ReadonlyMap<string, ProfileVersion>;
 }
 
-/** Null without the file: devices then remove the profile that they have. */
+/** The file's settings are null if it is absent, and devices then remove their profile. */
 export const profilesFile: SettingsFile<Profiles | null> = {
   name: 'profiles.yaml',
   absent: null,
@@ -92,7 +92,9 @@ export const profilesFile: SettingsFile<Profiles | null> = {
   },
 };
 
-/** An error, because renaming a team would otherwise lift its restrictions unnoticed. */
+/**
+ * Rejects unknown teams, because renaming a team would otherwise lift its restrictions unnoticed.
+ */
 function checkTeams(yaml: YamlReader, { pilot, versions }: Profiles, { all }: Teams): void {
   const known = new Set(all.map((team) => team.name));
   const check = (team: string, ...path: (string | number)[]): void => {

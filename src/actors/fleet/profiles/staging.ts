@@ -1,4 +1,8 @@
-/** Connects the profiles to their release, for routes and for the release controller. */
+/**
+ * Connects profiles to the release in `releases.yaml` that rolls out their versions. Routes get the
+ * rollout's state from here, and the release controller gets its verdict on the candidate.
+ */
+
 import type { ClientVersions } from '#client/admissions/admission-types.js';
 import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import { boundsOf } from '#coding-agents/profiles/client-version.js';
@@ -10,7 +14,7 @@ import { assignVersion, profileOf } from './assignment.js';
 import type { TrialReports } from './contract.js';
 import { profilesFile } from './settings.js';
 
-/** Fewer could be explained by their own machines. */
+/** How many users must reject a candidate to roll it back. Fewer may have faulty machines. */
 const REJECTING_USERS_MIN = 3;
 
 export interface StagingContext {
@@ -39,7 +43,9 @@ export async function clientVersionsOf(
   }));
 }
 
-/** Undefined for any other release. */
+/**
+ * Returns the verdict on a profile's trial, or undefined if `release` is not that of the profiles.
+ */
 export async function profileVerdict(
   { ask, settings }: StagingContext,
   release: string,
@@ -51,7 +57,7 @@ export async function profileVerdict(
   return { ...ruleFor(reports), requests, ratio: 'unknown', intervals: [] };
 }
 
-/** Never promotes: nothing that devices report shows that a profile is good. */
+/** Holds or rolls back. It never promotes, as no report shows that a profile is good. */
 function ruleFor(reports: TrialReports): Pick<Verdict, 'action' | 'reason' | 'explanation'> {
   const { accepting, others, rejections } = reports;
   if (rejections.length > 0) {
