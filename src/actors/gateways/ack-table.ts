@@ -14,7 +14,7 @@ export interface AckRow extends GatewayAck {
   readonly expiresAtMs: number;
 }
 
-/** Touches only one replica's rows, so replicas never wait for each other. */
+/** Replaces one replica's rows and touches no others, so replicas never wait for each other. */
 const RECORD: Statement = {
   name: 'halo_gateway_acks_record',
   text: `
@@ -46,7 +46,7 @@ const ANY_WITHOUT: Statement = {
     WHERE expires_at > clock_timestamp() AND replica_start NOT LIKE '%' || $1::text LIMIT 1`,
 };
 
-/** Separate from `RECORD`, where two replicas could deadlock on each other's expired rows. */
+/** Deletes expired rows. As part of `RECORD`, two replicas could deadlock on each other's rows. */
 const SWEEP: Statement = {
   name: 'halo_gateway_acks_sweep',
   text: `

@@ -1,11 +1,12 @@
 /**
- * The gateways actor.
+ * The gateways actor registers gateways, the proxies that enforce kills and budgets in front of
+ * agents. It issues and rotates their tokens, and tracks which are connected and which version of
+ * the kill list each has acknowledged. The HTTP threads send them the list itself (`push/`).
  *
- * Owns the `gateways` stream (gateways and removals) and the KV rows of its idempotent calls.
- * Also owns the roster of each gateway's processes (`processes/`).
- * Follows the kill list for its version, and the user directory for the creators of tokens.
- * Collects the HTTP threads' reports of open WebSocket connections and writes them in the
- * background. Calls: `contract.ts`. Logic: `decide.ts`.
+ * Owns the `gateways` stream (gateways and removals), the KV rows of its idempotent calls, and the
+ * roster of each gateway's processes (`processes/`). Follows the kill list for its version, and the
+ * user directory for the creators of tokens. Collects the HTTP threads' reports of open WebSocket
+ * connections and writes them in the background. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed, and the HTTP threads receive all tokens that are still valid.
  * Bounds: `GATEWAYS_MAX` gateways, and the runtime's queues and batches.
@@ -221,7 +222,7 @@ function liveTokens(state: GatewaysWithCreators, storeTimeMs: number): string[] 
     .map(([digest]) => digest);
 }
 
-/** Gives the same order on every replica, regardless of record order. */
+/** Orders gateways by creation time and then ID, which is the same on every replica. */
 function byAge(one: GatewayPosition, other: GatewayPosition): number {
   const tie = one.id < other.id ? -1 : Number(one.id !== other.id);
   return one.createdAtMs - other.createdAtMs || tie;

@@ -1,3 +1,8 @@
+/**
+ * The audit events of gateways. Each `restore` rule says how to redo the event if restoring a
+ * backup loses it.
+ */
+
 import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import type { Redo } from '#storage/writes/redo.js';
@@ -7,7 +12,7 @@ const GATEWAY = 'gateway ID';
 const GATEWAY_NAME = 'gateway name';
 const OLD_UNTIL = 'end of the overlap; null if there was none';
 
-/** The new token is lost, but the replaced one must not work again. */
+/** Redoes a lost rotation. Its new token is lost, but the replaced one must not work again. */
 const rotateAgain: RedoEvent = ({ text }) => [
   {
     target: text('gateway'),

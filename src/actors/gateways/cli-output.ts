@@ -1,3 +1,5 @@
+/** Implements `halo gateway list`, `create`, `rotate` and `remove`: their API calls and output. */
+
 import { type Api, ApiError } from '#command-line/api/api.js';
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import type { CommandOutput, ServerCommand } from '#command-line/program/command.js';

@@ -1,3 +1,5 @@
+/** Declares the `halo gateway` commands and their options. */
+
 import { parseDurationMs } from '#command-line/options/option-values.js';
 import { OVERLAP, overlapSeconds } from '#command-line/options/overlap-option.js';
 import type { CommandGroup, CommandSpec } from '#command-line/program/command.js';
@@ -11,7 +13,7 @@ import {
 } from './cli-output.js';
 import { forgetProcess, listProcesses } from './processes/cli-output.js';
 
-/** Up to a day. To watch for longer, omit `--for`. */
+/** The bounds of `watch --for`. To watch for longer than a day, omit the option. */
 const WATCH_BOUNDS = { minMs: 100, maxMs: DAY_MS };
 
 const LIST: CommandSpec = {

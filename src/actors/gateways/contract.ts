@@ -1,3 +1,5 @@
+/** The calls of the gateways actor, and its broadcast of ended tokens to the HTTP threads. */
+
 import type { ProcessIdentity } from '#client/process/process-header.js';
 import type { OutageReport } from '#client/usage/outage-files.js';
 import type { Info } from '#http/schema/info.js';
@@ -8,7 +10,7 @@ import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import type { forgottenProcess, gateway, gatewayProcess } from './schemas.js';
 
-/** The name is for display and need not be unique. */
+/** Creates a gateway. Its name is for display and need not be unique. */
 export interface CreateGateway extends ByAdmin {
   readonly name: string;
   readonly temporary?: TemporaryRoles;
@@ -16,7 +18,7 @@ export interface CreateGateway extends ByAdmin {
   readonly holder?: string;
 }
 
-/** The plaintext token is not stored, so a retry gets a new one. */
+/** A new gateway with its token. The plaintext token is not stored, so a retry gets a new one. */
 export interface CreatedGateway {
   readonly id: string;
   readonly name: string;
@@ -24,8 +26,8 @@ export interface CreatedGateway {
 }
 
 /**
- * The new token works immediately. The old one stays valid for `overlapSeconds`, unless a signed-in
- * user created it and it was never used.
+ * Replaces a gateway's token. The new one works immediately. The old one stays valid for
+ * `overlapSeconds`, unless a signed-in user created it and it was never used.
  */
 export interface RotateGateway extends ByAdmin {
   readonly id: string;
@@ -40,7 +42,7 @@ export interface RotatedGateway {
   readonly token: string;
 }
 
-/** Permanent and idempotent. */
+/** Removes a gateway permanently. Idempotent. */
 export interface RemoveGateway extends ByAdmin {
   readonly id: string;
 }
@@ -150,15 +152,19 @@ export const gateways = actor(
     authenticate: read<string, string>(),
     list: read<ListGateways, GatewayList>(),
     /**
-     * The report is kept in memory, and stored in the background together with other threads'
-     * reports.
+     * Takes an HTTP thread's report of its connections. It is kept in memory, and stored in the
+     * background together with other threads' reports.
      */
     report: task<GatewayReport, true>(),
     /** Gateways with a working token that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Internal: marks tokens as used, and voids unused ones that have lapsed (`creators.ts`). */
     settleTokens: write<void, void>({ usesReserve: true }),
-    /** Returns the event's ref. A gateway that stops on a full disk has no other place for it. */
+    /**
+     * Records the calls that a gateway admitted during an outage, and returns the event's ref. It
+     * uses the disk reserve, because a gateway that stops on a full disk has no other place for the
+     * report.
+     */
     reportOutage: write<ReportOutage, string>({ usesReserve: true }),
     /** Returns whether kills await the calling process. */
     reportProcess: write<ReportProcess, boolean>(),

@@ -1,3 +1,10 @@
+/**
+ * Decides the gateways actor's writes: create, rotate and remove a gateway, and record its outages.
+ *
+ * Only a token's digest is stored, so a retried create or rotate cannot return the same token. It
+ * issues a new one in place of the first, which the audit log records as a reissue.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { overlapOf } from '#identity/rotation.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
@@ -24,7 +31,7 @@ import { forgetProcess, reportProcess } from './processes/decide.js';
 import { rosterKey } from './processes/roster.js';
 import { type Gateway, type GatewaysRecord, type Removal, toGatewayAppend } from './views/state.js';
 
-/** Far more than a real fleet, yet a full listing stays within a few megabytes. */
+/** The most gateways: far more than a real fleet, yet a full listing is only a few megabytes. */
 export const GATEWAYS_MAX = 10_000;
 
 /** Stored in the idempotency row of a call that issued a token. */
@@ -127,6 +134,7 @@ function reportOutage({ state, unit }: GatewaysDraft, { gateway, report }: Repor
   });
 }
 
+/** Stores which user-created tokens have been used, and voids the lapsed ones (`creators.ts`). */
 function settleTokens(draft: GatewaysDraft): void {
   const { state, unit } = draft;
   for (const gateway of state.unsettled(unit.nowMs)) {

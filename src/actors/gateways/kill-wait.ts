@@ -1,4 +1,7 @@
-/** `halo kill --wait`: waits for acknowledgments. A silent gateway counts as unconfirmed. */
+/**
+ * Implements `halo kill --wait`: polls the list of gateways until each has acknowledged the kill's
+ * version of the kill list. A silent gateway counts as unconfirmed.
+ */
 
 import { type Api, ApiError } from '#command-line/api/api.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
@@ -67,7 +70,7 @@ export async function waitForGateways(
   }
 }
 
-/** A failed request resolves with its error, because the next poll can succeed. */
+/** Reads the acknowledgments once. A failed request returns its error, as the next can succeed. */
 async function poll(api: Api, { epoch, version }: ListPosition): Promise<AckStatus | ApiError> {
   const list = await allGateways(api, false).catch((error: unknown) => {
     if (error instanceof ApiError) return error;

@@ -6,7 +6,9 @@ import { count, fields, listOf, name, opaque, time } from '#http/schema/schema.j
 import { requesterOf } from '../devices/requester.js';
 import { gateways } from './contract.js';
 
-/** Longer than any name, so that no caller makes a report invalid. */
+/**
+ * One name of a caller. Its limit exceeds any real name, so that no caller makes a report invalid.
+ */
 const part = (description: string) => optional(opaque(1_024, description));
 
 const report = fields({

@@ -1,3 +1,5 @@
+/** The routes with which administrators create, list, rotate and remove gateways. */
+
 import { optional } from 'superstruct';
 import type { Cursor } from '#http/routes/page-cursor.js';
 import { cursorInvalid } from '#http/routes/paging.js';
@@ -18,7 +20,10 @@ import {
   rotatedGateway,
 } from './schemas.js';
 
-/** One hour. A gateway that is down for longer needs an operator to install its new token. */
+/**
+ * The longest overlap of two tokens. A gateway that is down longer needs an operator to install its
+ * new token.
+ */
 const OVERLAP_SECONDS_MAX = 3600;
 const OVERLAP_SECONDS_DEFAULT = 300;
 
@@ -162,7 +167,7 @@ function cursorPosition({ after, id }: Cursor): GatewayPosition {
   return { createdAtMs: after, id };
 }
 
-/** For the receipt of a deprovisioning. */
+/** Lists the working gateway tokens that a user created, for the receipt of a deprovisioning. */
 export const gatewaysCreatedBy: ListCreated = (ask, user) => ask(gateways).createdBy(user);
 
 export const gatewayRoutes = [

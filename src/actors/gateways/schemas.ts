@@ -19,7 +19,7 @@ export const gatewayProcess = fields({
   revision: optional(name('The revision of its configuration, as in the catalog.')),
 });
 
-/** Times are from the storage clock. */
+/** A gateway as the API lists it. Times are from the storage clock. */
 export const gateway = fields({
   id: name('`gw_` followed by a UUID.'),
   name: name('The display name.'),

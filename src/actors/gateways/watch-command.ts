@@ -1,3 +1,7 @@
+/**
+ * Implements `halo gateway watch`, which follows the kill list as a gateway and prints each update.
+ */
+
 import { followKillList, type KillEntry, type KillListEvent } from '#client/gateway.js';
 import { type Api, ApiError } from '#command-line/api/api.js';
 import { outboundTo } from '#command-line/api/server-route.js';

@@ -1,3 +1,5 @@
+/** Implements `halo gateway processes` and `halo gateway forget`. */
+
 import { type Api, ApiError } from '#command-line/api/api.js';
 import type { CommandOutput } from '#command-line/program/command.js';
 import { below, type Column, factsText, minor, printable } from '#command-line/program/console.js';
@@ -5,7 +7,7 @@ import { screenfulTable } from '#command-line/program/screenful.js';
 import { shortId } from '../../kill-list/ack-status.js';
 import { allGateways } from '../cli-output.js';
 
-/** Enough to tell two configurations apart. */
+/** How many characters of a configuration's revision are shown: enough to tell two apart. */
 const REVISION_SHOWN = 6;
 
 async function allProcesses(api: Api) {
@@ -37,7 +39,7 @@ export async function listProcesses(api: Api): Promise<CommandOutput> {
   return { value, text: items.length === 0 ? none : screenfulTable(columns, items) };
 }
 
-/** `wanted` is a process ID, or the short form that lists show. */
+/** Stops kills from awaiting a process. `wanted` is its ID, or the short form that lists show. */
 export async function forgetProcess(api: Api, wanted: string): Promise<CommandOutput> {
   const { items } = await allProcesses(api);
   const matches = items.filter(({ id }) => id === wanted || shortId(id) === wanted);

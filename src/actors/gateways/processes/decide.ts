@@ -1,3 +1,7 @@
+/**
+ * The gateways actor's writes to a roster, the list of processes that kills await (`roster.ts`).
+ */
+
 import { problemError } from '#runtime/problem.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { ForgetProcess, ForgottenProcess, ReportProcess } from '../contract.js';
@@ -5,6 +9,7 @@ import { gatewayProblems } from '../problems.js';
 import type { Gateway } from '../views/state.js';
 import { changeRoster } from './roster.js';
 
+/** Removes the ended processes and registers the caller. Returns whether kills await the caller. */
 export function reportProcess(
   unit: OpenUnitOfWork,
   { gateway, identity, ended }: ReportProcess,
@@ -15,13 +20,13 @@ export function reportProcess(
     if (known.length > 0) unit.useReserve(true);
     for (const id of known) roster.end(id);
     if (identity === undefined) return false;
-    // Its registration may still be on the way.
+    // A process that reports its own end is marked as ended, as its registration may still arrive.
     if (ended.includes(identity.id)) roster.end(identity.id);
     return roster.register(identity) !== undefined;
   });
 }
 
-/** The process is not marked as ended, so it is awaited again if it returns. */
+/** Removes a process for an administrator. It is not marked as ended, so it can return. */
 export function forgetProcess(
   unit: OpenUnitOfWork,
   { id: gateway, name }: Gateway,

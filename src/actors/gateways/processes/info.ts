@@ -1,7 +1,10 @@
 import type { ProcessInfo } from '../contract.js';
 import { awaitedUntilMs, type Roster } from './roster.js';
 
-/** `live`: the replicas that have connections of this gateway now. */
+/**
+ * Describes a roster's processes for the API. A process counts as connected only through a replica
+ * in `live`, those that have connections of this gateway now.
+ */
 export function processInfos(
   roster: Roster,
   epoch: string,

@@ -13,7 +13,7 @@ export function countLines(lines: string): number {
   return lines.split('\n').length - 1;
 }
 
-/** Skips invalid headers. */
+/** Parses the lines, and skips those with an invalid header. */
 export function parseProcessLines(lines: string): ConnectedProcess[] {
   return lines.split('\n').flatMap((line) => {
     const identity = parseProcessHeader(line.slice(line.indexOf(' ') + 1));

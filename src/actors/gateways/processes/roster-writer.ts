@@ -1,7 +1,10 @@
 /**
- * Stores which processes are connected to this replica, and what they have acknowledged. It writes
- * in the background and in batches, so neither a connection nor a kill waits for it.
+ * Keeps the gateways' rosters (`roster.ts`) current: which processes are connected to this replica,
+ * and what they have acknowledged. It writes in the background and in batches, so neither a
+ * connection nor a kill waits for it. It also notes two cases in which processes cannot be told
+ * apart: connections to a replica of release 1.4, and a token shared without a process identity.
  */
+
 import { describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -10,7 +13,7 @@ import { ACK_TTL_MS, type OpenConnections } from '../open-connections.js';
 import { parseProcessLines } from './process-lines.js';
 import { RENEW_MS, Roster, rosterKey } from './roster.js';
 
-/** As often as HTTP threads report. */
+/** The interval between writes, which is as often as HTTP threads report. */
 const WRITE_MS = 1_000;
 /** How often to look for connections on replicas of release 1.4. */
 const OLDER_CHECK_MS = 5_000;
@@ -19,9 +22,11 @@ const OLDER_CHECK_MS = 5_000;
  * apart that the connection which a client has left on a crashed replica counts in only one.
  */
 const SHARING_CHECK_MS = ACK_TTL_MS + 5_000;
-/** The lines of about 500 processes: a few milliseconds on the thread of the kill list. */
+/**
+ * The most text per commit: about 500 processes, or a few milliseconds on the kill list's thread.
+ */
 const BATCH_CHARACTERS_MAX = 50_000;
-/** Each needs a lock. */
+/** The most gateways per commit, because each needs a lock. */
 const BATCH_GATEWAYS_MAX = 100;
 
 export class RosterWriter {

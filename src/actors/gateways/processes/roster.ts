@@ -1,7 +1,13 @@
 /**
- * The processes that share one gateway's token: a document, and its transitions. All times are
- * on the storage clock. See docs/internals/adr/0068-gateway-processes.md.
+ * A roster lists the processes that share one gateway's token. A kill is confirmed only once each
+ * of them has acknowledged it, so a process that is cut off must not simply drop out of the count.
+ *
+ * A process joins when it reports itself or connects. It leaves when it is reported as ended, when
+ * an administrator forgets it, or when it has been gone for so long that it can serve no more calls
+ * (`awaitedUntilMs`). Each roster is one document, with times on the storage clock. See
+ * docs/internals/adr/0068-gateway-processes.md.
  */
+
 import { PROCESSES_MAX, type ProcessIdentity } from '#client/process/process-header.js';
 import { fromJson } from '#runtime/json.js';
 import { HOUR_MS } from '#runtime/time/units.js';
@@ -10,11 +16,17 @@ import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 
 /** How often a replica stores that its processes are still connected. */
 export const RENEW_MS = 60_000;
-/** Outlasts a half-open connection, whose replica would otherwise add an ended process again. */
+/**
+ * How long an ended process is remembered. It outlasts a half-open connection, whose replica would
+ * otherwise add the process again.
+ */
 export const ENDED_KEPT_MS = 5 * 60_000;
-/** A connection without an identity declares no outage window, so it gets the starter setup's. */
+/**
+ * How long a shared token is reported. A connection without an identity declares no outage window,
+ * so it gets the starter setup's.
+ */
 const SHARING_KEPT_MS = 2 * HOUR_MS;
-/** A process has one connection, but replicas that crashed or lost it may still claim it. */
+/** The most replicas per process. It has one connection, but failed replicas may still claim it. */
 const REPLICAS_MAX = 3;
 
 /** What a process last published about its configuration and its providers. */
@@ -55,13 +67,16 @@ export const rosterKey = (gateway: string): DocumentKey => ({
   id: gateway,
 });
 
-/** A replica that crashed may have served the process for a while after its last renewal. */
+/**
+ * Returns until when kills await a silent process. The time is longer while a replica still claims
+ * it, because one that crashed may have served it for a while after its last renewal.
+ */
 export function awaitedUntilMs(one: StoredProcess): number {
   if (one.isOnOlderReplica) return one.seenAtMs + RENEW_MS;
   return one.seenAtMs + one.awaitedMs + (one.replicas.length > 0 ? 2 * RENEW_MS : 0);
 }
 
-/** `live`: the replicas that have connections of this gateway now. */
+/** Whether a replica in `live`, those with connections of this gateway now, claims the process. */
 export function isConnected({ replicas }: StoredProcess, live: readonly string[]): boolean {
   return replicas.some((replica) => live.includes(replica));
 }
@@ -72,7 +87,7 @@ export class Roster {
   sharedAtMs: number | undefined;
   private readonly ended: Map<string, number>;
 
-  /** Drops whatever has expired. */
+  /** Parses the stored document, and drops whatever has expired. */
   constructor(
     body: string | undefined,
     private readonly nowMs: number,
@@ -105,7 +120,7 @@ export class Roster {
     const known = this.processes.get(id);
     if (known === undefined && (this.ended.has(id) || !this.makeRoom())) return undefined;
     const one = known ?? { id, host, awaitedMs: 0, seenAtMs: 0, replicas: [] };
-    // An open connection keeps the header from before a reload.
+    // Keep the longest time, because an open connection still has the header from before a reload.
     one.awaitedMs = Math.max(one.awaitedMs, outageMs + callMs);
     one.seenAtMs = this.nowMs;
     this.processes.set(id, one);
@@ -168,7 +183,10 @@ export class Roster {
   }
 }
 
-/** For a write whose `rows` include `rosterKey(gateway)`. Stores nothing if `change` throws. */
+/**
+ * Applies `change` and stores the roster, unless it throws. The write's `rows` must include
+ * `rosterKey(gateway)`.
+ */
 export function changeRoster<Result>(
   unit: OpenUnitOfWork,
   gateway: string,

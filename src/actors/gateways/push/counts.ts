@@ -1,4 +1,7 @@
-/** Push counters of one HTTP thread. They cross threads as plain data, `PushSnapshot`. */
+/**
+ * Counts the kill list's WebSocket connections and frames on one HTTP thread. The counts cross
+ * threads as plain data, `PushSnapshot`, and `metrics.ts` publishes them.
+ */
 
 /** Current gauges, and counters since the thread started. */
 export interface PushSnapshot {

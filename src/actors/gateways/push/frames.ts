@@ -1,4 +1,9 @@
-/** The `halo.kill-list.v1` wire format: JSON text frames, close codes and reasons. Pure. */
+/**
+ * The `halo.kill-list.v1` WebSocket protocol, in JSON text frames. The server sends the whole kill
+ * list as `snapshot` pages, then a `delta` for each change, and periodic `heartbeat` frames. A
+ * gateway replies only with `ack`, the version that it has. Pure.
+ */
+
 import { parseObject } from '#runtime/json.js';
 import type { KillEntry } from '../../kill-list/contract.js';
 import { entryOnTheWire } from '../../kill-list/wire-entry.js';
@@ -24,8 +29,8 @@ export const CLOSE = {
 export type CloseCode = (typeof CLOSE)[keyof typeof CLOSE];
 
 /**
- * uWebSockets.js copies messages above 16 KB and sends them eight times slower. The remaining
- * kilobyte is for the frame's other fields.
+ * The most entry bytes in one page. uWebSockets.js copies messages above 16 KB and sends them eight
+ * times slower. The remaining kilobyte is for the frame's other fields.
  */
 const PAGE_ENTRIES_BYTES_MAX = 15 * 1024;
 

@@ -1,6 +1,7 @@
 /**
- * Keeps an HTTP thread's mirror complete: applies the actor's broadcasts, requests the full list
- * after a gap, and catches up before a WebSocket connection is accepted.
+ * Keeps an HTTP thread's copy of the kill list (`kill-list-mirror.ts`) current. It applies the kill
+ * list actor's broadcasts, requests the full list after a gap in the versions, and catches up
+ * before a WebSocket connection is accepted.
  */
 
 import { httpProblems } from '#http/problems/problems.js';
@@ -15,7 +16,7 @@ const LIST_RETRY_MS = 200;
 /** List requests per catch-up. The second starts after the version is known, so it suffices. */
 const LIST_REQUESTS_MAX = 2;
 
-/** Never called synchronously from `caughtUp`. */
+/** Is notified of changes to the mirror, but never synchronously from `caughtUp`. */
 export interface FeedListener {
   /** The list was first loaded, or reached a newer version in the same epoch. */
   changed(): void;
@@ -55,7 +56,7 @@ export class KillListFeed {
     return this.clock.monotonicMs() - this.confirmedAtMs;
   }
 
-  /** Broadcasts arrive in order with the actor's responses. */
+  /** Applies a broadcast of the actor. Broadcasts arrive in order with its responses. */
   onBroadcast(broadcast: KillListBroadcast): void {
     this.handleOutcome(this.mirror.applyBroadcast(broadcast));
   }

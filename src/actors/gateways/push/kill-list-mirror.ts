@@ -38,6 +38,7 @@ export interface KillListDelta {
   readonly lift: readonly KillTarget[];
 }
 
+/** One entry's change between two versions. `deltaFrom` combines the steps into a net change. */
 interface Step {
   /** The previous version. Steps derived from a diff of two full lists share it. */
   readonly from: number;
@@ -137,7 +138,9 @@ export class KillListMirror {
     this.steps = [];
   }
 
-  /** Updates arrive in order, so an earlier `asOfMs` is a clock correction and is accepted. */
+  /**
+   * Sets the version and its time. Updates are ordered, so an earlier time is a clock correction.
+   */
   private advance(version: number, asOfMs: number): void {
     const { known } = this;
     if (known === undefined) return;

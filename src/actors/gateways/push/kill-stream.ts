@@ -14,7 +14,7 @@ const FRAMES_EARNED_MAX = 1_024;
 const PINGS_PER_SECOND = 2;
 const PINGS_AT_ONCE_MAX = 64;
 
-/** Created before the upgrade. `socket` is set while the connection is open. */
+/** A connection's state. It is created before the upgrade, and has a `socket` while it is open. */
 export class PushConnection {
   socket: WebSocketConnection | undefined;
   /** The version sent so far; -1 until the first snapshot is complete. */
@@ -44,7 +44,7 @@ export class PushConnection {
     readonly processHeader: string | undefined,
   ) {}
 
-  /** Call after sending a frame. */
+  /** Allows the client one more frame. Call it after sending a frame. */
   earn(): void {
     if (this.allowance < FRAMES_EARNED_MAX) this.allowance += 1;
   }

@@ -1,10 +1,12 @@
 /**
- * All WebSocket connections of one HTTP thread, and the fan-out to them.
+ * Sends the kill list to all gateways that have a WebSocket connection to this HTTP thread. A new
+ * connection gets a snapshot, or a delta if it resumes from a recent version. After that it gets
+ * deltas and heartbeats (`frames.ts`).
  *
- * A connection that is behind the mirror is due. Each event-loop iteration sends a bounded number
- * of frames and defers the rest, so that neither a kill for thousands of connections nor a long
- * snapshot blocks the thread. A connection that is served later gets all changes up to then in one
- * frame; no client sees a version twice or out of order.
+ * A connection that is behind the mirror, this thread's copy of the list, is due. Each event-loop
+ * iteration sends a bounded number of frames and defers the rest, so that neither a kill for
+ * thousands of connections nor a long snapshot blocks the thread. A connection that is served later
+ * gets all changes up to then in one frame; no client sees a version twice or out of order.
  */
 
 import type { WebSocketConnection } from '#http/front/http-server.js';
@@ -288,7 +290,7 @@ export class PushConnections {
     return true;
   }
 
-  /** Serialized once for all connections at the same version. */
+  /** Returns the delta frame from `since`, serialized once for all connections at that version. */
   private delta(since: number): Buffer | undefined {
     const cached = this.deltas.get(since);
     if (cached !== undefined) return cached;

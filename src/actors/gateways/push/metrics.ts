@@ -1,7 +1,7 @@
 import type { MetricFamily, Sample } from '#http/metrics/families.js';
 import type { PushSnapshot } from './counts.js';
 
-/** Empty until an HTTP thread has reported. */
+/** Returns the kill list push metrics of all HTTP threads, or none until a thread has reported. */
 export function pushFamilies(
   threads: ReadonlyArray<{ readonly push: PushSnapshot }>,
 ): MetricFamily[] {

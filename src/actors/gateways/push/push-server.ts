@@ -1,6 +1,13 @@
 /**
- * Kill list push on one HTTP thread: registers the WebSocket route, feeds the mirror, sends
- * heartbeats, reports acknowledgments, and closes connections when this replica's list is stale.
+ * The entry point for pushing the kill list to gateways over WebSocket; each HTTP thread has one.
+ * It connects the parts of this folder:
+ *
+ * - `kill-list-feed.ts` keeps the thread's copy of the list (the mirror) current.
+ * - `stream-upgrade.ts` authenticates new connections.
+ * - `kill-streams.ts` sends them snapshots, deltas and heartbeats.
+ *
+ * On a timer, it triggers heartbeats and reports acknowledgments to the gateways actor. If this
+ * replica's list is stale, it closes all connections, so that gateways try another replica.
  */
 
 import type { FailureCounter } from '#http/callers/failed-attempts.js';

@@ -1,7 +1,7 @@
 /**
- * The WebSocket upgrade: parse the request, catch up, authenticate, upgrade. This order registers
- * the connection under its token in the same event-loop iteration that validated the token, so a
- * later revocation finds it.
+ * Accepts a gateway's WebSocket connection to the kill list: parse the request, catch up with the
+ * list, authenticate, and upgrade. This order registers the connection under its token in the same
+ * event-loop iteration that validated the token, so a later revocation finds it.
  */
 
 import { PROCESS_HEADER, PROCESS_HEADER_LENGTH_MAX } from '#client/process/process-header.js';
@@ -73,7 +73,7 @@ export class WebSocketUpgrade {
     else this.pendingByCredential.set(credential, count);
   }
 
-  /** Never rejects. */
+  /** Runs the upgrade's steps. It never rejects: a failure becomes an error response. */
   private async begin(exchange: Exchange, request: UpgradeRequest<PushConnection>): Promise<void> {
     try {
       const since = parseHandshake(exchange, request.canUpgrade);

@@ -23,7 +23,7 @@ export interface Gateway {
   /** Digest of the previous token, valid until `previousUntilMs` on the storage clock. */
   readonly previousDigest: string | undefined;
   readonly previousUntilMs: number;
-  /** Absent if an admin token or an earlier release created the current token. */
+  /** Who created the current token. Absent for an unnamed admin token, or an earlier release. */
   readonly creator?: TokenCreator | undefined;
 }
 
@@ -117,6 +117,7 @@ function digestsOf({ digest, previousDigest }: Gateway): readonly string[] {
   return previousDigest === undefined ? [digest] : [digest, previousDigest];
 }
 
+/** Throws `token_unknown` unless the digest is that of a valid token of this gateway. */
 export function requireLiveGateway(
   state: Followed<GatewaysState>,
   id: string,
