@@ -1,5 +1,7 @@
 /**
- * The leader actor: leaders, their history, step-down requests, and replica and database status.
+ * The leader actor shows operators the state of the cluster: who holds each lease, its past
+ * holders, and which replicas are running. It also stores requests for a holder to step down. A
+ * lease lets one replica at a time do a job, and a term is one holder's time with it.
  *
  * Owns the term history of every lease (`state.ts`). Each term starts with a write under its own
  * fencing token, so a replica that was deposed before it could act leaves no term behind. Owns no

@@ -1,3 +1,5 @@
+/** The `halo leader` commands: list leases, show their history, and request a step-down. */
+
 import type { Api } from '#command-line/api/api.js';
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import type { CommandGroup, CommandOutput } from '#command-line/program/command.js';

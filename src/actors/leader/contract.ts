@@ -1,3 +1,5 @@
+/** The calls of the leader actor: leases and their terms, and the status that replicas publish. */
+
 import type { Party } from '#audit/format/event.js';
 import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
@@ -18,11 +20,13 @@ export type StepDownRequested = Info<typeof endingTerm>;
 export type RejectedFile = NonNullable<ReplicaStatus['rejectedFiles']>[number];
 export type ActorFigures = Info<typeof actorFigures>;
 export type ReplicaStatus = Info<typeof replicaStatus> & {
-  /** Absent for release 1.1. */
+  /** The figures of its actors. Absent for release 1.1. */
   readonly actors?: readonly ActorFigures[];
-  /** Absent up to release 1.3. */
+  /** The settings that it was started with. Absent up to release 1.3. */
   readonly provisions?: Provisions;
-  /** The digests of its last five minutes. Absent in its first five, and up to release 1.4. */
+  /**
+   * Its policy digests of the last five minutes. Absent in its first five, and up to release 1.4.
+   */
   readonly recentPolicies?: readonly string[];
   /** It knows lists of models, and API keys with two secrets. Absent up to release 1.4. */
   readonly hasModelLists?: true;
@@ -73,7 +77,7 @@ export const leader = actor(
     leases: read<void, readonly LeaseFacts[]>(),
     /** One lease's terms, newest first, at most `TERMS_KEPT`. */
     terms: read<string, readonly TermFacts[]>(),
-    /** Returns once the request is stored. The holder steps down asynchronously. */
+    /** Asks a holder to step down. It returns once the request is stored, and does not wait. */
     stepDown: write<StepDown, StepDownRequested>(),
     replicas: read<void, Replicas>(),
     /** The losses of writes that no operator has accepted, oldest first. */

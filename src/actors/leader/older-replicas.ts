@@ -1,3 +1,8 @@
+/**
+ * Guards a new feature during a rolling upgrade. A replica's status has a flag for each such
+ * feature, so a route can reject a setting that an older replica would ignore or reject.
+ */
+
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { leader, type ReplicaStatus } from './contract.js';

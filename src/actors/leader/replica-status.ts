@@ -11,7 +11,7 @@ import type { PublishStatus, ReplicaStatus, Replicas, VanishedReplica } from './
 
 const STATUS_KIND = 'replica-status';
 const PRESENCE_KIND = 'replica-presence';
-/** Far more replicas than one database can serve. */
+/** The most replicas to read: far more than one database can serve. */
 const REPLICAS_MAX = 500;
 const PRESENCE_TTL_MS = DAY_MS;
 
@@ -42,12 +42,14 @@ async function readAll<Body>(store: Store, kind: string): Promise<Body[]> {
   return documents.map(({ body }) => fromJson(body) as Body);
 }
 
-/** Newest first, so that after a long crash loop the page that is read has the latest replicas. */
+/**
+ * Returns a key that sorts newest first, so that after a crash loop the latest replicas are read.
+ */
 function presenceKey({ id, startedAtMs }: ReplicaStatus): DocumentKey {
   return { kind: PRESENCE_KIND, id: `${Number.MAX_SAFE_INTEGER - startedAtMs}/${id}` };
 }
 
-/** Only the replica itself writes its documents, so nothing is compared. */
+/** Stores this replica's status and presence. It is their only writer, so nothing is compared. */
 export async function publishStatus(store: Store, publish: PublishStatus): Promise<null> {
   const { status, ttlMs, hasCrashed = false } = publish;
   const { id, host = id, version, startedAtMs } = status;

@@ -1,3 +1,5 @@
+/** The API's schemas for leases, their terms, and the status of replicas. */
+
 import { array, boolean, optional, string } from 'superstruct';
 import { count, fields, finiteNumber, name, textLike, time } from '#http/schema/schema.js';
 import { verification } from '../audit-chain/schemas.js';
@@ -19,7 +21,9 @@ export const lease = fields({
   remainingMs: count('Time until the lease expires unless it is renewed; 0 if it has no holder.'),
 });
 
-/** A term's end is not stored; it ended no later than the next one started. */
+/**
+ * A term in a lease's history. Its end is not stored: it ended by the time the next one started.
+ */
 export const begunTerm = fields({ ...term, beganAt: time('When the term started.') });
 
 export const endingTerm = fields({ lease: leaseName, ...term });

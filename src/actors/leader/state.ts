@@ -7,14 +7,14 @@ import type { TermFacts } from './contract.js';
 
 /** The document kind. A document's ID is the lease name. */
 export const TERM_KIND = 'term';
-/** Enough to reveal a flapping lease. */
+/** The most terms in a history: enough to reveal a flapping lease. */
 export const TERMS_KEPT = 50;
 
 export function termsKey(lease: string): DocumentKey {
   return { kind: TERM_KIND, id: lease };
 }
 
-/** Newest first. */
+/** Returns a history's terms, newest first. */
 export function termsOf(document: StoredDocument | undefined): readonly TermFacts[] {
   if (document === undefined) return [];
   return (fromJson(document.body) as { readonly terms: readonly TermFacts[] }).terms;
