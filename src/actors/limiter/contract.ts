@@ -1,3 +1,7 @@
+/**
+ * The calls of the limiter, which blocks an address after repeated failed authentication attempts.
+ */
+
 import type { FailedAttempt, FailureClass } from '#http/callers/failure-classes.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 

@@ -2,7 +2,7 @@ import type { MetricFamily, Sample } from '#http/metrics/families.js';
 import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
 import { type LimiterFacts, limiter } from './contract.js';
 
-/** Empty while the limiter's thread does not respond. */
+/** Returns the limiter's metrics, or none while its thread does not respond. */
 export function limiterFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const found = actors.find(({ name }) => name === limiter.name);
   if (found === undefined) return [];

@@ -1,6 +1,7 @@
 /**
- * The cluster-wide failure budget: failures are summed in storage, on the storage clock. If that
- * fails, the local budget still applies and the failure is logged once.
+ * Counts failed authentication attempts across all replicas, in storage counters that expire on the
+ * storage clock. If storage fails, each replica's own counts (`state.ts`) still apply, and the
+ * failure is logged once.
  */
 
 import { describe } from '#runtime/failure.js';

@@ -1,4 +1,9 @@
-/** One replica's own failure counts: pure, bounded, and on the monotonic clock. */
+/**
+ * Counts failed authentication attempts on this replica, by key (a class of credential and an
+ * address). A key with `FAILURE_BURST` failures in one window is blocked for `BLOCK_MS`. Pure,
+ * bounded, and on the monotonic clock.
+ */
+
 import { type Aging, AgingMap } from './aging-map.js';
 
 /** The failures allowed per address and window, across all replicas. */
@@ -50,7 +55,7 @@ export class LocalBudget {
     }
   }
 
-  /** Does not extend an existing block. */
+  /** Blocks a key, but does not extend an existing block. */
   block(key: string, nowMs: number): void {
     this.forgetEnded(nowMs);
     if (this.blocks.get(key) !== undefined) return;
