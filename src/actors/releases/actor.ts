@@ -1,5 +1,8 @@
 /**
- * The releases actor.
+ * The releases actor changes a value, such as a model or a prompt, gradually. A release in
+ * `releases.yaml` has a stable value, and can try a candidate on a share of traffic in a trial: an
+ * experiment at a fixed share, or a rollout in growing steps. Each period of measurement is a run.
+ * Gateways report outcomes (`../reports`), and a candidate that is worse is rolled back.
  *
  * Owns the `releases` stream, and each release's verdict and history documents. Follows the kill
  * list and the gateways, so that an evaluation needs no other actor. The leader's `Controller`
@@ -7,6 +10,7 @@
  *
  * After a crash the view is replayed and the controller starts again. Bounds: `RELEASES_MAX`.
  */
+
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { StorageEnvironment, StreamParts } from '#storage/writes/actor-parts.js';
 import { streamActor } from '#storage/writes/actors.js';

@@ -1,8 +1,10 @@
+/** The audit events of experiments and rollouts, and how to redo them after restoring a backup. */
+
 import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { REDO_REASON, type RedoEvent } from '#storage/writes/redo.js';
 
-/** The command that has each effect. The controller repeats the other steps of a run. */
+/** The command that repeats each event after a restore. The controller repeats the others. */
 const COMMANDS: Readonly<Record<string, 'rollback' | 'pause' | 'resume' | 'restart'>> = {
   'rolled-back': 'rollback',
   paused: 'pause',

@@ -1,3 +1,5 @@
+/** Formats the output of `halo exp`: the list of trials, and one trial's verdict and history. */
+
 import type { Received } from '#command-line/api/read-response.js';
 import {
   type Column,

@@ -1,3 +1,5 @@
+/** The `halo exp` commands, which show and steer experiments and rollouts (both called trials). */
+
 import { array } from 'superstruct';
 import { type Api, ApiError } from '#command-line/api/api.js';
 import { readAs } from '#command-line/api/read-response.js';
@@ -23,14 +25,14 @@ async function allTrials(api: Api): Promise<Summary[]> {
   return pages.flatMap((one) => readAs(page, one).items);
 }
 
-/** Experiment names and release IDs never collide, so a name identifies its kind too. */
+/** Finds a trial by name alone, since experiment names and release IDs never collide. */
 async function find(api: Api, name: string): Promise<Summary> {
   const found = (await allTrials(api)).find((one) => one.name === name);
   if (found !== undefined) return found;
   throw new ApiError(`no experiment or rollout is named ${name}; \`halo exp\` lists them`);
 }
 
-/** Only these two kinds are listed. */
+/** Narrows a listed trial's kind, which can only be one of these two. */
 function kindOf({ kind }: Summary): TrialKind {
   return kind === 'rollout' ? kind : 'experiment';
 }

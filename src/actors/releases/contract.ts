@@ -1,3 +1,7 @@
+/**
+ * The stored state and the calls of the releases actor. `actor.ts` defines release, trial and run.
+ */
+
 import type { ReleaseConfig, Variant } from '#client/releases/assignment.js';
 import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
@@ -10,7 +14,7 @@ export type TrialInfo = Info<typeof trial>;
 export type TrialDetails = Info<typeof trialDetails>;
 export type HistoryEntry = Info<typeof historyEntry>;
 export type Interval = Info<typeof interval>;
-/** `intervals` is empty until there is sufficient data. */
+/** What to do with a run, and why. `intervals` is empty until there is sufficient data. */
 export type Verdict = Info<typeof verdict> & { readonly intervals: readonly Interval[] };
 export type TrialKind = TrialInfo['kind'];
 
@@ -63,7 +67,7 @@ export interface TrialName {
 
 export type CommandName = 'approve' | 'pause' | 'resume' | 'restart' | 'rollback';
 
-/** Codes: `trial_unknown`, `not_waiting`, `trial_inactive`. */
+/** An operator's command to a trial. Codes: `trial_unknown`, `not_waiting`, `trial_inactive`. */
 export interface Command extends TrialName, ByAdmin {
   /** The release ID, from `get`. The caller supplies it, because it selects the rows to lock. */
   readonly release: string;
@@ -126,7 +130,7 @@ export const releases = actor(
   {
     configs: read<void, readonly ReleaseConfig[]>(),
     evaluate: read<Evaluate, readonly Variant[]>(),
-    /** Null for an unknown release. */
+    /** Returns a release's values and progress, or null for an unknown release. */
     staging: read<string, Staging | null>(),
     /** Sorted by name. */
     list: read<TrialKind, readonly TrialInfo[]>(),

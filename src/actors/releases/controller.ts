@@ -1,8 +1,15 @@
 /**
- * The controller: while this replica holds the `controller` lease, each tick applies
- * `releases.yaml`, evaluates every active run and kills what was rolled back. All of its writes are
- * fenced, and a fencing failure ends the term before any further effect.
+ * The controller drives experiments and rollouts on the replica that holds the `controller` lease.
+ * Each tick:
+ *
+ * 1. Computes a verdict on every active run, which advances it, holds it or rolls it back.
+ * 2. Kills the runs that were rolled back.
+ * 3. Applies `releases.yaml`; a change to an existing release first waits out a delay.
+ * 4. Deletes expired reports.
+ *
+ * All of its writes are fenced, and a fencing failure ends the term before any further effect.
  */
+
 import { CodedError } from '#runtime/failure.js';
 import { untilAborted } from '#runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED } from '#runtime/leases/thread-terms.js';
@@ -25,7 +32,7 @@ export interface ControllerEnvironment extends EffectsEnvironment {
 /** Reports expire after days, so looking for them once a minute is enough. */
 const SWEEP_EVERY_MS = 60_000;
 
-/** While the settings are unknown, notifications are queued in case there is a webhook. */
+/** Returns where side effects go. Until the settings are loaded, it assumes there is a webhook. */
 export function receiversOf({ settings, forge }: ControllerEnvironment): Receivers {
   const hasWebhook = settings.isAwaited || settings.of(releasesFile).webhook !== undefined;
   return { hasWebhook, hasForge: forge !== undefined };
@@ -80,8 +87,8 @@ export class Controller {
   }
 
   /**
-   * A failure for one release does not stop the others; the first is thrown at the end. `fenced`
-   * or a failed snapshot rejects immediately.
+   * Runs one tick. A failure for one release does not stop the others; the first is thrown at the
+   * end. `fenced` or a failed snapshot rejects immediately.
    */
   async tick(): Promise<void> {
     const snapshot = await this.environment.ask(releases).snapshot();

@@ -1,3 +1,9 @@
+/**
+ * Decides the releases actor's writes: `configure` and `conclude` from the controller, and
+ * `command` from operators. Each runs a `Transition` (`lifecycle.ts`), and commits the new state
+ * together with its history, audit events and queued side effects.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { fromJson } from '#runtime/json.js';
@@ -68,7 +74,7 @@ export class ReleasesDraft {
     return true;
   }
 
-  /** Returns the new head of the history. */
+  /** Records an event in the audit log and the history, and returns the history's new head. */
   private record(release: string, { event, trial, reason }: TrialEvent, by: Party): string {
     const { unit } = this;
     const { kind, name, run, step, share, current, candidate } = trial;

@@ -1,4 +1,9 @@
-/** A release's hash-linked histories: one document for rollouts, one for experiments. */
+/**
+ * The history of a release's events: one document for its rollouts, and one for its experiments.
+ * Each entry includes the hash of the one before, and the release stores the last hash, so an
+ * altered history is detected when data is imported.
+ */
+
 import { hash } from 'node:crypto';
 import { fromJson } from '#runtime/json.js';
 import type { CopyStep } from '#storage/copied-rows.js';
@@ -7,7 +12,7 @@ import type { HistoryEntry, TrialKind } from './contract.js';
 import { decodeRelease, RELEASES_STREAM } from './views/state.js';
 
 const HISTORY_KIND = 'release-history';
-/** Older entries remain in the audit log. */
+/** The most entries in a history. Older ones remain in the audit log. */
 const ENTRIES_MAX = 200;
 const FIRST_PREV_HASH = '0'.repeat(64);
 

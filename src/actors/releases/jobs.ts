@@ -1,4 +1,8 @@
-/** The side effects of a transition, as documents for the outboxes in `effects.ts`. */
+/**
+ * Turns a trial's events into jobs: kills of rolled-back runs, pull requests and webhook
+ * notifications. Each job is a document that is committed with the event, and an outbox in
+ * `effects.ts` delivers it.
+ */
 
 import {
   code,
@@ -56,7 +60,7 @@ export const releaseProposals = new ProposalQueue<CurrentChange>('release');
 
 const ANNOUNCED: readonly TrialEvent['event'][] = ['started', 'waiting', 'rolled-back', 'promoted'];
 
-/** A run proposes at most one change. */
+/** Returns the key of a run's pull request. A run proposes at most one change. */
 export function proposalKeyOf({ run }: Trial): string {
   return `${run}.pull-request`;
 }
@@ -80,7 +84,9 @@ export async function killRuns(
   }
 }
 
-/** `release.jobs` numbers the first event; each event takes one number. */
+/**
+ * Returns the events' jobs. Their IDs number the events from `release.jobs`, to keep their order.
+ */
 export function jobsOf(
   release: Release,
   events: readonly TrialEvent[],

@@ -1,8 +1,19 @@
 /**
- * The life cycle of a release's two trials: its experiment and its rollout. Pure: a `Transition`
- * turns one state into the next and lists what happened; `decide.ts` stores that and queues the
- * side effects.
+ * The state machine of a release's two trials: its experiment and its rollout. At most one is
+ * active, and a rollout suspends the experiment.
+ *
+ * - `running`: the candidate gets its share of traffic. A rollout starts a new run at each step.
+ * - `waiting`: its time is up, but a manual gate or the verdict calls for an approval.
+ * - `paused`: an operator has frozen the share and the timer. A rollback is still possible.
+ * - `suspended`: the experiment gets no traffic for now.
+ * - `promoted` (an experiment) or `completed` (a rollout): the candidate has won.
+ * - `rolled_back`: the value is rejected until an operator restarts it.
+ * - `canceled`: `releases.yaml` no longer asks for the trial.
+ *
+ * Pure: a `Transition` turns one state into the next and lists what happened; `decide.ts` stores
+ * that and queues the side effects.
  */
+
 import { problemError } from '#runtime/problem.js';
 import type { Command, HistoryEntry, Release, Trial, TrialKind, Verdict } from './contract.js';
 import { releaseProblems } from './problems.js';
@@ -24,6 +35,7 @@ export interface TrialEvent {
  */
 const REJECTED_MAX = 32;
 
+/** Why a trial waits for approval, by the reason of its verdict. */
 const WAITS: Readonly<Partial<Record<Verdict['reason'], string>>> = {
   insufficient_data: 'There is not enough data.',
   ratio_high: 'The current value reported fewer requests than its share.',
@@ -65,7 +77,10 @@ export class Transition {
     this.reconcile();
   }
 
-  /** Throws `not_waiting` or `trial_inactive`. A repeated pause, resume or rollback is a no-op. */
+  /**
+   * Applies an operator's command, or throws `not_waiting` or `trial_inactive`. A repeated pause,
+   * resume or rollback is a no-op.
+   */
   command(
     trial: Trial,
     { command, run, step, reason }: Pick<Command, 'command' | 'run' | 'step' | 'reason'>,
@@ -230,7 +245,10 @@ export class Transition {
     }
   }
 
-  /** Data from another share or other metrics cannot be combined. A pause freezes both. */
+  /**
+   * Whether the share or the metrics have changed, so that the data needs a new run. A pause
+   * freezes both.
+   */
   private isOutdated(trial: Trial, share: number | undefined): boolean {
     if (trial.state === 'paused') return false;
     return (
@@ -248,7 +266,7 @@ export class Transition {
     );
   }
 
-  /** After the last step, the new value becomes stable. */
+  /** Starts a rollout's step with a new run. After the last step, the candidate becomes stable. */
   private startStep(step: number, before?: Trial): void {
     const { id, current, steps } = this.release.spec;
     const share = steps[step - 1]?.share;

@@ -32,7 +32,7 @@ const FAMILIES = [
   ],
 ] as const;
 
-/** None while the actor's thread does not respond. */
+/** Returns the metrics of releases, or none while the actor's thread does not respond. */
 export function releaseFamilies(actors: readonly ActorSnapshot[]): MetricFamily[] {
   const facts = actors.find(({ name }) => name === releases.name)?.facts as
     | Partial<ReleaseFacts>

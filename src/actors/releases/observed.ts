@@ -1,7 +1,13 @@
-/** The merged observations of a run, and the rule that stops an obvious failure. Pure. */
+/**
+ * Detects a candidate that is plainly broken, without the traffic that a statistical verdict needs.
+ * Gateways report for which users the candidate worked or failed, and their gaps: values that they
+ * cannot serve, or metrics that they do not measure. This merges those reports for a run, and
+ * decides whether the failure is obvious. Users are identified by small hashes. Pure.
+ */
+
 import { GAPS_MAX, type Gap, type Observations } from '#client/releases/run-observations.js';
 
-/** Fewer failing users could be explained by their own bad requests. */
+/** The fewest failing users for a rollback. Fewer could be explained by their own bad requests. */
 const USERS_MIN = 3;
 /** The fewest failed calls for a rollback: more than a few users' first calls and their retries. */
 const FAILURES_MIN = 20;
@@ -64,7 +70,7 @@ export function obviousFailure({ worked, failed }: Observed): string | undefined
   return `The candidate failed ${which} for ${who}, while the current value worked.`;
 }
 
-/** Sorted, so that the stored verdict changes only if the gaps do. */
+/** Describes the gaps in sorted sentences, so that the stored verdict changes only if they do. */
 export function gapTexts({ gaps }: Observed): string[] {
   const texts = gaps.map(({ kind, name, gateway }) =>
     kind === 'value'

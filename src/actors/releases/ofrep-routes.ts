@@ -22,7 +22,7 @@ const ERROR_CODES: Readonly<Record<string, string>> = {
   validation_failed: 'INVALID_CONTEXT',
 };
 
-/** Clients require `key` in an error, even where the request failed before it was read. */
+/** OFREP's error format. Clients require `key`, even if the request failed before it was read. */
 const dialect: Dialect = {
   mediaType: 'application/json',
   problem: ({ code, status, title, detail = title, requestId, id: key = '' }) => ({

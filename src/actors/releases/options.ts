@@ -1,3 +1,8 @@
+/**
+ * The server's options for the release controller's timing, and for the forge: the GitHub or Gitea
+ * repository in which Halos opens pull requests.
+ */
+
 import { defineOptions } from '#command-line/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#command-line/options/option-table.js';
 import { parseDurationMs, readPath } from '#command-line/options/option-values.js';

@@ -1,3 +1,8 @@
+/**
+ * The releases actor's reads: the value that a unit (a session or a device) gets, and the trials
+ * with their verdicts, histories and pull requests.
+ */
+
 import { assign, type Variant } from '#client/releases/assignment.js';
 import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
@@ -21,7 +26,7 @@ import { proposalKeyOf, releaseProposals } from './jobs.js';
 import { releaseProblems } from './problems.js';
 import { activeTrial, type ReleasesState } from './views/state.js';
 
-/** Sorted by ID, so that every replica returns the same ETag. */
+/** Returns the releases sorted by ID, so that every replica returns the same ETag. */
 export function sortedReleases(state: ReleasesState): Release[] {
   return [...state.byId.values()].sort((one, other) => (one.spec.id < other.spec.id ? -1 : 1));
 }

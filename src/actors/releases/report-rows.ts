@@ -1,7 +1,10 @@
 /**
- * The documents that hold a run's reports. The reports actor keeps each reporter's totals up to
- * date, so a tick reads 64 totals per run however many gateways report.
+ * The documents that hold the outcomes which gateways report for a run. Units (sessions or devices)
+ * are hashed into 64 groups, called reporters. Each gateway process has a row per reporter, and the
+ * reports actor keeps the sum of each reporter's rows up to date. A controller tick thus reads 64
+ * totals per run, however many gateways report. A run's documents are deleted a week after it ends.
  */
+
 import { REPORTERS } from '#client/releases/assignment.js';
 import { fromJson } from '#runtime/json.js';
 import type { Fence } from '#runtime/leases/lease.js';

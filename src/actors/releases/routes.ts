@@ -1,3 +1,8 @@
+/**
+ * The routes that give gateways the releases' values, and let operators read and steer experiments
+ * and rollouts. Both kinds of trial have the same routes.
+ */
+
 import { array, optional } from 'superstruct';
 import { asAdmin, defineRoute, type RouteContext } from '#http/routes/route.js';
 import { fields, nameWithText } from '#http/schema/schema.js';

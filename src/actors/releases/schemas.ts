@@ -1,3 +1,5 @@
+/** The API's schemas for releases, their experiments and rollouts, verdicts and histories. */
+
 import { array, enums, optional } from 'superstruct';
 import { pullRequest } from '#delivery/pull-requests/proposal.js';
 import {
@@ -14,7 +16,7 @@ import {
 /** A trial is an experiment or a rollout. */
 export const TRIAL_KINDS = ['experiment', 'rollout'] as const;
 
-/** The first three have an active run. */
+/** The states of a trial (see `lifecycle.ts`). The first three have an active run. */
 const TRIAL_STATES = [
   'running',
   'waiting',
@@ -125,7 +127,7 @@ export const trial = fields({
   pullRequest: optional(pullRequest),
 });
 
-/** With the intervals of the latest verdict, and the history, oldest first. */
+/** A trial with the intervals of its latest verdict, and its history, oldest first. */
 export const trialDetails = fields({
   ...trial.schema,
   intervals: array(interval),

@@ -18,12 +18,12 @@ import { DAY_MS } from '#runtime/time/units.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { name, word } from '#runtime/yaml/yaml-values.js';
 
-/** Keeps a tick short and the configuration that gateways poll small. */
+/** The most releases, which keeps a tick short and the configuration that gateways poll small. */
 export const RELEASES_MAX = 100;
-/** Each metric adds to the chance of a false rollback. */
+/** The most metrics per release, because each adds to the chance of a false rollback. */
 const METRICS_MAX = 16;
 const STEPS_MAX = 20;
-/** Forced units are for testers, and are searched on every evaluation. */
+/** The most forced units. They are for testers, and are searched on every evaluation. */
 const FORCED_MAX = 1_000;
 const DURATION_MAX_MS = 365 * DAY_MS;
 

@@ -1,10 +1,14 @@
 /**
- * The verdict on a run: a sequential test, so it stays valid however often it is evaluated. Pure.
- * The formulas are in `docs/integrations/rollouts.md`.
+ * Decides whether to roll back, hold or promote a run's candidate. For each metric, it compares the
+ * means of the two arms (current and candidate), and bounds the increase with a confidence
+ * sequence: an interval that stays valid however often it is evaluated. An interval wholly above
+ * the allowed increase is `worse`, and one wholly below it is `acceptable`. Pure. The formulas are
+ * in `docs/integrations/rollouts.md`.
  *
- * Requests of one unit are correlated, so the variance is estimated between reporters, which are
- * independent groups of units, instead of between requests.
+ * Requests of one unit (a session or a device) are correlated, so the variance is estimated between
+ * reporters, which are independent groups of units, instead of between requests.
  */
+
 import { REPORTERS } from '#client/releases/assignment.js';
 import type { Interval, Verdict } from './contract.js';
 import { explanationOf } from './explanation.js';
@@ -46,7 +50,10 @@ interface Estimate {
   readonly isSuspect: boolean;
 }
 
-/** `promote` means that every metric is acceptable; the caller applies the minimum duration. */
+/**
+ * Returns the verdict of the first rule that applies. `promote` means that every metric is
+ * acceptable; the caller applies the minimum duration.
+ */
 export function verdictOf(
   all: readonly Totals[],
   share: number,
@@ -171,6 +178,7 @@ function bound(variance: number, scale: number, alpha: number): number {
   return Math.sqrt(((variance * (1 + r)) / r) * (Math.log1p(r) + 2 * Math.log(1 / alpha)));
 }
 
+/** Estimates a variance from one residual per reporter, corrected for their number. */
 function clustered(residuals: readonly number[]): number {
   const { length } = residuals;
   return (length / (length - 1)) * sum(residuals, (one) => one ** 2);

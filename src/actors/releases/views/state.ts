@@ -55,7 +55,7 @@ export function activeTrial(release: Release | undefined): Trial | undefined {
   return [release?.rollout, release?.experiment].find(isActive);
 }
 
-/** A removed release has a record without state. */
+/** Encodes a release's record. A removed release has a record without state. */
 export function releaseRecord(id: string, release: Release | undefined, format: Format): Append {
   const body = encodeFields(format, 'release', { id, release: release ?? null });
   return { stream: RELEASES_STREAM, key: id, body };
