@@ -1,3 +1,5 @@
+/** The calls through which gateways report the outcomes of an experiment's or a rollout's run. */
+
 import type { Observations } from '#client/releases/run-observations.js';
 import { actor, write } from '#runtime/actors/contract.js';
 import type { AsGateway } from '../releases/contract.js';
@@ -8,7 +10,10 @@ export interface ReportedArm {
   readonly sums: Readonly<Record<string, number>>;
 }
 
-/** Codes: `token_unknown`, `run_over`, `metric_missing`, `store_full`. */
+/**
+ * One gateway process's totals for one reporter, a group of units (`../releases/report-rows.ts`).
+ * Codes: `token_unknown`, `run_over`, `metric_missing`, `store_full`.
+ */
 export interface Report extends AsGateway {
   readonly run: string;
   readonly reporter: number;
@@ -18,7 +23,7 @@ export interface Report extends AsGateway {
   readonly candidate: ReportedArm;
 }
 
-/** Codes: `token_unknown`, `run_over`, `store_full`. */
+/** For whom the candidate worked or failed. Codes: `token_unknown`, `run_over`, `store_full`. */
 export interface Observe extends AsGateway, Observations {
   readonly run: string;
   readonly id: string;
@@ -28,9 +33,9 @@ export const reports = actor(
   'reports',
   { threadIndex: 3 },
   {
-    /** False if a report with the same or a higher sequence is already stored. */
+    /** Stores a report. Returns false if one with the same or a higher sequence is stored. */
     put: write<Report, boolean>(),
-    /** False if these observations are already stored. */
+    /** Merges observations. Returns false if they are already stored. */
     observe: write<Observe, boolean>(),
   },
 );

@@ -1,3 +1,8 @@
+/**
+ * The routes through which gateways report how an experiment's or a rollout's candidate performs:
+ * cumulative metrics per arm, and for which users it works or fails.
+ */
+
 import { REPORTERS } from '#client/releases/assignment.js';
 import { GAP_KINDS, GAPS_MAX, USER_GROUPS } from '#client/releases/run-observations.js';
 import { defineRoute } from '#http/routes/route.js';

@@ -1,12 +1,14 @@
 /**
- * Overflow storage for a run that has `ROWS_MAX` rows: a fixed number of documents, each with the
- * rows of the processes that reported most recently. An evicted row's counts stay in its reporter's
- * totals, so gateway restarts need no more space. Pure.
+ * Overflow storage for a run's reports. Each start of a gateway process adds rows, so once a run
+ * has `ROWS_MAX`, further rows share a fixed number of documents, which keep the processes that
+ * reported most recently. An evicted row's counts stay in its reporter's totals, so gateway
+ * restarts need no more space. Pure.
  */
+
 import { hash } from 'node:crypto';
 import type { Totals } from '../releases/verdict.js';
 
-/** Together, about 250 running processes for each reporter. */
+/** Shared documents per reporter. With `ROWS_KEPT` rows each, they fit about 250 processes. */
 const DOCUMENTS = 32;
 const ROWS_KEPT = 8;
 /** Evicted process names per document: enough to recognize one after about 2,000 other starts. */

@@ -1,6 +1,7 @@
 /**
- * A batch of reports. Each replaces its row and adds the difference to its reporter's totals, so a
- * lost, repeated or reordered report changes nothing in the end.
+ * Applies a batch of gateways' reports on a run. A report has one process's cumulative totals for
+ * one reporter (a group of units). It replaces that process's row, and adds the difference to the
+ * reporter's totals, so a lost, repeated or reordered report changes nothing in the end.
  */
 
 import { fromJson } from '#runtime/json.js';
@@ -26,9 +27,12 @@ import type { Observe, Report, ReportedArm } from './contract.js';
 import { reportProblems } from './problems.js';
 import { NO_SHARED_ROWS, placeOf, type Row, type SharedRows, withRow } from './shared-rows.js';
 
-/** About 150 gateway processes that each serve all 64 reporters. Later ones share rows. */
+/**
+ * The most individual rows per run: about 150 processes with 64 reporters. Later ones share rows.
+ */
 export const ROWS_MAX = 10_000;
 
+/** Returns the four documents that a report locks: its row, totals, row count and shared rows. */
 export function rowsOf({
   run,
   reporter,
@@ -49,7 +53,7 @@ export class ReportsDraft {
     private readonly unit: OpenUnitOfWork,
   ) {}
 
-  /** Returns false if the same or a higher sequence is already stored. */
+  /** Applies a report. Returns false if the same or a higher sequence is already stored. */
   put(report: Report): boolean {
     const trial = this.trialOf(report);
     const current = armOf(report.current, trial.metrics);
@@ -117,7 +121,7 @@ export class ReportsDraft {
   }
 }
 
-/** Sums of metrics that the run does not measure are ignored. */
+/** Orders an arm's sums like the run's metrics. It ignores others, and throws if one is missing. */
 function armOf({ count, sums }: ReportedArm, metrics: readonly MetricSpec[]): Arm {
   const missing = metrics.find(({ name }) => !Object.hasOwn(sums, name));
   if (missing !== undefined)
