@@ -1,10 +1,12 @@
 /**
- * The access requests actor.
+ * The access requests actor handles just-in-time access. A user requests an item of `requests.yaml`
+ * (such as a role, or an exception to a rule) or more budget. Another user approves the request,
+ * which makes it a grant until it expires.
  *
  * Owns the `requests` stream: who requested access, who approved it, and until when. It grants
- * nothing itself: the actors that enforce access follow the stream (`views/grants.ts`). Follows the
- * user directory, because deprovisioning ends all of a user's requests. Calls: `contract.ts`.
- * Logic: `decide.ts`. A request for more budget is the exception: `raises.ts` sets the limit.
+ * nothing itself: the actors that enforce access follow the stream (`views/grants.ts`). A request
+ * for more budget is the exception: `raises.ts` sets the limit. Follows the user directory, because
+ * deprovisioning ends all of a user's requests. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * The leader replica delivers decisions to a webhook (`delivery.ts`), and opens pull requests for
  * permanent access (`proposal.ts`).
@@ -45,7 +47,7 @@ export interface RequestsEnvironment
     DeliveryEnvironment,
     ForgeEnvironment {}
 
-/** Far more than a lead leaves undecided. */
+/** The most pending requests to list for a team's lead: far more than a lead leaves undecided. */
 const LEAD_REQUESTS_MAX = 100;
 const RECORD_ENDS: WriteOf<typeof requests> = { kind: 'endOver', payload: undefined };
 

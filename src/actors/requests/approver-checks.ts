@@ -1,4 +1,8 @@
-/** Who may grant access, and which of their own temporary roles a grant then depends on. */
+/**
+ * Checks who may approve an access request. An approver whose own role is temporary can approve
+ * too, but the new grant is then backed by that role, and ends when the role ends.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { mayActAs, type Role } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -19,6 +23,7 @@ export function requireOther(draft: RequestsDraft, interested: readonly string[]
     throw problemError(requestProblems.request_own);
 }
 
+/** Throws `role_not_held` if the request is for a role that the approver does not have. */
 export function requireHeld({ kind, item }: AccessRequest, roles: readonly Role[]): void {
   if (kind !== ROLE_KIND || mayActAs(roles, item as Role)) return;
   throw problemError(requestProblems.role_not_held);

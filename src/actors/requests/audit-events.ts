@@ -1,3 +1,5 @@
+/** The audit events of access requests, and how to redo them after restoring a backup. */
+
 import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import { ONLY_GRANTS, type RedoEvent, repeatOf } from '#storage/writes/redo.js';

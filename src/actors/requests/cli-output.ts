@@ -1,3 +1,5 @@
+/** Formats the output of `halo request` and `halo exception`. */
+
 import { type Received, readAs } from '#command-line/api/read-response.js';
 import { formatDuration } from '#command-line/options/option-values.js';
 import type { CommandOutput } from '#command-line/program/command.js';
@@ -90,7 +92,7 @@ function untilOf({ expiresAt, endedAt, decision }: Request): string | undefined 
   return endedAt ?? decision?.endsAt ?? expiresAt ?? decision?.at;
 }
 
-/** Truncated to the minute, as in tables. */
+/** Formats a time to the minute, as tables do. */
 function momentText(at: string): string {
   return `${at.slice(0, 16).replace('T', ' ')} UTC`;
 }

@@ -1,3 +1,7 @@
+/**
+ * The `halo request` commands for temporary access, and `halo exception` for exceptions to a rule.
+ */
+
 import { operation, type QueryOf } from '#client/api/operations.js';
 import type { Api } from '#command-line/api/api.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
@@ -25,7 +29,7 @@ const FOR: OptionSpec<'for'> = {
   value: 'TIME',
   help: 'Duration, such as 2h (default 1h, capped at the maximum)',
 };
-/** Deliberately wide: the server enforces each item's maximum. */
+/** The bounds of `--for`. They are wide, because the server enforces each item's maximum. */
 const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * DAY_MS };
 
 const LIST: CommandSpec = {

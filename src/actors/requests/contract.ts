@@ -1,3 +1,5 @@
+/** The calls of the access requests actor: create, approve, deny, end and list requests. */
+
 import type { Info } from '#http/schema/info.js';
 import type { Role, TemporaryRoles } from '#identity/roles.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
@@ -9,7 +11,10 @@ import type { accessRequest, STATUSES } from './schemas.js';
 export type RequestInfo = Info<typeof accessRequest>;
 export type RequestStatus = (typeof STATUSES)[number];
 
-/** Codes: `request_not_listed`, `request_too_long`, `user_inactive`, `requests_awaited`. */
+/**
+ * Creates a pending request. Codes: `request_not_listed`, `request_too_long`, `user_inactive`,
+ * `requests_awaited`.
+ */
 export interface CreateRequest extends ByAdmin {
   /** The recipient. */
   readonly user: string;
@@ -18,7 +23,7 @@ export interface CreateRequest extends ByAdmin {
   readonly reason: string;
   /** Default: one hour, or the item's maximum if that is shorter. */
   readonly seconds?: number;
-  /** With the kind `budget`. The caller has checked that the subject is one of the user's. */
+  /** The amount, for the kind `budget`. The caller has checked that the subject is the user's. */
   readonly raise?: { readonly subject: string; readonly amount: number };
 }
 
@@ -39,8 +44,9 @@ export interface CreatedRequest {
 }
 
 /**
- * Codes: `request_unknown`, `request_own`. An approval can also fail with `role_not_held`,
- * `request_not_listed`, `request_too_long`, `raise_not_allowed` or `requests_awaited`.
+ * Approves or denies a request. Codes: `request_unknown`, `request_own`. An approval can also fail
+ * with `role_not_held`, `request_not_listed`, `request_too_long`, `raise_not_allowed` or
+ * `requests_awaited`.
  */
 export interface DecideRequest extends ByAdmin, WithRaisedRow {
   readonly id: string;

@@ -1,3 +1,10 @@
+/**
+ * Decides the writes of the access requests actor. A request starts as pending. Another user
+ * approves or denies it, or it is withdrawn or expires. An approved request is a grant, which ends
+ * when its time is up, when someone ends it, or when its user is deprovisioned. A grant that was
+ * approved with a temporary role also ends with that role (`approver-checks.ts`).
+ */
+
 import type { Party } from '#audit/format/event.js';
 import type { Role } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -72,7 +79,7 @@ function requireTime(seconds: number, longest: number): void {
   );
 }
 
-/** A retry gets the stored response, unless the first call created nothing. */
+/** Creates a request. A retry gets the stored response, unless the first call created nothing. */
 function create(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   const wasCreated = (before: CreatedRequest): boolean => before.isNew;
   return draft.unit.once(input.idempotency, () => createOne(draft, input), wasCreated);
@@ -146,7 +153,10 @@ function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): Acce
   return request;
 }
 
-/** A lead finds only the budget requests of the team's members. */
+/**
+ * Returns the request if the caller may decide it. A lead finds only the budget requests of the
+ * team's members.
+ */
 function requireDecidable(draft: RequestsDraft, { id, by, team }: DecideRequest): AccessRequest {
   const request = requireRequest(draft, id);
   if (team !== undefined && !isForLead(draft.teamBudgets, request, by.id, [team], draft.nowMs)) {
@@ -169,7 +179,10 @@ function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   return activate(draft, request, input, backingOf(draft, needed, input));
 }
 
-/** The administrator is the second person. A pending request of the user is approved instead. */
+/**
+ * Creates an exception and approves it at once; the administrator must not be its user. If the user
+ * has a pending request for the same rule, that one is approved instead.
+ */
 function grantException(draft: RequestsDraft, input: GrantException): DecidedRequest {
   requireOther(draft, [input.user], input.by);
   const backing = backingOf(draft, ['admin'], input);
@@ -284,7 +297,7 @@ function decided(
   return { decision, decidedBy: by.id, decisionReason, decidedAtMs: nowMs };
 }
 
-/** `event` is sent to the webhook. It is undefined for a withdrawn request. */
+/** Stores the changed request, and queues `event` for the webhook. A withdrawal has no event. */
 function applied(
   draft: RequestsDraft,
   request: AccessRequest,

@@ -1,4 +1,4 @@
-/** The outbox of the webhook in `requests.yaml`. */
+/** Delivers the queued notifications (`notifications.ts`) to the webhook in `requests.yaml`. */
 
 import { type JobDocument, Outbox } from '#delivery/outbox/outbox.js';
 import {
@@ -15,7 +15,9 @@ export interface DeliveryEnvironment extends WebhookDeliveryEnvironment {
   readonly settings: AcceptedSettings;
 }
 
-/** Events of one request are delivered in order, because `approved` sorts before `ended`. */
+/**
+ * Creates the outbox. A request's events stay in order, because `approved` sorts before `ended`.
+ */
 export function notificationOutbox(environment: DeliveryEnvironment): Outbox<WebhookJob> {
   const queue = { name: 'access-request-webhook', kind: NOTICE_KIND, jobOf };
   const settings = () => environment.settings.of(requestsFile).webhook;

@@ -1,3 +1,8 @@
+/**
+ * One write batch's view of the access requests, including its own uncommitted changes. `decide.ts`
+ * reads and stores requests through it, and queues their notifications and pull requests.
+ */
+
 import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
 import { fromJson } from '#runtime/json.js';
 import type { Random } from '#runtime/random.js';

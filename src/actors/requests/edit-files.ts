@@ -1,4 +1,8 @@
-/** The edits of `roles.yaml` and `halos.yaml` that make access permanent. */
+/**
+ * The edit that a pull request for permanent access proposes (`proposal.ts`). It adds the user to a
+ * role in `roles.yaml`, or any other item to the user's grants in `halos.yaml`.
+ */
+
 import { type FileEdit, ObsoleteChange } from '#delivery/file-edit.js';
 import { editYaml, requireNoErrors, requireValid } from '#delivery/pull-requests/yaml-edit.js';
 import { HALOS_FILE, readHalosFile } from '#policy/files/halos-file.js';
@@ -14,10 +18,12 @@ import { ROLE_KIND } from './record.js';
 
 type Entry = Readonly<Record<string, unknown>>;
 
-/** A policy needs a Cedar file to be valid, but the real ones do not affect this edit. */
+/**
+ * A placeholder Cedar file. A valid policy needs one, but the real ones do not affect this edit.
+ */
 const NO_RULES = { name: 'none.cedar', text: '@id("none") forbid (principal, action, resource);' };
 
-/** `rolesFile` is passed in, because the sessions module that defines it imports this one. */
+/** Returns the edit. `rolesFile` is passed in, because its module, sessions, imports this one. */
 export function accessEdit(change: AccessChange, rolesFile: SettingsFile<unknown>): FileEdit {
   if (change.kind === ROLE_KIND) {
     return { file: rolesFile.name, apply: async (text) => withRole(text, change, rolesFile) };

@@ -1,4 +1,4 @@
-/** The kind of an access request whose item is the `@id` of a rule that must not stop its user. */
+/** The kind of an access request for an exception: its item is the `@id` of the rule to lift. */
 export const EXCEPTION_KIND = 'rule-exception';
 
 /** The console page on which a user requests one. The rule's ID follows as `?rule=`. */

@@ -1,4 +1,7 @@
-/** Proposes permanent access as a pull request, for offers with `pullRequest: true`. */
+/**
+ * Proposes permanent access. If an item in `requests.yaml` has `pullRequest: true`, approving a
+ * temporary request for it also opens a pull request that adds the access to the policy's files.
+ */
 
 import {
   code,
@@ -30,7 +33,7 @@ export function proposes(
   return offers.some((offer) => offer.kind === kind && offer.item === item && offer.pullRequest);
 }
 
-/** For a request that was just approved. */
+/** Returns the pull request for a request that was just approved. */
 export function proposalOf(request: AccessRequest, atMs: number): Proposal<AccessChange> {
   const { id, user, kind, item, reason, decidedBy = '', decisionReason = '' } = request;
   const who = JSON.stringify(user);

@@ -1,7 +1,11 @@
 /**
- * Requests for more budget. Approval sets the subject's temporary limit in the commit that records
- * it, under the lock of the subject's usage row, so it happens exactly once.
+ * Raises are access requests for more budget, until the end of the budget's period. An
+ * administrator approves one, or else a lead of the user's team, up to the budget's `leadsMayAdd`.
+ *
+ * Approval sets the subject's temporary limit in the commit that records it, under the lock of the
+ * subject's usage row, so it happens exactly once.
  */
+
 import type { Party } from '#audit/format/event.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { mayActAs } from '#identity/roles.js';
@@ -31,7 +35,7 @@ export function raisedRows({ raised }: WithRaisedRow): RowKey[] {
   return raised === undefined ? [] : [usageKey(raised.budget, raised.subject)];
 }
 
-/** Throws `requests_awaited` or `request_not_listed`. */
+/** Returns the budget if it can be raised, or throws `requests_awaited` or `request_not_listed`. */
 export function raisableBudget(draft: RequestsDraft, name: string, unit?: string): Budget {
   if (draft.settings === undefined) throw problemError(requestProblems.requests_awaited);
   const budget = draft.teamBudgets.known.get(name);
@@ -110,6 +114,7 @@ function isPersonal({ user, raise }: RaiseRequest, budget: Budget | undefined): 
   return budget?.subjects === 'user' && raise.subject === user;
 }
 
+/** Returns why a lead may not approve this raise, or undefined if a lead may. */
 function objectionToLead(
   draft: RequestsDraft,
   request: RaiseRequest,

@@ -11,11 +11,11 @@ import { isDeprovisioned, wasDeprovisionedSince } from '../directory/user-block.
 import type { DirectoryState } from '../directory/views/state.js';
 import type { RequestStatus } from './contract.js';
 
-/** One record per slot; see `RequestsDraft.takeSlot`. */
+/** The stream has one record per slot, a key that is reused once its request has long ended. */
 export const REQUESTS_STREAM = 'requests';
 
 export const ROLE_KIND = 'role';
-/** With `raise`, the item is a budget's name. */
+/** The kind of a request for more budget. It has `raise`, and its item is the budget's name. */
 export const BUDGET_KIND = 'budget';
 
 /** A request expires if it stays undecided for this long. */
@@ -23,7 +23,7 @@ export const UNDECIDED_MAX_MS = 7 * DAY_MS;
 
 /** Times are in ms since the Unix epoch, on the storage clock. */
 export interface AccessRequest {
-  /** Starts at 1. */
+  /** The number in the record's key, from 1. */
   readonly slot: number;
   readonly id: string;
   readonly user: string;
@@ -51,7 +51,7 @@ export interface AccessRequest {
   readonly backedBy?: readonly string[] | undefined;
   /** The holders of the `backedBy` grants and of their own backing grants, with generations. */
   readonly backers?: readonly Holder[] | undefined;
-  /** Version 1.0 ignores it, and rejects the approval because `requests.yaml` lacks the item. */
+  /** Set for more budget. Version 1.0 ignores it, and rejects the approval as an unlisted item. */
   readonly raise?: Raise | undefined;
 }
 
@@ -82,7 +82,10 @@ export interface RequestState {
   readonly finalAtMs: number | undefined;
 }
 
-/** Deprovisioning the user, or one of the `backers`, ends a pending or approved request. */
+/**
+ * Derives a request's status at `nowMs`, so that access ends before the end is recorded.
+ * Deprovisioning the user, or one of the `backers`, ends a pending or approved request.
+ */
 export function requestStateOf(
   request: AccessRequest,
   directory: Pick<DirectoryState, 'get'>,

@@ -1,3 +1,8 @@
+/**
+ * The routes that create, list, approve, deny and end access requests, and that grant exceptions.
+ * Users and devices without a role see only their own requests.
+ */
+
 import { array, optional } from 'superstruct';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -375,7 +380,7 @@ export function decisionResponse(
   });
 }
 
-/** For the receipt of a deprovisioning. */
+/** Counts the requests that a deprovisioning ended, for its receipt. */
 export const countEndedRequests: CountEnded = (ask, user) => ask(requests).endedOf(user);
 
 export const requestRoutes = (details: RequestDetails) => [

@@ -9,9 +9,9 @@ import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
 import { ROLE_KIND } from './record.js';
 
-/** One hour, which covers most work that needs elevated access. */
+/** The default duration of a grant: one hour, which covers most work that needs elevated access. */
 export const SECONDS_DEFAULT = 3_600;
-/** 30 days. Access that is needed for longer should be permanent. */
+/** The longest grant: 30 days. Access that is needed for longer should be permanent. */
 export const SECONDS_MAX = 30 * DAY_SECONDS;
 
 const offer = object({
