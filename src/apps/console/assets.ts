@@ -1,11 +1,17 @@
-/** Loads assets that a replica may lack during a rolling upgrade. */
+/**
+ * Loads the console's bundles with retries. During a rolling upgrade, a request can reach a replica
+ * of another version, which lacks the file.
+ */
+
 import { sleep } from './clock.js';
 
-/** Each attempt may reach another replica. */
+/** How often a file is requested. Each attempt may reach another replica. */
 const ATTEMPTS = 5;
 const RETRY_MS = 400;
 
-/** Browsers cache a failed module load, so each retry has its own URL. */
+/**
+ * Calls `load` until it succeeds. Browsers cache a failed module load, so each retry has a new URL.
+ */
 export async function withRetries<T>(url: string, load: (url: string) => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {

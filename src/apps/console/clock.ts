@@ -3,7 +3,7 @@ import type { Timers } from '#client/repeats/attempts.js';
 
 /** The server's clock minus this computer's; the server's clock decides expiry. */
 let offsetMs = 0;
-/** The `Date` header has whole seconds and arrives late, so smaller differences are noise. */
+/** The smallest offset that counts. The `Date` header has whole seconds and arrives late. */
 const OFFSET_MIN_MS = 5_000;
 
 /** The server's time, in ms since the Unix epoch. */
@@ -49,7 +49,7 @@ export const timers: Timers = {
   schedule: (run, delayMs) => ({ cancel: after(delayMs, run) }),
 };
 
-/** 128 random bits. `randomUUID` is missing on plain HTTP. */
+/** Returns 128 random bits in hex. Browsers do not provide `randomUUID` on plain HTTP. */
 export function randomKey(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -17,7 +17,7 @@ export interface Feature {
   readonly isRare?: boolean;
   /** The required role. If absent, every signed-in user has access. */
   readonly needs?: Role;
-  /** By path pattern. The sidebar links to the first. */
+  /** The screens, by path pattern. The sidebar links to the first. */
   readonly screens: Readonly<Record<string, Screen>>;
   /** Screens that link to each other as tabs: their URLs by label. */
   readonly tabs?: Readonly<Record<string, string>>;

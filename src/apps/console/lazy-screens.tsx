@@ -7,7 +7,7 @@ import { Loading } from './components/view.js';
 import type { Screen } from './feature.js';
 import { Store, useStore } from './store.js';
 
-/** Leaves the network to the first screen and its data. */
+/** The delay before preloading, which leaves the network to the first screen and its data. */
 const PRELOAD_DELAY_MS = 2_000;
 
 /** The exports of a feature's `index.tsx`, by name. */
@@ -15,7 +15,7 @@ type Module = Readonly<Record<string, Screen | undefined>>;
 
 const loaders: (() => Promise<void>)[] = [];
 
-/** `folder` is the feature's folder in `screens`. */
+/** Returns a function that creates a lazy screen from an export of `screens/<folder>/index.tsx`. */
 export function lazyScreens(folder: string): (name: string) => Screen {
   const loaded = new Store<Module | undefined>(undefined);
   const load = async (): Promise<void> => {

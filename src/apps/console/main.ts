@@ -1,3 +1,5 @@
+/** The entry point of the console's main bundle, which `boot.ts` loads. */
+
 import { h, render } from 'preact';
 import { Root } from './root.js';
 

@@ -1,4 +1,5 @@
-/** The shell with its providers. Importing this file does not start it. */
+/** The root component: the shell with its router and features. `main.ts` renders it. */
+
 import { type ComponentChildren, h, options, type VNode } from 'preact';
 import { LocationProvider } from 'preact-iso/router';
 import { FeaturesContext } from './feature.js';
@@ -7,7 +8,7 @@ import { App } from './shell/app.js';
 import { breakableParts } from './text/breaks.js';
 import { visible } from './text/format.js';
 
-/** These hold only text. A `pre` can hold a whole file, and wraps in its own way. */
+/** Elements that get no `<wbr>`: they hold only text, and a `pre` wraps in its own way. */
 const UNBROKEN = ['option', 'textarea', 'title', 'text', 'pre'];
 
 function withBreaks(child: ComponentChildren): ComponentChildren {

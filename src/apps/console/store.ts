@@ -1,3 +1,5 @@
+/** Observable values, for console state that lives outside components, such as the open dialog. */
+
 import { useLayoutEffect, useState } from 'preact/hooks';
 
 /** A value that notifies its subscribers when it is replaced. */

@@ -1,4 +1,9 @@
-/** Calls to the public API, with the session cookie or an admin token. */
+/**
+ * The console's HTTP client for the public API, which authenticates with the session cookie or an
+ * admin token. `api` describes a request, `get` reads it once, and `mutate` sends a change. Screens
+ * usually read through `useResource` in `resource.ts`, which polls.
+ */
+
 import {
   type ApiRequest,
   type CheckedInput,
@@ -22,11 +27,15 @@ export const adminToken = new Store<string | undefined>(undefined);
 /** Counts writes and manual retries; every visible resource reloads when it changes. */
 export const revision = new Store(0);
 
-/** Longer than the server's own deadlines, so that its error arrives first. */
+/**
+ * The timeout of a request. It exceeds the server's deadlines, so the server's error arrives first.
+ */
 const TIMEOUT_MS = 12_000;
 const SLOW_TIMEOUT_MS = 130_000;
 
-/** A screen sends several requests at once. */
+/**
+ * The limit on retries. It is larger than usual, because a screen sends several requests at once.
+ */
 const budget = new AttemptBudget(3 * ATTEMPTS_BURST);
 
 interface Problem {
@@ -77,7 +86,7 @@ export function splitId(id: string): [parent: string, name: string] {
 
 export type Query = Readonly<Record<string, string | number | undefined>>;
 
-/** A form's empty field is no parameter. */
+/** Returns the query without the parameters whose form fields were left empty. */
 function filled(query: object): object {
   return Object.fromEntries(Object.entries(query).filter(([, value]) => value !== ''));
 }
@@ -170,12 +179,15 @@ export interface Outcome<T> {
   readonly auditRef: string | undefined;
 }
 
-/** Returns what the attempts of a new change share. */
+/** Returns the idempotency key and the attempt counter that all attempts of one change share. */
 export function newWrite(): WriteIdentity {
   return { key: randomKey(), attempts: 0 };
 }
 
-/** With the same `identity`, a user can send a change again, and the server applies it once. */
+/**
+ * Sends a change, and then reloads every visible resource. If a user sends the change again with
+ * the same `identity`, the server applies it only once.
+ */
 export async function mutate<T>(mutation: Mutation<T>, identity = newWrite()): Promise<Outcome<T>> {
   const { method, url, body, isSlow } = mutation;
   try {

@@ -1,4 +1,10 @@
-/** Polled reads. Components with the same URL and interval share a request and its response. */
+/**
+ * Keeps the data on the screen current by polling. A component calls `useResource` with a request,
+ * and renders again with each response. Components with the same URL and interval share one
+ * `Poller`, which revalidates with the ETag and keeps its last response during an outage. Polling
+ * stops while the tab is hidden, and every visible resource reloads after a change.
+ */
+
 import { useLayoutEffect } from 'preact/hooks';
 import type { ApiRequest } from '#client/api/operations.js';
 import { after, localMs } from '../clock.js';
@@ -9,8 +15,8 @@ export const POLL_MS = 3_000;
 /** Responses kept for screens that are not shown, so that they survive an outage. */
 const CACHED_MAX = 100;
 /**
- * Reports are sent one at a time, as the server sums them. Sent together, those of a long period
- * would reach their deadlines while they wait for each other.
+ * Matches the URLs of usage reports, which are requested one at a time, as the server sums them.
+ * Sent together, the reports of a long period would time out while they wait for each other.
  */
 const REPORT = /^\/api\/v1(\/me(\/team)?)?\/(spend|seat-usage)\?/;
 
@@ -102,11 +108,15 @@ const pollers = new Map<string, Poller>();
 const NOTHING = new Store<Resource<unknown>>({});
 let lastReport = Promise.resolve();
 
-/** In the order of rendering, so a screen's totals precede the chart that reuses their sums. */
+/**
+ * Sends the first waiting report in the order of rendering, so that a screen's totals precede the
+ * chart that reuses their sums.
+ */
 async function sendNextReport(): Promise<void> {
   await [...pollers.values()].find(({ queued }) => queued)?.queued?.();
 }
 
+/** Returns the shared poller, and evicts the least recently used idle pollers above the limit. */
 function pollerOf(url: string, intervalMs: number): Poller {
   const key = `${intervalMs} ${url}`;
   const poller = pollers.get(key) ?? new Poller(url, intervalMs);

@@ -1,4 +1,4 @@
-/** Names for the parts of responses that several screens use. They come from the routes. */
+/** Short names for the API's response types, derived from the schemas of the server's routes. */
 
 import type {
   agentSummary,
@@ -109,9 +109,9 @@ export interface ListVersion {
 
 /** One record of the audit log; `data` depends on `kind`. */
 export interface AuditRecord extends ListedRecord {
-  /** For a decision. It is not part of the record: see `withSummaries`. */
+  /** The call that a decision was about. `withSummaries` adds it; it is not part of the record. */
   readonly summary?: CallSummary | undefined;
-  /** For a change of the policy, and likewise not part of the record. */
+  /** The requests that led to a policy change. They are not part of the record either. */
   readonly requests?: readonly ChangeRequest[];
 }
 

@@ -1,4 +1,9 @@
-/** Every change goes through one dialog: confirm the target, send, then show the result. */
+/**
+ * The dialog through which a user makes any change. A screen describes the change as an `Action`
+ * (its target, form fields, request and success message) and renders an `ActionButton` for it. The
+ * dialog shows the form, sends the request, and then shows the result with its audit reference.
+ * Submitting the same values again reuses the idempotency key.
+ */
 
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
@@ -41,7 +46,10 @@ export interface Action<T = unknown> {
   readonly divert?: (values: Values) => Action | undefined;
   /** Looks up values that replace or add to the typed ones. If it rejects, nothing is sent. */
   readonly resolve?: (values: Values) => Promise<Values>;
-  /** `startMs` is the server's time at the first attempt, so that a retry sends the same body. */
+  /**
+   * Builds the request. `startMs` is the server's time at the first attempt, so that a retry sends
+   * the same body.
+   */
   readonly request: (values: Values, startMs: number) => Mutation<T>;
   /** The success message. */
   readonly done: string | ((values: Values) => string);
@@ -52,19 +60,20 @@ export interface Action<T = unknown> {
   readonly next?: (data: T, values: Values) => void;
   /** Returns to the previous step. */
   readonly back?: () => void;
-  /** The dialog has a table. */
+  /** Widens the dialog, to fit a table. */
   readonly isWide?: boolean;
-  /** There is nothing to submit. */
+  /** Leaves out the submit button. */
   readonly isReadOnly?: boolean;
 }
 
 export const REASON: Field = { name: 'reason', label: 'Reason', hint: 'Saved in the audit log.' };
 
+/** Opens the action's dialog, in place of any open one. */
 export function start<T>(action: Action<T>): void {
   openDialog.set(<ActionDialog key={randomKey()} action={action} />);
 }
 
-/** The action with its fields filled in, for a user who goes back. */
+/** Returns the action with the typed values as its initial ones, for a user who goes back. */
 export function withTyped<T>(action: Action<T>, typed: Values): Action<T> {
   const fields = (action.fields ?? []).map((field) => {
     const initial = typed[field.name];

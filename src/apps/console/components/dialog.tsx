@@ -16,12 +16,12 @@ export function closeDialog(): void {
 
 interface DialogProps extends Parent {
   readonly title: string;
-  /** While a change is being sent, closing would hide its result. */
+  /** Prevents closing while a change is being sent, because that would hide its result. */
   readonly isBusy?: boolean;
   readonly isWide?: boolean | undefined;
 }
 
-/** The browser traps the focus and handles Escape. */
+/** A native modal dialog, so the browser traps the focus and handles Escape. */
 export function Dialog({ title, isBusy, isWide, children }: DialogProps): VNode {
   const element = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {

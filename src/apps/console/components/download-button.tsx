@@ -14,7 +14,7 @@ interface Props extends Parent {
 const showWhole = (element: HTMLElement | null): void =>
   element?.scrollIntoView({ block: 'nearest' });
 
-/** Nothing is saved unless the whole file has arrived. */
+/** Saves the result of `load` as a file, only once all of it has arrived. */
 export function DownloadButton({ name, load, look, children }: Props): VNode {
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState<string>();

@@ -1,4 +1,5 @@
-/** One field of a dialog's form. */
+/** The form fields of dialogs: `Field` describes one, and `Input` renders and validates it. */
+
 import type { FunctionComponent, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Choices, QUERY_LENGTH_MAX } from './filters.js';
@@ -12,16 +13,16 @@ export interface PickerProps {
 
 export type Values = Readonly<Record<string, string>>;
 
-/** A form field. */
+/** A text input, a text area if it has `rows`, or a drop-down list if it has `choices`. */
 export interface Field {
   readonly name: string;
   readonly label: string;
   readonly hint?: string;
   readonly initial?: string;
-  /** A text field is required without it. */
+  /** Lets a text field stay empty. */
   readonly isOptional?: boolean;
   readonly maxLength?: number;
-  /** A function derives them from the other fields. The field is hidden while it returns none. */
+  /** The options, or a function that derives them from the form. With none, the field is hidden. */
   readonly choices?: Choices | ((values: Values) => Choices);
   /** Derives the text from the other fields, until the user types another one. */
   readonly propose?: (values: Values) => string | undefined;
@@ -35,7 +36,7 @@ export interface Field {
   readonly list?: string;
   /** The height of a field that takes several lines. */
   readonly rows?: number;
-  /** Shown above the text, which stays the field's value and can still be typed. */
+  /** A helper above the input that fills it in. The user can still type the value. */
   readonly Picker?: FunctionComponent<PickerProps>;
 }
 

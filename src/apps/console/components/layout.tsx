@@ -1,3 +1,5 @@
+/** The building blocks of every screen: page headings, cards, badges, notices and code blocks. */
+
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -55,7 +57,7 @@ export function Page({ title, lead, badge, actions, back, children }: PageProps)
 }
 
 interface TabLinksProps {
-  /** By label. */
+  /** The URL of each tab, by label. */
   readonly hrefs: Readonly<Record<string, string>>;
   readonly current: string | undefined;
 }
@@ -100,7 +102,7 @@ export function Card({ title, note, actions, onlyWith, children }: CardProps): V
   );
 }
 
-/** The text must carry the status, so that it does not depend on color. */
+/** A colored status label. Its text must state the status, so that no one depends on the color. */
 export function Badge({ tone = 'neutral', children }: Parent & { readonly tone?: Tone }): VNode {
   return <span class={`badge ${tone}`}>{children}</span>;
 }

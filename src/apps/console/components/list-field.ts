@@ -2,12 +2,14 @@
 import { lazyCard } from '../lazy-card.js';
 import type { Field, PickerProps } from './field.js';
 
-/** A thousand users with long addresses, which is the most that one change can list. */
+/** The longest text: 1,000 users with long addresses, the most that one change can list. */
 export const LIST_LENGTH_MAX = 64_000;
 
 const ModelPicker = lazyCard<PickerProps>('models', 'ModelPicker');
 
-/** One name per line, because the name of a group from LDAP has commas. */
+/**
+ * Returns a field with one name per line. Commas cannot separate them: LDAP group names have some.
+ */
 export function linesField(
   name: string,
   label: string,

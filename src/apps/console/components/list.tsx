@@ -27,7 +27,7 @@ export interface Search<Row> {
 }
 
 interface ListProps<Row> extends TableProps<Row> {
-  /** By column heading. */
+  /** The value to sort by, for each heading of a sortable column. */
   readonly sorts?: Sorts<Row>;
   readonly search?: Search<Row> | undefined;
   /** Further filters, which the caller applies. */
@@ -75,7 +75,10 @@ function sorted<Row>(rows: readonly Row[], sorts: Sorts<Row>, order = ''): reado
   });
 }
 
-/** Its parameters in the URL start like its cursor's: `requests-q` for `requests-cursor`. */
+/**
+ * A table with search, sorting and paging. Its URL parameters share the prefix of its cursor:
+ * `requests-q` goes with `requests-cursor`.
+ */
 export function List<Row>(props: ListProps<Row>): VNode {
   const { of, sorts, search, filters, cursor = 'cursor', isPartial = false } = props;
   const { query } = useLocation();

@@ -1,4 +1,9 @@
-/** Filters that storage matches only by a whole name. The console completes a part of one. */
+/**
+ * Autocompletion for filters on the name of a user, agent, team, model or device. The API matches
+ * only whole names, so the console looks up the names that contain the typed text, and suggests
+ * them. If the text finds no rows and is part of exactly one name, that name is used instead.
+ */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import type { ApiRequest } from '#client/api/operations.js';
@@ -9,7 +14,7 @@ import { changedUrl, SUGGESTIONS_MAX, TextFilter } from './filters.js';
 import { includesText } from './list.js';
 import { type Listed, usePage } from './table.js';
 
-/** Names that the screen has seen, by parameter. The search knows only those that are set up. */
+/** Further names to suggest, by parameter. The search API knows only the names that are set up. */
 export type KnownNames = Readonly<Record<string, readonly (string | undefined)[]>>;
 /** The names that contain a filter's text, by parameter. */
 export type Matches = Readonly<Record<string, readonly string[]>>;
@@ -42,8 +47,9 @@ export function NameFilter({ name, label, known }: NameFilterProps): VNode {
 }
 
 /**
- * A page for the filter as it was typed. If that is empty, a part of exactly one name stands for
- * that name. `names` are the parameters to complete, and must not change between renders.
+ * Polls the page that the typed filter selects. If that page is empty and the text is part of
+ * exactly one name, returns the page for that name instead. `names` are the parameters to complete,
+ * and must not change between renders.
  */
 export function useCompletedPage<Row, Filter extends Query>(
   requestOf: ((filter: Filter) => ApiRequest<Listed<Row>>) | undefined,
@@ -69,7 +75,7 @@ export function useCompletedPage<Row, Filter extends Query>(
   return { page: sole.length > 0 ? completed : typed, filter: whole, matches };
 }
 
-/** Names what a part stands for, or offers the names that it could stand for. */
+/** Shows the name that the typed text was completed to, or offers the names that match it. */
 export function Completions({ matches }: { readonly matches: Matches }): VNode {
   const { query } = useLocation();
   return (

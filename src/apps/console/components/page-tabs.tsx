@@ -3,7 +3,9 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { TabLinks } from './layout.js';
 
-/** By label. A tab whose content is false is left out. The first one is the default. */
+/**
+ * Renders tabs from their contents by label, except those that are false. The first is the default.
+ */
 export function PageTabs({ of }: { readonly of: Record<string, ComponentChildren> }): VNode {
   const { tab } = useLocation().query;
   const labels = Object.keys(of).filter((label) => of[label] !== false);

@@ -1,4 +1,5 @@
-/** Tokens and credentials, which the server returns only once. */
+/** Dialog parts for issuing a token or a credential, which the server returns only once. */
+
 import type { VNode } from 'preact';
 import type { Field } from './action.js';
 import { Code } from './layout.js';
@@ -15,7 +16,7 @@ export const OVERLAP: Field = {
   ],
 };
 
-/** The secret is kept only while its dialog is open. */
+/** Shows a new secret to copy. The console keeps it only while its dialog is open. */
 export function Secret({ label, text }: { readonly label: string; readonly text: string }): VNode {
   return (
     <div class="stack tight">

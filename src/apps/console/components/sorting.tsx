@@ -11,7 +11,7 @@ export interface Sorting {
   readonly name: string;
   /** The value that applies without the parameter, if it is one of `orders`. */
   readonly standard?: string;
-  /** By column heading. Selecting the heading cycles through them. */
+  /** The orders of each sortable column, by heading. Selecting the heading cycles through them. */
   readonly orders: Readonly<Record<string, readonly Order[]>>;
 }
 
@@ -56,7 +56,7 @@ export function Heading({ heading, style, sorting }: HeadingProps): VNode {
   );
 }
 
-/** Takes the place of the headings where rows are shown as cards. */
+/** A menu of the orders, which replaces the column headings where rows are shown as cards. */
 export function SortMenu({
   sorting: { name, standard, orders },
 }: {

@@ -10,7 +10,7 @@ import { changedUrl } from './filters.js';
 import { Heading, type Sorting, SortMenu } from './sorting.js';
 import { View } from './view.js';
 
-/** `changedUrl` recognizes cursors by this ending. */
+/** The URL parameter of a table's page. `changedUrl` recognizes it by the ending `cursor`. */
 export type CursorName = `${string}cursor`;
 
 export const PAGE_ROWS = 50;
@@ -30,7 +30,7 @@ interface RowsProps<Row> {
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly keyOf: (row: Row) => string;
-  /** The controls only. The rows must arrive in the selected order. */
+  /** Adds sort controls. The table does not sort: the rows must arrive in the selected order. */
   readonly sorting?: Sorting | undefined;
 }
 
@@ -64,7 +64,7 @@ export function Rows<Row>(props: RowsProps<Row> & { readonly rows: readonly Row[
   );
 }
 
-/** It fits a narrow screen only inside an element of the class `rows`. */
+/** The bare table, which fits a narrow screen only inside an element of the class `rows`. */
 function TableElement<Row>(props: RowsProps<Row> & { readonly rows: readonly Row[] }): VNode {
   const { label, columns, keyOf, rows, sorting } = props;
   return (
@@ -91,7 +91,10 @@ function TableElement<Row>(props: RowsProps<Row> & { readonly rows: readonly Row
   );
 }
 
-/** While the pointer or the focus is in the table, a poll updates rows but does not move them. */
+/**
+ * A table whose rows do not move under the user. While the pointer or the focus is in it, a poll
+ * updates the cells, but new rows and a new order wait behind a "Show updates" button.
+ */
 function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[] }): VNode {
   const { rows, keyOf, of, empty } = props;
   const box = useRef<HTMLDivElement>(null);

@@ -1,4 +1,5 @@
-/** A time range in the URL: `range` is a number of hours, or `custom` with `from` and `to`. */
+/** A filter for a time range. In the URL, `range` is in hours, or `custom` with `from` and `to`. */
+
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -21,7 +22,10 @@ function instant(time: string | number | undefined): string | undefined {
   return year >= 1970 && year <= 9999 ? date.toISOString() : undefined;
 }
 
-/** A relative range keeps its start while it is selected, so that polls repeat one request. */
+/**
+ * Returns the selected range as ISO times. A relative range keeps its start while it is selected,
+ * so that polls repeat the same request.
+ */
 export function useTimeRange(): { since: string | undefined; until: string | undefined } {
   const { range = '', from, to } = useLocation().query;
   const start = useMemo(() => nowMs() - Number.parseInt(range, 10) * HOUR_MS, [range]);

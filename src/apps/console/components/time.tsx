@@ -1,4 +1,4 @@
-/** Times: local first, with UTC alongside. */
+/** Shows timestamps as an age and in local time, with UTC alongside. */
 
 import type { VNode } from 'preact';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -16,7 +16,7 @@ const SHORT = new Intl.DateTimeFormat('en-US', { ...DAY, ...CLOCK });
 const WITH_YEAR = new Intl.DateTimeFormat('en-US', { ...DAY, ...CLOCK, year: 'numeric' });
 const UTC_DAY = new Intl.DateTimeFormat('en-US', { ...DAY, timeZone: 'UTC' });
 
-/** Further away, a day without its year could be read as past instead of future. */
+/** `Day` omits the year within this distance. Further away, a future day could be read as past. */
 const WITHOUT_YEAR_MS = 90 * DAY_MS;
 
 function relative(date: Date): string {

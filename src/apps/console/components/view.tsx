@@ -55,6 +55,7 @@ function Failure({ error }: { readonly error: ApiError }): VNode {
   );
 }
 
+/** Marks its content as stale if the data has not been refreshed for `STALE_MS`. */
 function Aged({ atMs, children }: Parent & { readonly atMs: number | undefined }): VNode {
   useStore(tick);
   const ageMs = localMs() - (atMs ?? Infinity);

@@ -1,4 +1,9 @@
-/** Warnings in a dialog. They are shown next to its buttons, and must be answered to continue. */
+/**
+ * Warnings that a user must acknowledge before submitting an action. Any component in the form can
+ * render a `Warning`. `Warnings` collects them next to the dialog's buttons, with a required
+ * "Continue anyway" checkbox.
+ */
+
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect } from 'preact/hooks';
 import { Store, useStore } from '../store.js';
@@ -11,7 +16,7 @@ interface WarningProps extends Parent {
 
 const warnings = new Store<readonly (WarningProps & { readonly id: string })[]>([]);
 
-/** It can be anywhere in an action's form, and renders in the form's foot. */
+/** Registers a warning while it is mounted, and renders nothing in its own place. */
 export function Warning(props: WarningProps): null {
   const id = useId();
   useLayoutEffect(() => {
@@ -21,7 +26,7 @@ export function Warning(props: WarningProps): null {
   return null;
 }
 
-/** A new warning needs a new answer. */
+/** Shows all warnings. The checkbox is keyed by their titles, so a new warning clears it. */
 export function Warnings({ needsAnswer }: { readonly needsAnswer: boolean }): VNode | null {
   const all = useStore(warnings);
   if (all.length === 0) return null;

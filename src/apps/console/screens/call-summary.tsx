@@ -1,4 +1,7 @@
-/** The one summary of a call: its command, its targets, the rules, and who lifted them. */
+/**
+ * Summarizes an agent's call: its command and targets, the rules that applied, and who allowed it
+ * despite them. The activity log, the audit log and approvals all show calls this way.
+ */
 
 import type { VNode } from 'preact';
 import { visibleText } from '#runtime/text/invisible.js';
@@ -7,7 +10,9 @@ import { withQuery } from '../api/client.js';
 import { useSession } from '../api/session.js';
 import type { CallSummary } from '../api/types.js';
 
-/** A longer command opens on request, so that a script does not fill the list. */
+/**
+ * A longer command is folded after this many characters, so that a script does not fill the list.
+ */
 const OPEN_CHARACTERS_MAX = 300;
 const ALLOWED = {
   approval: 'Approved',
@@ -43,7 +48,7 @@ function Allowed({ of: { kind, id, by } }: { readonly of: Allowance }): VNode {
   );
 }
 
-/** Auditors get a link to the job's calls. */
+/** Names the job that made a call. For auditors, it links to the job's calls. */
 export function RunLink({ run }: { readonly run: NonNullable<CallSummary['run']> }): VNode {
   const filter = runFilterOf(run);
   if (!useSession().may('auditor') || filter === undefined) return <>{runText(run)}</>;

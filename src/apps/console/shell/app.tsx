@@ -39,6 +39,7 @@ function Boundary({ children }: Parent): VNode {
   );
 }
 
+/** Renders the screen that matches the URL, if the user has the role that its feature needs. */
 function Screen(): VNode {
   const { path, route } = useLocation();
   const { may } = useSession();
@@ -73,6 +74,7 @@ function Screen(): VNode {
   );
 }
 
+/** The layout around every screen: the sidebar, the top bar and the outage notice. */
 function Frame(): VNode {
   const { path } = useLocation();
   const { me, may } = useSession();

@@ -19,7 +19,10 @@ async function readiness(): Promise<string> {
   }
 }
 
-/** `error` is new with every failed poll, so the probe repeats at the same pace. */
+/**
+ * Shows the notice with the result of `/readyz`. Each failed poll passes a new `error`, which
+ * repeats that probe.
+ */
 export function Outage({
   error,
   isOpen,

@@ -130,7 +130,7 @@ function Result({
   );
 }
 
-/** Another open dialog may be showing a secret, so the shortcut never replaces it. */
+/** Opens the palette, but never in place of another dialog, which may be showing a secret. */
 function openPalette(): void {
   if (openDialog.value === undefined) openDialog.set(<Palette />);
 }

@@ -1,4 +1,7 @@
-/** Navigation, the caller and the theme. */
+/**
+ * The sidebar: links to the features, the signed-in user, the theme menu and the sign-out button.
+ */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -54,7 +57,7 @@ function Links({ features }: { readonly features: readonly Feature[] }): VNode {
   );
 }
 
-/** The group opens when one of its screens is shown. Only the user closes it. */
+/** The "More" group. It opens when one of its screens is shown, and only the user closes it. */
 function RareFeatures(): VNode {
   const { path } = useLocation();
   const features = useFeatures().filter(({ isRare }) => isRare);

@@ -1,4 +1,7 @@
-/** Shown at the requested URL, so that a shared link survives the sign-in. */
+/**
+ * The sign-in page, for SSO or an admin token. It is shown at the requested URL, so that a shared
+ * link survives the sign-in.
+ */
 
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';

@@ -16,7 +16,9 @@ function apply(name: string): void {
   repaint();
 }
 
-/** Browsers throw when site data is blocked; the choice then lasts as long as the tab. */
+/**
+ * Uses `localStorage`. If site data is blocked it throws, and the choice lasts as long as the tab.
+ */
 function withStorage<T>(use: (storage: Storage) => T): T | undefined {
   try {
     return use(localStorage);

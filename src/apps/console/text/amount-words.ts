@@ -1,4 +1,4 @@
-/** Amounts in words, in which a misplaced separator cannot hide. */
+/** Spells out a typed amount in words, so that a user notices a misplaced decimal separator. */
 
 import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import type { Unit } from './format.js';
@@ -29,7 +29,7 @@ function countWords(count: number, noun: string): string {
   return `${Number.isInteger(count) ? numberWords(count) : count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Such as `seven hundred fifty dollars and fifty cents`. The sign is left to the caller. */
+/** Returns words such as `seven hundred fifty dollars and fifty cents`, without the sign. */
 export function amountWords(signed: number, unit: Unit): string {
   const value = Math.abs(signed);
   if (unit !== 'microusd') return countWords(value, unit.slice(0, -1));

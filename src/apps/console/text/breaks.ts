@@ -1,11 +1,14 @@
-/** Where a long name may wrap. A browser would break it only at a hyphen, or else at any letter. */
+/**
+ * Finds where a long name, such as an address or a path, may wrap. On its own, a browser would
+ * break it only at a hyphen, or else at any letter. `root.tsx` inserts a `<wbr>` at each place.
+ */
 
 /** A part of a name that is no longer than this fits a narrow column, and stays whole. */
 const WHOLE_MAX = 18;
-/** A longer run of letters and digits is no word, but a hash or a secret. */
+/** Matches 24 characters of a longer run, such as a hash or a secret, which may break anywhere. */
 const RUN = /[\p{L}\p{N}]{24}(?=[\p{L}\p{N}]{8})/gu;
 const LONG_NAME = new RegExp(`[^\\s-]{${WHOLE_MAX + 1},}`, 'g');
-/** From the best place for a break to the worst. */
+/** The places to break, best first: before `@` or after `/`, and then after other punctuation. */
 const BREAKS = [/(?=@)|(?<=\/)(?!\/)/, /(?<=[._:,=|&?])(?![._:,=|&?/])/];
 
 function partsOf(name: string, [places, ...worse]: readonly RegExp[]): string[] {

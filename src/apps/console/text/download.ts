@@ -1,6 +1,8 @@
+/** Builds CSV files, and saves files through the browser. */
+
 import { csvLine } from '#runtime/text/csv.js';
 
-/** RFC 4180, with a byte order mark so that Excel reads it as UTF-8. */
+/** Returns an RFC 4180 file, with a byte order mark so that Excel reads it as UTF-8. */
 export function csv(rows: readonly (readonly (string | number)[])[]): Blob {
   const lines = rows.map(csvLine);
   return new Blob(['\ufeff', ...lines], { type: 'text/csv' });

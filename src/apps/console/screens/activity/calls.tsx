@@ -1,4 +1,4 @@
-/** Shared components for calls and client sessions. */
+/** Components that several screens use to show calls: outcome, caller, links and agent sessions. */
 
 import type { VNode } from 'preact';
 import { senderOf } from '#coding-agents/hooks/sender.js';
@@ -23,7 +23,7 @@ const RANKING_POLL_MS = 30_000;
 const SESSION_SHOWN = 8;
 const NEUTRAL = /^(?:client_closed|approval_pending|confirmation_required|would_\w+)$/;
 
-/** Auditors only. */
+/** A link to the matching calls in the activity log, shown only to auditors. */
 export function ActivityLink({ filter }: { readonly filter: Query }): VNode | null {
   if (!useSession().may('auditor')) return null;
   return (
@@ -60,7 +60,7 @@ export function CallerName(caller: Caller): VNode {
 
 type SessionName = Pick<ActivityCall, 'session' | 'user' | 'agent'>;
 
-/** Clients choose session IDs, so the link also names the caller. */
+/** A link to a session's calls. Clients choose session IDs, so it also filters by the caller. */
 export function SessionLink({ of, isOwn }: { of: SessionName; isOwn?: boolean }): VNode | null {
   const { session, user, agent } = of;
   if (session === undefined) return null;
@@ -106,6 +106,7 @@ interface SessionsProps {
   readonly standard?: 'recent' | 'cost';
 }
 
+/** A card with the most recent or the most expensive agent sessions in a scope. */
 export function Sessions({
   scope: { filter, isOwn = false },
   standard = 'recent',

@@ -4,7 +4,7 @@ import { lazyScreens } from '../../lazy-screens.js';
 
 const screen = lazyScreens('activity');
 
-/** It belongs to My access, but is part of this feature's download. */
+/** The screen of a user's own calls. My access routes to it, but it is in this feature's bundle. */
 export const OWN_CALLS = screen('OwnCalls');
 
 export function activityHref(filter: Query, isOwn = false): string {

@@ -25,7 +25,7 @@ import { CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
 import { activityHref } from './feature.js';
 import { useTextSearch } from './text-search.js';
 
-/** The latest calls, whose names and session IDs are suggested. */
+/** How many recent calls are read to suggest names and session IDs. */
 const SUGGESTING_CALLS = 200;
 const NAME_FILTERS = [
   ['user', 'User'],
@@ -169,7 +169,7 @@ type Calls = `GET /api/v1${'/me' | ''}/calls`;
 interface SessionSummaryProps {
   readonly of: Calls;
   readonly filter: Readonly<Record<string, string | undefined>>;
-  /** Tell which program made the session's calls. */
+  /** The calls on the page, which show which program the caller used. */
   readonly calls: readonly ActivityCall[];
 }
 
@@ -200,7 +200,7 @@ function SessionSummary({ of, filter, calls }: SessionSummaryProps): VNode {
   );
 }
 
-/** Tells how far back a search can find anything. */
+/** Shows the time of the oldest call record, which is how far back a search can find anything. */
 function Reach({ of }: { readonly of: Calls }): VNode | null {
   const { okSince, failedSince } = useResource(api(`${of}/reach`)).data ?? {};
   const since = okSince ?? failedSince;

@@ -1,4 +1,8 @@
-/** Searches the text of calls, one short request at a time, until its page is full. */
+/**
+ * The activity log's text search. Each request searches only a part of the calls, so this keeps
+ * requesting the next part until the page is full, and lets the user cancel or continue.
+ */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ResponseOf } from '#client/api/operations.js';
@@ -10,11 +14,11 @@ import { type Listed, PAGE_ROWS } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 
-type Found = ResponseOf<'GET /api/v1/calls'>;
+type CallPage = ResponseOf<'GET /api/v1/calls'>;
 
-interface Progress extends Found {
+interface Progress extends CallPage {
   /** The first response, which identifies the search. */
-  readonly first: Found;
+  readonly first: CallPage;
   readonly isStopped?: boolean;
   readonly failure?: string | undefined;
 }
@@ -24,7 +28,7 @@ interface TextSearch {
   readonly status: VNode | undefined;
 }
 
-/** Idle without a filter. A search is not polled, because it can read a week of calls. */
+/** Runs the search, if there is a filter. It is not polled, because it can read a week of calls. */
 export function useTextSearch(filter: Query | undefined, cursor: string | undefined): TextSearch {
   const url =
     filter && api('GET /api/v1/calls', { query: { ...filter, limit: PAGE_ROWS, cursor } });

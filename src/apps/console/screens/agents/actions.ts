@@ -3,7 +3,7 @@ import { type Action, type Field, REASON } from '../../components/action.js';
 
 const TOKEN_ID: Field = { name: 'jti', label: 'Token ID', hint: 'Begins with agt_.' };
 
-/** Without an ID, the dialog asks for one. */
+/** Returns the action that revokes an agent token. Without `id`, its dialog asks for one. */
 export function revokeToken(id?: string): Action {
   return {
     title: 'Revoke an agent token',

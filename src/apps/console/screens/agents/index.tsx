@@ -1,4 +1,7 @@
-/** Agents: owners, workloads, token revocations, and why a token is rejected. */
+/**
+ * The Agents screens: the list with its revoked tokens, one agent's page, and a dialog that
+ * explains why an agent token is accepted or rejected.
+ */
 
 import type { VNode } from 'preact';
 import { api, path } from '../../api/client.js';

@@ -62,7 +62,7 @@ const POSTURE: Field = {
   ],
 };
 
-/** No field if models are the only choice. */
+/** Returns the field that chooses between models and an MCP server, if any MCP server is served. */
 function audienceFields(catalogs: readonly Catalog[]): Field[] {
   const servers = new Map(catalogs.flatMap(({ mcp }) => mcp.map(({ name, url }) => [url, name])));
   if (servers.size === 0) return [];
@@ -77,7 +77,9 @@ function listWarning(catalogs: readonly Catalog[], user = ''): NonNullable<Actio
     models && <LazyListWarning models={modelsIn(models)} catalogs={catalogs} owner={owner} />;
 }
 
-/** Without `user`, the dialog asks for one. */
+/**
+ * Returns the action that creates a key for `user`. Without `user`, its dialog asks for the owner.
+ */
 export const create = (
   user: string | undefined,
   isAdmin: boolean,

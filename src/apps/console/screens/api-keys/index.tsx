@@ -22,7 +22,7 @@ import { KeyStatus, LastUsed, reachOf } from './status.js';
 
 export { AllApiKeys, ApiKeys } from './list.js';
 
-/** Whether an application still has to get the newest secret. */
+/** Warns if the key's newest secret was lost, or an application still uses an older one. */
 function SecretNotices({ of: { needsSecret, lastRejectedAt, oldSecret } }: { of: ApiKey }): VNode {
   return (
     <>

@@ -1,4 +1,4 @@
-/** API keys: all of them, or one user's, for administrators and for that user. */
+/** The tables of API keys: the screen with all keys, and the card with one user's keys. */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
@@ -20,7 +20,7 @@ import { keyHref } from './feature.js';
 import { KeyStatus, LastUsed, reachOf } from './status.js';
 
 const CURSOR = 'keys-cursor';
-/** One user's keys share their screen with other cards. */
+/** The page size of one user's keys, which share their screen with other cards. */
 const ROWS_OF_USER = 10;
 
 function Spend({ id, microusd = 0, budget }: ApiKey): VNode {
@@ -42,7 +42,7 @@ const SORTS: Sorts<ApiKey> = {
 
 const OWNER: Column<ApiKey> = ['Owner', ({ user }) => <UserLink user={user} />];
 
-/** Their usage sums many rows, so they are polled like a report. */
+/** Polls keys with their usage. Usage sums many rows, so they are polled as rarely as a report. */
 function useKeys(user: string | undefined, name: CursorName): Resource<Listed<ApiKey>> {
   const { [name]: cursor, q } = useLocation().query;
   const search = user === undefined ? q?.trim() : undefined;

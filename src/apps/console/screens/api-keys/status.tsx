@@ -1,4 +1,5 @@
-/** What the list of API keys and a key's page both show. */
+/** An API key's status, last use and audiences, as shown in the list and on the key's page. */
+
 import type { VNode } from 'preact';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { ApiKey, Catalog } from '../../api/types.js';
@@ -17,7 +18,7 @@ function concernOf(key: ApiKey): string | undefined {
   return leftMs <= EXPIRES_SOON_MS ? 'Expires soon' : undefined;
 }
 
-/** The most urgent thing about a key. Nothing if it needs no attention. */
+/** A badge with the key's most urgent problem, if it has any. */
 export function KeyStatus({ of }: { readonly of: ApiKey }): VNode | null {
   const concern = concernOf(of);
   return concern === undefined ? null : <Badge tone="warning">{concern}</Badge>;

@@ -1,3 +1,5 @@
+/** Describes who made a call (user, teams, device, agent), for approvals and audit records. */
+
 import type { ComponentChildren, VNode } from 'preact';
 import { api, path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -14,7 +16,7 @@ export function DeviceLink({ id }: { readonly id: string }): VNode {
   );
 }
 
-/** Entries for `Facts`. A decision that was requested without a credential has no caller. */
+/** Returns the caller's entries for `Facts`. A decision requested without a credential has none. */
 export function callerFacts(caller: Caller | null | undefined): Record<string, ComponentChildren> {
   if (!caller) return {};
   const { user, teams, device, agent, chain = [], workload } = caller;
@@ -28,7 +30,7 @@ export function callerFacts(caller: Caller | null | undefined): Record<string, C
   };
 }
 
-/** Such as `for ann · team: payments`. Leaves out the principal, which is shown next to it. */
+/** Returns one line such as `for ann · team: payments`. The principal is shown separately. */
 export function callerSummary({ user, teams, agent, chain = [], workload }: Caller): string {
   const parts = [
     agent && user && `for ${user}`,

@@ -1,4 +1,6 @@
-/** Agent actions that a policy holds until a user approves them. */
+/**
+ * The table of agent actions that a policy holds for approval, and the dialogs that decide them.
+ */
 
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
@@ -70,7 +72,7 @@ const COLUMNS: readonly Column<PendingDecision>[] = [
   ['Actions', (decision) => <Buttons approvalRequest={decision} />, 'actions'],
 ];
 
-/** For approvers only. */
+/** The table of pending agent actions. Only approvers may read it. */
 export function DecisionTable(): VNode {
   const page = useList(api('GET /api/v1/approvals'), CURSOR, ROWS_MAX);
   return (

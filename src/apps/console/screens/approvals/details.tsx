@@ -1,4 +1,7 @@
-/** What an approver decides on: the command or call first, then who wants it, then raw JSON. */
+/**
+ * Shows an approver the held call: its command first, then its caller, then the raw JSON. Masked
+ * values can be revealed, which the audit log records.
+ */
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';

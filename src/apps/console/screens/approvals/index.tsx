@@ -1,3 +1,5 @@
+/** The Approvals screen: the agent actions and access requests that wait for a user's decision. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { api } from '../../api/client.js';

@@ -1,4 +1,8 @@
-/** Access requests, for approvers and requesters. */
+/**
+ * The table and the page of access requests (for a temporary role, more budget or an exception to a
+ * rule), with the dialogs that approve, deny and end them. Approvers, team leads and the requesters
+ * themselves all use these.
+ */
 
 import type { ComponentChildren, VNode } from 'preact';
 import { api, withQuery } from '../../api/client.js';
@@ -49,13 +53,13 @@ function effectOfApproval({
 const lengthOf = ({ seconds, raise }: AccessRequest): string =>
   raise === undefined ? duration(seconds) : 'the rest of the period';
 
-/** `base` is the API path of a team's lead, who needs no role. */
+/** Returns the action that approves, denies or ends a request. */
 function settle(
   request: AccessRequest,
   route: 'approve' | 'deny' | 'end',
   verb: string,
   done: string,
-  /** The team whose lead decides. */
+  /** The team whose lead decides. A lead uses the routes under `/me`, which need no role. */
   team?: string,
 ): Action {
   const { id, user, reason } = request;
@@ -137,7 +141,7 @@ function StoppedCall({
 const endOf = ({ endedAt, decision, expiresAt }: AccessRequest): string | undefined =>
   endedAt ?? decision?.endsAt ?? expiresAt;
 
-/** A lead has no role, and cannot open another user's pages. */
+/** Returns the columns. A team lead gets no links, as other users' pages require a role. */
 function columnsOf({ isOfOneUser, ledTeam }: TableProps): Column<AccessRequest>[] {
   const isLead = ledTeam !== undefined;
   const user: Column<AccessRequest> = [
@@ -173,7 +177,7 @@ interface TableProps {
   readonly of: Resource<Listed<AccessRequest>>;
   readonly empty: ComponentChildren;
   readonly isOfOneUser?: boolean;
-  /** Without search and sorting, whose query parameters another list on the screen uses. */
+  /** Omits search and sorting, because another list on the screen uses their query parameters. */
   readonly isPlain?: boolean;
   /** The signed-in user decides these requests as this team's lead. */
   readonly ledTeam?: string;

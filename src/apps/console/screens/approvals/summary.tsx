@@ -1,4 +1,7 @@
-/** A held call in a few lines. My access shows these too, without the code that decides on one. */
+/**
+ * The table cells that summarize a call that waits for approval. They are separate from
+ * `decisions.tsx`, so that My access can show them without downloading the approval dialogs.
+ */
 
 import type { VNode } from 'preact';
 import { linesOf } from '#actors/decisions/approval-lines.js';
@@ -20,7 +23,7 @@ export function Request({ decision }: { readonly decision: PendingDecision }): V
   const title = `${action} on ${resource.id}`;
   const lines = summaryOf(decision);
   const { summary } = decision;
-  // Another call can have a context and attributes, which its approver must see too.
+  // A call that is not a command can have a context and attributes, which its approver must see.
   const isCommand = summary?.command !== undefined;
   const sub = (
     <>

@@ -15,9 +15,9 @@ import { oncePerChange } from './changes.js';
 import { recordHref } from './feature.js';
 import { fieldOf, sentenceOf } from './sentences.js';
 
-/** On a record's own page, and on the overview. */
+/** How many records are shown on the page of one target, and on the overview. */
 const SHOWN = { ofTarget: 25, ofAll: 5 };
-/** Without a target, a poll can scan thousands of allowed calls for the whole installation. */
+/** The overview's poll interval. Without a target, a poll can scan thousands of allowed calls. */
 const POLL_OF_ALL_MS = 15_000;
 
 const DECISIONS: Readonly<Record<string, readonly [Tone, string]>> = {
@@ -37,7 +37,10 @@ export type RecordPage = Pick<
   'items' | 'next' | 'summaries' | 'requests'
 >;
 
-/** A response has the summaries apart, because its records are exactly as they were signed. */
+/**
+ * Returns the page's records with their call summaries and change requests attached. The response
+ * lists those separately, because its records are exactly as they were signed.
+ */
 export function withSummaries({ items, summaries = [], requests = [] }: RecordPage): AuditRecord[] {
   const byRef = new Map(summaries.map((summary) => [summary.ref, summary]));
   return items.map((record) => ({
@@ -87,7 +90,9 @@ function Sentence({
   );
 }
 
-/** Of a change to many names, the part that concerns `searched` is shown first. */
+/**
+ * Returns the audit log's columns. A change to many names shows the part about `searched` first.
+ */
 export const recordColumns = (searched?: string): readonly Column<AuditRecord>[] => [
   ['Event', (record) => <Sentence record={record} searched={searched} />, 'wide'],
   [
@@ -105,7 +110,7 @@ export const recordColumns = (searched?: string): readonly Column<AuditRecord>[]
 interface ActivityProps {
   readonly filter?: { readonly target: string; readonly kind?: string };
   readonly title?: string;
-  /** For a screen that also shows `PolicyChanges`. */
+  /** Leaves out policy changes, for a screen that also shows `PolicyChanges`. */
   readonly omitsChanges?: boolean;
 }
 

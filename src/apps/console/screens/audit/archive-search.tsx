@@ -1,4 +1,7 @@
-/** Continues a search in older records and archives, one request at a time, to fill its page. */
+/**
+ * Searches older audit records and archives when the newest records do not fill the page. It sends
+ * one request at a time, and the user can cancel or continue.
+ */
 
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
@@ -23,7 +26,10 @@ export interface ArchiveSearch extends Progress {
   setState(state: Progress['state']): void;
 }
 
-/** Undefined if the live page is all that is needed. Only the live page is polled. */
+/**
+ * Returns the records of `live`, the polled first response, followed by the older ones found so
+ * far. Returns undefined if `live` already fills the page or has no more records behind it.
+ */
 export function useArchiveSearch(
   filters: Query,
   cursor: number | undefined,

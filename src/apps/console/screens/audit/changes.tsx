@@ -1,4 +1,4 @@
-/** Shows what a `config.changed` record changed. */
+/** Shows a `config.changed` audit record: the settings that changed, and who requested that. */
 
 import type { VNode } from 'preact';
 import {
@@ -28,7 +28,10 @@ const COLUMNS: readonly Column<SettingChange>[] = [
   ['After', ({ after }) => valueCell(after)],
 ];
 
-/** Drops each replica's own note of a change that the same page describes. */
+/**
+ * Drops the records in which each replica notes that it loaded a change, if the list also has the
+ * `config.changed` record of that change.
+ */
 export function oncePerChange(records: readonly AuditRecord[]): AuditRecord[] {
   const changes = records.filter(({ kind }) => kind === CONFIG_CHANGED);
   return records.filter((record) => !changes.some((change) => describes(change, record)));

@@ -1,4 +1,8 @@
-/** Exports a period: as a download, or with a command if it is too large for a browser. */
+/**
+ * The dialog that exports a period of the audit log: as a download, or with a `halo` command if the
+ * period is too large for a browser.
+ */
+
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { api, type Query } from '../../api/client.js';
@@ -12,7 +16,7 @@ import { periodOf, wholeExport } from './export.js';
 import { Omissions } from './omissions.js';
 
 const FILE_NAME = 'halos-audit.jsonl';
-/** About 200 MB, which the browser holds until all of it has arrived. */
+/** The largest download: about 200 MB, which the browser holds until all of it has arrived. */
 const DOWNLOAD_RECORDS_MAX = 250_000;
 
 interface Dates {
@@ -58,7 +62,13 @@ function Download({ period }: { readonly period: Query }): VNode {
   );
 }
 
-function Steps({ plan, period }: { readonly plan: ExportPlan; readonly period: Query }): VNode {
+function ExportInstructions({
+  plan,
+  period,
+}: {
+  readonly plan: ExportPlan;
+  readonly period: Query;
+}): VNode {
   const { from, records, omitted, keyId, publicKey } = plan;
   const isLarge = records > DOWNLOAD_RECORDS_MAX;
   const options = from > 0 || period.since || period.until ? '--period ' : '';
@@ -102,7 +112,7 @@ export function ExportDialog(initial: Dates): VNode {
           {dateField('from', 'First day')}
           {dateField('to', 'Last day')}
         </div>
-        {data && <Steps plan={data} period={period} />}
+        {data && <ExportInstructions plan={data} period={period} />}
         {error && <DialogFoot error={error} />}
       </div>
     </Dialog>

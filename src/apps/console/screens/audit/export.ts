@@ -5,7 +5,7 @@
 import type { QueryOf } from '#client/api/operations.js';
 import { api, get, request } from '../../api/client.js';
 
-/** More than a checkpoint record. */
+/** How much of the file's end is read to find its last line. A checkpoint record is smaller. */
 const TAIL_BYTES = 16 * 1024;
 const LINE_END = 0x0a;
 const CUT_OFF = 'The export was cut off, so nothing was saved. Try again.';
@@ -52,7 +52,7 @@ export async function wholeExport(
   throw new Error(error);
 }
 
-/** Empty unless the final line is whole. */
+/** Parses the export's last line. Returns an empty object if that line is incomplete. */
 function lastLine(tail: string): { kind?: string; seq?: number; error?: string } {
   try {
     return tail.endsWith('\n') ? JSON.parse(tail.split('\n').at(-2) ?? '') : {};

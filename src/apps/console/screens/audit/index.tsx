@@ -1,3 +1,5 @@
+/** The Audit log screen: a filtered, live list of records, with archive search and export. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -74,7 +76,7 @@ function Filters(): VNode {
   );
 }
 
-/** Names the device that the target also stands for, or offers those that it could stand for. */
+/** If the target filter is a device's name, shows which device it includes, or offers a choice. */
 function TargetDevices({ name, of }: { name: string; of: NamedDevices }): VNode | null {
   const [device, other] = of.items;
   if (device === undefined) return null;

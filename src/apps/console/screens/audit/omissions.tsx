@@ -1,4 +1,5 @@
-/** Names the periods that a search or an export lacks. */
+/** A notice of the audit records that a search or an export could not include, and why. */
+
 import type { VNode } from 'preact';
 import type { Omission } from '../../api/types.js';
 import { Notice } from '../../components/layout.js';

@@ -94,7 +94,9 @@ function Explanation({ record }: { readonly record: AuditRecord }): VNode {
   );
 }
 
-/** Records name devices and gateways by ID, so their names are looked up. */
+/**
+ * Shows who caused a record. A record has only the ID of a device or gateway, so this looks it up.
+ */
 function Initiator({ by }: { readonly by: Entity | undefined }): VNode {
   const hasName = by?.type === 'device' || by?.type === 'gateway';
   const url = hasName ? api('GET /api/v1/search', { query: { q: by.id } }) : undefined;
@@ -129,7 +131,7 @@ function Summary({ record }: { readonly record: AuditRecord }): VNode {
   );
 }
 
-/** Polls, because a new record takes a moment to be appended to the hash chain. */
+/** The record's page. It polls, because a new record takes a moment to reach the hash chain. */
 export function RecordScreen({ params: { ref = '' } }: { readonly params: Params }): VNode {
   const lookUp = (archives?: 'true') =>
     api('GET /api/v1/evidence/by-ref/{ref}', { path: { ref }, query: { archives } });

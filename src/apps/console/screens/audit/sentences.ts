@@ -4,7 +4,7 @@ import type { AuditRecord } from '../../api/types.js';
 
 export { fieldOf, initiator } from '#summaries/sentences.js';
 
-/** JSON, set by the bundler. */
+/** The sentence template of each kind of record, as JSON. The bundler inserts it. */
 declare const AUDIT_SENTENCES: string;
 
 export const SENTENCES = JSON.parse(AUDIT_SENTENCES) as Sentences;

@@ -1,3 +1,9 @@
+/**
+ * The dialogs that override one subject's limit, remove an override, or adjust its usage. A subject
+ * is what a budget counts separately, such as a user, a team or an API key. These call the budget
+ * API directly; the forms that change `budgets.yaml` are in `edits.ts`.
+ */
+
 import type { VNode } from 'preact';
 import { convertedAmount } from '#actors/budgets/amounts.js';
 import { amountText, scopeText } from '#actors/budgets/limit-text.js';
@@ -12,7 +18,7 @@ import { Notice } from '../../components/layout.js';
 import { Warning } from '../../components/warning.js';
 import { amount, period } from '../../text/format.js';
 import { resolveDevice, SameNamedDevices } from '../devices/names.js';
-import { isUnknown, useCheckedName, useFindings } from '../kill-list/preview.js';
+import { isUnknown, useCheckedName, useTargetLookup } from '../kill-list/preview.js';
 import { amountField, perPeriod, typedAmount } from './amount-field.js';
 import { explain } from './explain.js';
 import { subjectHeading, subjectKind, subjectNoun } from './subject-kind.js';
@@ -60,7 +66,10 @@ function defaultLimit({ limit, unit, teamLimits }: Budget): string {
   return amount(limit, unit) + (teamLimits?.length ? ', or the paying team’s limit' : '');
 }
 
-/** The server accepts an override for any name, so a misspelled one would look like a success. */
+/**
+ * Warns if Halos has not seen the typed subject. The server accepts an override for any name, so a
+ * misspelled one would look like a success.
+ */
 function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed: string }): VNode {
   const { budget } = props;
   const subject = useDebounced(props.typed);
@@ -68,7 +77,7 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
   const url = subject === '' ? undefined : explain(budget.name, subject);
   const usage = useResource(url, 0).data;
   const canLookUp = kind !== undefined && kind !== 'root' && kind !== 'all';
-  const { isKnown, fact } = useFindings({ kind: kind ?? '', id: canLookUp ? subject : '' });
+  const { isKnown, fact } = useTargetLookup({ kind: kind ?? '', id: canLookUp ? subject : '' });
   const checked = useCheckedName({ kind: kind ?? '', id: subject });
   const isUnlisted = canLookUp
     ? isUnknown(checked, isKnown)
@@ -88,7 +97,7 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
   );
 }
 
-/** A key's calls also count in the budgets of its owner and its team, which may stop it earlier. */
+/** Warns if a budget of the key's owner or team, which also counts its calls, has a lower limit. */
 function LowerLimitWarning(props: { budget: Budget; id: string; typed: string }): VNode | null {
   const { budget, id, typed } = props;
   const limits = useResource(api('GET /api/v1/limits', { query: { key: id } }), 0).data;
@@ -112,7 +121,9 @@ function LowerLimitWarning(props: { budget: Budget; id: string; typed: string })
   );
 }
 
-/** `lasting` is the label of the choice without an end. Without it, every choice has an end. */
+/**
+ * Returns the field for how long a limit lasts. `lasting` adds a choice with no end, and labels it.
+ */
 export function durationField(lasting?: string): Field {
   const choices = [
     ...(lasting === undefined ? [] : [['', lasting] as const]),
@@ -123,7 +134,7 @@ export function durationField(lasting?: string): Field {
   return { name: 'days', label: 'Duration', choices };
 }
 
-/** Without a subject, the dialog asks for one. */
+/** Returns the action that overrides a subject's limit. Without `of`, it asks for the subject. */
 export function override(budget: Budget, of?: Share): Action<Subject> {
   const { name, unit } = budget;
   const limitField = amountField(unit, {

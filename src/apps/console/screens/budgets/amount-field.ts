@@ -38,7 +38,7 @@ export function typedAmount(text: string | undefined, unit: Unit): number {
   return read.value;
 }
 
-/** Such as `five dollars per month`. */
+/** Appends the budget's period to an amount in words, as in `five dollars per month`. */
 export function perPeriod(words: string, budget: Budget): string {
   return `${words} ${period(budget.period)}`;
 }

@@ -1,4 +1,7 @@
-/** The forms that change `budgets.yaml`. */
+/**
+ * The forms that create, change and remove budgets in `budgets.yaml`. Each is previewed and applied
+ * through `policy/edit-flow.tsx`.
+ */
 
 import { amountsOf, convertedAmount } from '#actors/budgets/amounts.js';
 import { amountText } from '#actors/budgets/limit-text.js';
@@ -64,13 +67,16 @@ function limitField(name: string, label: string, unit: Unit, initial?: number): 
   });
 }
 
-/** An emptied field removes the amount. */
+/**
+ * Returns a field's amount: undefined if the form lacks the field, and null (remove) if it is
+ * empty.
+ */
 function amountIn(text: string | undefined, unit: Unit): number | null | undefined {
   if (text === undefined) return undefined;
   return text === '' ? null : typedAmount(text, unit);
 }
 
-/** Only a calendar period has a zone, and UTC is the file's default. */
+/** Returns the zone to write. Only a calendar period has one, and UTC is the file's default. */
 function zoneOf(period = '', zone?: string): string | undefined {
   return CALENDAR.test(period) && zone !== 'UTC' ? zone : undefined;
 }
@@ -82,7 +88,7 @@ const COUNTED_MODELS: Field = {
   isOptional: false,
 };
 
-/** `zone` is the one in which spend reports count days. */
+/** Returns the form for a new budget. Its initial `zone` is that of the spend reports. */
 export function createBudget(zone: string, isForSomeModels: boolean): Edit {
   return edit({
     title: isForSomeModels ? 'Create a separate budget for some models' : 'Create a budget',
@@ -111,7 +117,9 @@ function proposed(amount: number, from: string, to: string): number {
   return exact === amount ? amount : Math.max(1, Math.round(Number(exact.toPrecision(3))));
 }
 
-/** The form has every amount of the budget, because a new period changes the meaning of each. */
+/**
+ * Returns the form that edits a budget. It has every amount, because a new period changes them all.
+ */
 export function changeBudget(budget: Budget): Edit {
   const { name, unit, per } = budget;
   const amounts = amountsOf(budget).map((one, at) => ({
@@ -165,8 +173,9 @@ export function removeBudget({ name }: Budget): Edit {
 }
 
 /**
- * The one form for a team's limit. `share` is the whole team's row, and is absent for the limit
- * that a team gives each member. A lasting limit is written to the file, which ends any override.
+ * Returns the form for a team's limit. With `share`, it limits the whole team; without, each
+ * member. A permanent limit is written to the file, which ends any override. A temporary limit is
+ * diverted to an override.
  */
 export function changeTeamLimit(budget: Budget, team: string, share?: Share): Edit {
   const { name, unit } = budget;

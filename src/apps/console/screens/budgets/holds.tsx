@@ -1,4 +1,7 @@
-/** The unsettled holds of a budget or of one subject. */
+/**
+ * The screen of open holds. A hold is the amount that a gateway reserves in a budget before a call.
+ * It counts against the limit until the gateway settles it or an administrator releases it.
+ */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
@@ -60,12 +63,12 @@ const COLUMNS: Column<OpenHold>[] = [
   ['Actions', (hold) => <ActionButton needs="admin" action={release(hold)} />, 'actions'],
 ];
 
-/** The URL's query selects the subject, the state and the page. */
+/** Lists a budget's open holds. The URL's query selects the subject, the state and the page. */
 export function Holds({ name }: { readonly name: string }): VNode {
   const { subject, expired, cursor } = useLocation().query;
   const query = { budget: name, subject, expired, cursor, limit: WHOLE_ROWS };
   const page = useResource(api('GET /api/v1/holds', { query }), POLL_MS);
-  // The server scans settled holds too, and a large company has more than a page of them.
+  // An empty page can have a next one, because the server also scans settled holds.
   const empty =
     page.data?.next === undefined ? (
       <Empty title={cursor === undefined ? 'No open holds' : 'No more open holds'} />

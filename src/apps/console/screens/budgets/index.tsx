@@ -1,4 +1,7 @@
-/** The screens for the budget list, one budget and one subject. */
+/**
+ * The Budgets screens: the list, one budget with its subjects, and one subject's usage. A subject
+ * is what a budget counts separately, such as a user, a team or an API key.
+ */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
@@ -35,7 +38,7 @@ import { subjectHeading, subjectKind } from './subject-kind.js';
 import { SubjectLink } from './subject-link.js';
 import { BUDGET_COLUMNS, termsOf } from './summary.js';
 
-/** Storage has both orders, so they apply to a budget of any size. */
+/** Returns the two orders of subjects. The server sorts, so they work for a budget of any size. */
 const sortingOf = (heading: string): Sorting => ({
   name: 'sort',
   standard: 'used',
@@ -235,6 +238,9 @@ function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Su
   );
 }
 
+/**
+ * A subject's page. For a budget per device, the URL may have the device's name instead of its ID.
+ */
 export function OneSubject({
   params: { name = '', subject = '' },
 }: {

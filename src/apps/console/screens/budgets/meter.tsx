@@ -1,4 +1,5 @@
-/** Usage against a limit. Held amounts are hatched, because they may still be released. */
+/** A bar of usage against a limit. Held amounts are hatched, because they may still be released. */
+
 import type { VNode } from 'preact';
 import { amount, type Unit } from '../../text/format.js';
 
@@ -19,7 +20,7 @@ interface Props {
   readonly omitsLimit?: boolean;
 }
 
-/** The bar is decorative: the text above it has the same values. */
+/** Shows the amounts as text above the bar, so the bar itself is only decorative. */
 export function Meter({
   of: { limit, used, held = 0 },
   unit,

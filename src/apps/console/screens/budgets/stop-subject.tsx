@@ -12,7 +12,10 @@ interface Props {
   readonly subject: string;
 }
 
-/** Stops a subject. Asks for its kind if unknown, as a kill of the wrong kind blocks nothing. */
+/**
+ * The button that stops a budget's subject, by a kill or a revocation. If the subject's kind is
+ * unknown, the dialog asks for it, because a kill of the wrong kind blocks nothing.
+ */
 export function StopSubject({ budget, subject }: Props): VNode | null {
   const kind = subjectKind(budget);
   if (kind === 'all') return null;

@@ -1,6 +1,10 @@
+/**
+ * Names the kind of thing that a budget counts separately, such as a user, a team or an API key.
+ */
+
 import type { Budget } from '../../api/types.js';
 
-/** Undefined if only the gateways' configuration determines what the subjects are. */
+/** Returns the kind of a budget's subjects, or undefined if only gateways determine it. */
 export function subjectKind({ per, subjects }: Budget): Exclude<Budget['per'], 'prompt'> {
   return (per === 'prompt' ? undefined : per) ?? (subjects === 'user' ? 'user' : undefined);
 }

@@ -1,4 +1,4 @@
-/** Every budget on one line, with its total and the subject that has used the most. */
+/** The columns of the budget list: each budget's terms, total usage and top subject. */
 
 import type { VNode } from 'preact';
 import type { Budget, Overview } from '../../api/types.js';
@@ -10,7 +10,7 @@ import { Meter } from './meter.js';
 import { subjectNoun } from './subject-kind.js';
 import { SubjectLink } from './subject-link.js';
 
-/** Such as `$50.00 per month for each user, on claude-*`. */
+/** Describes a budget, such as `$50.00 per month for each user, on claude-*`. */
 export function termsOf(budget: Budget): string {
   const { limit, unit, per, models } = budget;
   const whom = per === 'all' ? 'shared by all callers' : `for each ${subjectNoun(budget)}`;

@@ -1,4 +1,5 @@
-/** Enrolling, rotating and revoking, for administrators and for a device's owner. */
+/** The dialogs that enroll a device, rotate its credential or revoke it. */
+
 import type { VNode } from 'preact';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
@@ -40,6 +41,7 @@ const DEVICE_FIELDS: readonly Field[] = [
   },
 ];
 
+/** Returns the coding agents that the enrollment command sets up. */
 async function clientsOf({ client = 'none' }: Values): Promise<string[]> {
   if (client !== 'auto') return client === 'none' ? [] : [client];
   const { items: catalogs } = await get(api('GET /api/v1/catalog'));
@@ -53,7 +55,10 @@ async function clientsOf({ client = 'none' }: Values): Promise<string[]> {
 /** Quotes a name as one shell argument. */
 const shellWord = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
-/** The token goes through a pipe from a shell builtin, so no process list shows it. */
+/**
+ * Returns the command that installs `halod`, enrolls the device and sets up its coding agents. On
+ * macOS and Linux, a shell builtin pipes the token, so that no process list shows it.
+ */
 function command(
   token: string,
   { name = '', platform }: Values,
@@ -68,7 +73,7 @@ function command(
   return (
     `mkdir -p ~/.local/bin && curl -fsS -o ${halod} ${download} && chmod +x ${halod} && ` +
     `echo ${token} | ${halod} ${enroll} --name ${shellWord(name)}` +
-    // A variable, because the `halod` of an older replica would reject the flag.
+    // This is a variable, because the `halod` of an older replica would reject a new flag.
     clients.map((client) => ` && HALO_IF_INSTALLED=1 ${halod} setup ${client}`).join('')
   );
 }
@@ -105,7 +110,8 @@ const ENROLL = {
   title: 'Enroll a device',
   verb: 'Create token',
   done: 'Created an enrollment token',
-  // First, because a command without the agents would use up the token and set none of them up.
+  // The agents are looked up before the token is issued. A command without them would use up the
+  // token and set none of them up.
   resolve: async (values: Values) => ({ clients: (await clientsOf(values)).join(' ') }),
   result: (issued: EnrollmentToken, values: Values) => (
     <Instructions issued={issued} values={values} />

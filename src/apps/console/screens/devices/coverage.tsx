@@ -1,4 +1,8 @@
-/** Which coding agents run their hook, as the devices report it. */
+/**
+ * Shows hook coverage: which coding agents on each device run the Halos hook, as the devices report
+ * it. It has the totals per agent, and the list of devices behind each total.
+ */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { COVERAGE_STATES, type CoverageState, GATEWAY_CONFLICTS } from '#coding-agents/coverage.js';
@@ -16,7 +20,7 @@ import { deviceHref } from './feature.js';
 
 type Totals = NonNullable<Fleet['coverage']>['agents'][number];
 
-/** Long, because a poll scans the fleet and devices report only every few minutes. */
+/** The interval is long, because a poll scans the fleet and devices report every few minutes. */
 const POLL_MS = 8_000;
 const SCREEN = '/console/devices';
 

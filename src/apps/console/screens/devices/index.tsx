@@ -1,3 +1,5 @@
+/** The Devices screens: the list of enrolled devices, and one device's page. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { COVERAGE_STATES } from '#coding-agents/coverage.js';

@@ -22,7 +22,10 @@ interface Props {
   readonly children: VNode;
 }
 
-/** A failed lookup finds nothing, and the screen then reports the failure of its own request. */
+/**
+ * Returns the devices that have the text as their name. A failed lookup returns none, and the
+ * screen then reports the failure of its own request.
+ */
 async function lookUp({ text, isLiteral }: Props): Promise<NamedDevices> {
   try {
     const found = await get(devicesNamed(text));
@@ -61,7 +64,10 @@ export function useNamedDevices(text: string | undefined): NamedDevices {
   return found?.items.some(({ id }) => id !== text) ? found : NONE;
 }
 
-/** For a list that holds only IDs: the name of each device that its search matches, or the ID. */
+/**
+ * Returns a function from a device's ID to its name, so that a list of IDs can be searched by name.
+ * It returns the ID itself for a device that does not match the URL's search.
+ */
 export function useSearchedNames(hasDevices: boolean): (id: string) => string {
   const { q } = useLocation().query;
   const found = useList(

@@ -14,7 +14,7 @@ import { revoke } from './actions.js';
 import { useAgents } from './coverage.js';
 import { deviceHref } from './feature.js';
 
-/** Revocation is permanent, so it takes precedence over a kill. */
+/** A device's status badge. Revocation is permanent, so it takes precedence over a kill. */
 export function DeviceStatus({ device }: { readonly device: Device }): VNode {
   if (device.revokedAt) return <Badge>Revoked</Badge>;
   return device.killed ? <Badge tone="danger">Killed</Badge> : <Badge tone="ok">Active</Badge>;

@@ -1,4 +1,8 @@
-/** Secrets that have reached a model provider, and those that gateways have hidden. */
+/**
+ * The Secret findings screen. A finding is a secret that a gateway saw in a model call: it either
+ * reached the provider and must be rotated, or the gateway hid it.
+ */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import type { Finding } from '../../api/types.js';
@@ -77,7 +81,7 @@ export function OwnFindings({ user }: { readonly user: string }): VNode | null {
   );
 }
 
-/** Absent until a gateway has hidden a secret. */
+/** Lists the secrets that gateways have hidden. It renders nothing until there is one. */
 function HiddenSecrets(): VNode | null {
   const request = api('GET /api/v1/secret-findings', { query: { state: 'hidden' } });
   const hidden = useList(request, 'hidden-cursor');

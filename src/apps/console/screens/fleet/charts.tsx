@@ -103,8 +103,8 @@ function Release({ of }: { readonly of: NonNullable<Fleet['pointer']> }): VNode 
 }
 
 /**
- * At most three cards, so that the device list stays in view. A required release replaces the
- * platforms.
+ * The fleet's charts. There are at most three, so that the device list stays in view: a required
+ * release replaces the chart of platforms.
  */
 export function Charts({ of }: { readonly of: Fleet }): VNode {
   const { posture, versions, platforms, pointer } = of;

@@ -18,7 +18,7 @@ import { Charts } from './charts.js';
 import { PostureBadge } from './posture.js';
 import { Profiles } from './profiles.js';
 
-/** Long, because a poll scans the fleet and devices report only every few minutes. */
+/** The interval is long, because a poll scans the fleet and devices report every few minutes. */
 const POLL_MS = 8_000;
 
 const VIEWS: readonly (readonly [value: string, label: string, filter: Query])[] = [
@@ -69,7 +69,7 @@ function PointerNotice({ of: { pointer } }: { readonly of: Fleet }): VNode | nul
   );
 }
 
-/** `other` is the sum of the rare values. */
+/** Returns the names to suggest in a filter, without `other`, which sums the rare values. */
 const namesOf = (counts: Fleet['versions']): string[] =>
   counts.map(({ name }) => name).filter((name) => name !== 'other');
 

@@ -1,4 +1,8 @@
-/** A device's posture and how to fix it, for the Fleet, device and My access screens. */
+/**
+ * Shows a device's posture (whether it meets the rules of `posture.yaml`) and how to fix it, on the
+ * Fleet, device and My access screens.
+ */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -25,7 +29,7 @@ export const POSTURE_TONES = {
   unknown: 'warning',
 } as const satisfies Record<Verdict['posture'], Tone>;
 
-/** Has the same color as the posture's bar in the chart. */
+/** A posture's badge, in the same color as its bar in the chart. */
 export function PostureBadge({ posture }: Pick<Verdict, 'posture'>): VNode {
   return <Badge tone={POSTURE_TONES[posture]}>{sentenceCase(posture)}</Badge>;
 }

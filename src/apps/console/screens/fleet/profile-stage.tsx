@@ -20,7 +20,7 @@ const COLUMNS: Column<Arm>[] = [
   ],
 ];
 
-/** Who gets the candidate. */
+/** Describes who gets the candidate profile, such as `team web and 10% of devices`. */
 export function audienceOf({ pilot, share }: Stage): string {
   const others = share > 0 ? [`${Number((share * 100).toPrecision(3))}% of devices`] : [];
   return [...pilot.map((team) => `team ${team}`), ...others].join(' and ');

@@ -1,4 +1,8 @@
-/** The profiles and client versions that devices report, and the devices that differ. */
+/**
+ * The Fleet screen's section on profiles, the coding agent settings that `profiles.yaml` assigns to
+ * devices. It charts the reported versions, and lists the devices that are behind.
+ */
+
 import type { VNode } from 'preact';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -16,7 +20,7 @@ import { ProfileStage } from './profile-stage.js';
 
 type Device = FleetProfiles['items'][number];
 
-/** Long, because a poll scans the fleet and devices report only every few minutes. */
+/** The interval is long, because a poll scans the fleet and devices report every few minutes. */
 const POLL_MS = 8_000;
 const TONES: Readonly<Record<Device['state'], Tone>> = {
   current: 'ok',
@@ -50,7 +54,7 @@ export function useProfiles(): FleetProfiles | undefined {
   return useResource(api('GET /api/v1/fleet/profiles'), POLL_MS).data;
 }
 
-/** Empty without `profiles.yaml`. */
+/** Renders the section, or nothing if there is no `profiles.yaml`. */
 export function Profiles(): VNode | null {
   const data = useProfiles();
   if (!data?.configured) return null;

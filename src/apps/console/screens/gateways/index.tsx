@@ -1,4 +1,7 @@
-/** Gateways: connections, lag and tokens. */
+/**
+ * The Gateways screens: whether each gateway is connected and has the current kill list, and the
+ * dialogs that create a gateway, rotate its token or remove it.
+ */
 
 import type { VNode } from 'preact';
 import { ackStatusOf } from '#actors/kill-list/ack-status.js';
@@ -141,7 +144,7 @@ export function GatewayList(): VNode {
   );
 }
 
-/** No API route returns one gateway, so this reads the list until it finds it. */
+/** A gateway's page. No route returns one gateway, so this pages through the list to find it. */
 export function OneGateway({
   params,
   cursor,

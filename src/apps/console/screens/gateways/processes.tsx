@@ -1,4 +1,5 @@
-/** The processes that share a gateway's token. */
+/** The table of the processes that share a gateway's token, each with its acknowledgment status. */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { mapped, type Resource } from '../../api/resource.js';
@@ -10,7 +11,7 @@ import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 import { type GatewayProcess, processName } from '../kill-list/acknowledgments.js';
 
-/** Enough to tell two configurations apart. */
+/** How many characters of a configuration's revision are shown: enough to tell two apart. */
 const REVISION_SHOWN = 6;
 
 const forget = (gateway: Gateway, { id, host }: GatewayProcess): Action => ({

@@ -1,4 +1,7 @@
-/** Acknowledgment status of a kill list version. A disconnected gateway counts as unconfirmed. */
+/**
+ * Shows which gateways have acknowledged a version of the kill list, so that an operator knows
+ * whether a kill is enforced. A disconnected gateway counts as unconfirmed.
+ */
 
 import type { VNode } from 'preact';
 import {
@@ -16,17 +19,20 @@ import { View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
 import { gatewayHref } from '../system/feature.js';
 
-/** An operator is watching this, so it polls faster than lists do. */
+/** The poll interval after a change. It is short, because an operator is waiting for the result. */
 const WATCH_MS = 1_000;
 const GATEWAYS_PER_READ = 500;
-/** A gateway's own screen lists all of them. */
+/** The most processes that the notice names. A gateway's own screen lists all of them. */
 const PROCESSES_NAMED_MAX = 5;
 
 type Gateways = ResponseOf<'GET /api/v1/gateways'>;
 
 export type GatewayProcess = NonNullable<Gateway['processes']>[number];
 
-/** Several processes can share a host. `halo gateway forget` accepts this end of the ID. */
+/**
+ * Names a process by its host, which several can share, and the end of its ID. The command `halo
+ * gateway forget` accepts that short ID.
+ */
 export const processName = ({ id, host }: Pick<GatewayProcess, 'id' | 'host'>): string =>
   `${host} (${shortId(id)})`;
 
@@ -91,7 +97,7 @@ function AcknowledgmentSummary({
 }
 
 interface Props {
-  /** Defaults to the current version. */
+  /** The version to wait for. It defaults to the current one. */
   readonly of?: ListVersion;
   readonly earlier?: readonly Gateway[];
   readonly cursor?: Gateways['next'];

@@ -1,3 +1,5 @@
+/** The dialogs that add a kill, which blocks a target on every gateway, and that lift one. */
+
 import { UNCHECKED_LIFT } from '#actors/kill-list/earlier-kill.js';
 import type { ResponseOf } from '#client/api/operations.js';
 import { api } from '../../api/client.js';
@@ -52,6 +54,7 @@ const DURATION: Field = {
 
 type Killed = ResponseOf<'PUT /api/v1/kill-list/{kind}/{id}'>;
 
+/** Returns the parts that all kill dialogs share. `targetOf` reads the target from the form. */
 function killAction(
   targetOf: (values: Values) => Target,
   name?: string,
@@ -80,7 +83,10 @@ function killAction(
   };
 }
 
-/** Without a target, the dialog asks for one. `name` is the display name of a target with an ID. */
+/**
+ * Returns the action that kills `target`, or asks for a target if there is none. `name` is shown
+ * instead of the target's ID.
+ */
 export function kill(target?: Target, name?: string): Action<Killed> {
   return {
     ...killAction(({ kind = '', id = '' }) => target ?? { kind, id }, name),
@@ -91,7 +97,9 @@ export function kill(target?: Target, name?: string): Action<Killed> {
   };
 }
 
-/** Asks for the kind. It has no default, because a kill of the wrong kind blocks nothing. */
+/**
+ * Returns a kill that asks for the kind, with no default: a kill of the wrong kind blocks nothing.
+ */
 export function killOfUnknownKind(id: string): Action<Killed> {
   const kindField: Field = {
     name: 'kind',
@@ -110,7 +118,10 @@ export function killOfUnknownKind(id: string): Action<Killed> {
 
 type Lifted = ResponseOf<'DELETE /api/v1/kill-list/{kind}/{id}'>;
 
-/** `seen` is the list that shows the kill. The lift fails if the target is killed again. */
+/**
+ * Returns the action that lifts a kill. `seen` is the version of the list that the user saw, and
+ * the lift fails if the target has been killed again since.
+ */
 export function lift({ kind, id }: Target, seen: ListVersion, name = id): Action<Lifted> {
   return {
     title: 'Lift this kill',

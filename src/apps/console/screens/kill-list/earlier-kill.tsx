@@ -1,4 +1,5 @@
-/** What the kill dialog says about a target that is killed already. */
+/** The kill dialog's notices for a target that is already killed. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import {
@@ -29,8 +30,8 @@ interface AlreadyKilledProps {
 }
 
 /**
- * Before the kill. If the earlier kill ends later, it adds the form's field `shorten`, whose value
- * identifies the list, so that no newer kill is shortened.
+ * Shows the existing kill in the form. If it ends later than the new one, this adds the checkbox
+ * `shorten`, whose value is the list's version, so that a newer kill is never shortened.
  */
 export function AlreadyKilled({ entry, list, seconds }: AlreadyKilledProps): VNode {
   // The list reloads while the dialog is open, but a choice covers only the kill that it was for.
@@ -59,7 +60,7 @@ interface ResultProps {
   readonly mayShorten: boolean;
 }
 
-/** After the kill. */
+/** Reports in the dialog's result whether the earlier kill was kept, shortened or extended. */
 export function EarlierKillNotice({ killed, mayShorten }: ResultProps): VNode | null {
   const ignored = mayShorten ? undefined : ignoredChoiceSentence(killed);
   if (ignored !== undefined) return <Notice tone="warning">{ignored}</Notice>;

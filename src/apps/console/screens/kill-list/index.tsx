@@ -52,7 +52,7 @@ const COLUMNS: readonly Column<KillEntry>[] = [
   ['Actions', ({ kind, id }) => <LiftButton kind={kind} id={id} />, 'actions'],
 ];
 
-/** The API returns the whole list, which gateways need. Newest first. */
+/** Filters the kills and sorts them newest first. The API has only the whole list, for gateways. */
 function rowsOf({ entries }: KillList, { kind }: Params): Listed<KillEntry> {
   const matches = entries.filter((entry) => !kind || entry.kind === kind);
   return { items: matches.sort((left, right) => Date.parse(right.at) - Date.parse(left.at)) };

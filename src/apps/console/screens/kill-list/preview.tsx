@@ -1,4 +1,8 @@
-/** Previews the effect of a kill. A failed lookup never delays the kill. */
+/**
+ * The preview in the kill dialog. While the user types, it looks the target up, explains what the
+ * kill will block, and warns of a misspelled name or the wrong kind, which would block nothing. A
+ * failed lookup never delays the kill. The budget dialogs reuse the lookups.
+ */
 
 import type { VNode } from 'preact';
 import type { ResponseOf } from '#client/api/operations.js';
@@ -21,7 +25,6 @@ export interface Target {
   readonly id: string;
 }
 
-/** `GET /kill-list`. */
 export type KillList = ResponseOf<'GET /api/v1/kill-list'>;
 
 /** The ID of the `datalist` that suggests targets. */
@@ -45,7 +48,10 @@ export function useKillEntry({ kind, id }: Target): KillEntry | undefined {
   return entries?.find((entry) => entry.kind === kind && entry.id === id);
 }
 
-/** Search results for users and devices; otherwise, budget subjects that may be of that kind. */
+/**
+ * Returns the names to suggest, each with a label: search results for users and devices, and
+ * otherwise the budget subjects that may be of that kind.
+ */
 function suggestionsOf(
   kind: string,
   found: readonly SearchResult[],
@@ -73,8 +79,8 @@ function suggestionsOf(
   ]);
 }
 
-interface Findings {
-  /** Undefined while the lookup is pending, or if it failed with anything but 404. */
+interface TargetLookup {
+  /** Whether Halos has seen the target. Undefined until the lookup succeeds or returns 404. */
   readonly isKnown: boolean | undefined;
   readonly fact?: string | VNode | undefined;
   /** The ID of a device, which may have been found by its name. */
@@ -82,24 +88,26 @@ interface Findings {
 }
 
 /** Looks the target up. An empty ID sends no request. */
-export function useFindings({ kind, id }: Target, suggestion?: string): Findings {
+export function useTargetLookup({ kind, id }: Target, suggestion?: string): TargetLookup {
   const lookups = {
     user: api('GET /api/v1/users', { query: { q: id, limit: 1 } }),
     team: api('GET /api/v1/teams'),
     device: devicesNamed(id),
     other: api('GET /api/v1/audit', { query: { target: id, kind: 'decision.made', tail: 1 } }),
   };
-  type Found<Kind extends keyof typeof lookups> = NonNullable<(typeof lookups)[Kind]['response']>;
+  type LookupResponse<Kind extends keyof typeof lookups> = NonNullable<
+    (typeof lookups)[Kind]['response']
+  >;
   const lookup = kind === 'user' || kind === 'team' || kind === 'device' ? kind : 'other';
   const { data, error } = useResource<unknown>(id === '' ? undefined : lookups[lookup], 0);
   if (data === undefined) return { isKnown: error?.status === 404 ? false : undefined };
   if (kind === 'device') {
-    const [device, other] = (data as Found<'device'>).items;
+    const [device, other] = (data as LookupResponse<'device'>).items;
     if (device === undefined || other !== undefined) return { isKnown: device !== undefined };
     return { isKnown: true, id: device.id, fact: `${device.name}, a device of ${device.user}` };
   }
   if (kind === 'team') {
-    const team = (data as Found<'team'>).items.find(({ name }) => name === id);
+    const team = (data as LookupResponse<'team'>).items.find(({ name }) => name === id);
     if (team === undefined) return { isKnown: false };
     const counts = [counted(team.groups.length, 'group'), counted(team.users.length, 'user')];
     return {
@@ -108,14 +116,14 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
     };
   }
   if (kind === 'user') {
-    const [found] = (data as Found<'user'>).items;
+    const [found] = (data as LookupResponse<'user'>).items;
     if (found?.user.toLowerCase() !== id.toLowerCase()) return { isKnown: false };
     return {
       isKnown: true,
       fact: `${counted(found.devices, 'device')} and ${counted(found.sessions ?? 0, 'session')}`,
     };
   }
-  const [last] = (data as Found<'other'>).items;
+  const [last] = (data as LookupResponse<'other'>).items;
   const fact =
     suggestion ??
     (last && (
@@ -140,7 +148,9 @@ export function useCheckedName({ kind, id }: Target): CheckedName | undefined {
   ).data;
 }
 
-/** The server's result; where it cannot tell, that of the console's own lookup. */
+/**
+ * Whether Halos has never seen a name. The server's check decides, or else the console's lookup.
+ */
 export function isUnknown(checked: CheckedName | undefined, isKnown: boolean | undefined): boolean {
   return checked?.status === 'unknown' || (checked?.status !== 'known' && isKnown === false);
 }
@@ -174,11 +184,11 @@ export function KillPreview({
     isKnown,
     fact,
     id: deviceId,
-  } = useFindings({ kind, id: kind && id }, suggestions.get(id));
+  } = useTargetLookup({ kind, id: kind && id }, suggestions.get(id));
   const checked = useCheckedName({ kind, id });
   const mayBeMistaken = kind === '' || kind === 'agent';
-  const isUser = useFindings({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
-  const isDevice = useFindings({ kind: 'device', id: mayBeMistaken ? id : '' }).isKnown;
+  const isUser = useTargetLookup({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
+  const isDevice = useTargetLookup({ kind: 'device', id: mayBeMistaken ? id : '' }).isKnown;
   const entry = useKillEntry({ kind, id: deviceId ?? id });
   const list = useResource(api('GET /api/v1/kill-list')).data;
   const connected = overview?.counts.connectedGateways;

@@ -1,3 +1,5 @@
+/** The buttons that kill a target or lift its kill, for any screen that shows the target. */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';

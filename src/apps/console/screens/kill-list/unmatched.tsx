@@ -1,4 +1,8 @@
-/** Marks the kills that match nothing, which gateways acknowledge like any other. */
+/**
+ * Warns of kills whose target matches nothing that Halos knows. Gateways acknowledge such a kill
+ * like any other, so it would otherwise look effective.
+ */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -12,7 +16,7 @@ function useDetail({ kind, id }: Target, query: Partial<Target> = {}): string | 
   return items?.find((one) => one.kind === kind && one.id === id)?.detail;
 }
 
-/** For the rows of a list, which share one request. */
+/** The mark in a row of the kill list. All rows share one request. */
 export function UnmatchedMark({ kind, id }: Target): VNode | null {
   const detail = useDetail({ kind, id });
   if (detail === undefined) return null;
@@ -33,7 +37,9 @@ export function UnmatchedNotice({ kind, id }: Target): VNode | null {
   );
 }
 
-/** Turns green only once the server has not marked the new kill. */
+/**
+ * A new kill's success message. It turns green only if the server does not list it as unmatched.
+ */
 export function KillHeadline(props: { readonly target: Target; readonly message: string }): VNode {
   const { kind, id } = props.target;
   const { data } = useResource(api(UNMATCHED, { query: { kind, id } }));

@@ -1,4 +1,7 @@
-/** The one table of limits, for a user, an API key, a team or an agent. */
+/**
+ * The Limits card: every budget that applies to one user, API key, team or agent, with its usage
+ * and a button to change it. Their pages and My access all embed this card.
+ */
 
 import type { VNode } from 'preact';
 import {
@@ -30,14 +33,14 @@ import { askForMore, changeCap } from './own-actions.js';
 type CallerLimits = ResponseOf<'GET /api/v1/limits'>;
 type Limit = CallerLimits['budgets'][number];
 
-/** One of these. None stands for the signed-in user. */
+/** Whose limits to show. At most one field is set; with none, they are the signed-in user's. */
 type Caller = Readonly<Partial<Record<'user' | 'key' | 'team' | 'agent', string>>>;
 
 const DENIED = { tone: 'danger', title: 'Model calls are denied, whatever the limits' } as const;
-/** Most agents only act for users, so this is rarely a fault. */
+/** The notice for an agent. It only informs, because most agents act only for users. */
 const AGENT_DENIED = { tone: 'info', title: 'Without a user, its model calls are denied' } as const;
 
-/** A user without a role reads their own keys, and the teams that they lead, under `/me`. */
+/** Polls the limits. A user without a role reads their own keys and led teams under `/me`. */
 function useLimits(of: Caller): Resource<CallerLimits | undefined> {
   const isListed = useSession().may('viewer') && Object.keys(of).length > 0;
   const { team, key } = of;

@@ -1,4 +1,5 @@
-/** How users get more of their own budgets. */
+/** The dialogs in which users request more budget, or change their own cap per prompt. */
+
 import { api } from '../../api/client.js';
 import type { Me } from '../../api/types.js';
 import type { Action, Field } from '../../components/action.js';

@@ -1,4 +1,7 @@
-/** Mandates: approvals given in advance, their usage, and revocation. */
+/**
+ * The Mandates screen. A mandate is an approval that an approver signs in advance, so that an agent
+ * can work unattended. The screen shows each mandate's usage, and can revoke it.
+ */
 
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
@@ -38,7 +41,7 @@ function revoke(mandate: Mandate): Action {
   };
 }
 
-/** Offered while the mandate is active or can become active again. */
+/** The Revoke button, shown while the mandate is active or can become active again. */
 function RevokeButton({ mandate }: { readonly mandate: Mandate }): VNode | null {
   const isSigner = useSession().user === mandate.signer;
   if (mandate.status !== 'active' && !SUSPENDED.includes(mandate.status)) return null;

@@ -23,7 +23,7 @@ const SOURCES = { file: 'Price file', catalog: 'Catalog', fallback: 'Fallback' }
 const dollars = (price: number | undefined): string =>
   price === undefined ? '' : roundedDollars(price * MICROUSD_PER_DOLLAR, 4);
 const isPattern = ({ name }: Model): boolean => name.endsWith('*');
-/** A model has a row for each of its APIs. */
+/** Returns a row's key. A model has one row for each API dialect in which it is served. */
 const keyOf = ({ dialect, name }: Model): string => `${dialect} ${name}`;
 const namesOf = (models: readonly Model[]): string[] => [
   ...new Set(models.map(({ name }) => name)),
@@ -68,7 +68,7 @@ const SORTS: Sorts<Model> = {
   Context: ({ maxInputTokens }) => maxInputTokens,
 };
 
-/** Models in use come first, and patterns last. */
+/** Returns a model's sort position: models in use come first, and patterns last. */
 function rank(model: Model): number {
   return model.used ? 0 : isPattern(model) ? 2 : 1;
 }

@@ -1,4 +1,8 @@
-/** Fills a list of models from those that gateways serve, one family at a time. */
+/**
+ * Checkboxes that fill a form's list of allowed models. The models that gateways serve are grouped
+ * into families, such as `claude-sonnet`, and checking one adds the patterns that cover it.
+ */
+
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { allowsModel, listedNames } from '#client/admissions/model-lists.js';
@@ -10,12 +14,12 @@ import type { PickerProps } from '../../components/field.js';
 import { modelsIn } from '../../components/list-field.js';
 import { counted } from '../../text/format.js';
 
-/** Two words, as in `claude-sonnet`, or one word with its major version, as in `gpt-5` and `o3`. */
+/** Matches a family: two words (`claude-sonnet`), or a word and a major version (`gpt-5`, `o3`). */
 const FAMILY = /^[a-z]+-[a-z]+(?=-|$)|^[a-z]+-?\d+o?(?=-|$)/;
 
 interface Family {
   readonly name: string;
-  /** These also cover the family's future versions, but no other family that is served. */
+  /** Patterns that cover the family and its future versions, but no other family that is served. */
   readonly patterns: readonly string[];
   readonly models: readonly string[];
 }

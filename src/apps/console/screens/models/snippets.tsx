@@ -1,4 +1,5 @@
-/** How each client connects to a gateway. */
+/** The commands and settings that connect each coding agent or SDK to a gateway, ready to copy. */
+
 import type { VNode } from 'preact';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -7,7 +8,10 @@ import { Card, Code } from '../../components/layout.js';
 
 type Snippet = [isShown: boolean, label: string, text: string];
 
-/** The server accepts only gateway URLs without shell metacharacters, apart from IPv6 brackets. */
+/**
+ * Returns a snippet for each client that the gateway can serve. The URL needs no escaping: the
+ * server accepts only gateway URLs without shell metacharacters, apart from IPv6 brackets.
+ */
 function snippetsOf({ url, models }: Catalog): [label: string, text: string][] {
   const serves = (dialect: string): boolean => models.some((one) => one.dialect === dialect);
   const sdk = (prefix: string, base: string): string =>

@@ -17,7 +17,7 @@ export function OwnRequests({ user }: { readonly user: string }): VNode {
   );
 }
 
-/** Denials and warnings link here. */
+/** The user's Budgets screen, which budget denials and warnings link to. */
 export function BudgetsScreen(): VNode {
   const { user } = useSession();
   return (

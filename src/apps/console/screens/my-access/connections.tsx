@@ -1,4 +1,8 @@
-/** The user's own logins at MCP servers. */
+/**
+ * Lets users connect and disconnect their own accounts at MCP servers. Halos keeps the tokens, so
+ * that their agents can use those servers on their behalf.
+ */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -112,7 +116,9 @@ export function Connections({ user }: { readonly user: string }): VNode | null {
   );
 }
 
-/** Where links from agents and `halod connect` lead, and where a user returns after connecting. */
+/**
+ * The Connections screen. Agents and `halod connect` link to it, and a connected user returns here.
+ */
 export function ConnectionsScreen(): VNode {
   const { user } = useSession();
   const wanted = useLocation().query['server'];

@@ -70,7 +70,8 @@ function Portal({ me }: { readonly me: Me }): VNode {
   const sessions = usePage(api('GET /api/v1/sessions', { query: { user } }), SESSIONS_CURSOR);
   const { maxDevices, devices: enrolled } = me.enrollment;
   const blocked = whyNotEnroll(me.enrollment, useSession().may('admin'));
-  // Decided once, so that the card does not move while its first device enrolls.
+  // A user without devices sees the card first. That is decided once, so that the card does not
+  // move while the first device enrolls.
   const [isNew] = useState(enrolled === 0 && me.enrollment.allowed);
   const deviceCard = (
     <Card

@@ -99,7 +99,7 @@ function Checklist({ of: { counts, replicas } }: { readonly of: Overview }): VNo
   );
 }
 
-/** The server stops counting there. */
+/** The server stops counting pending approvals at this number. */
 const APPROVALS_COUNTED_MAX = 100;
 
 function Counts({ counts }: Pick<Overview, 'counts'>): VNode {

@@ -1,3 +1,5 @@
+/** The dialogs that sign out, deprovision and reinstate a user, and the deprovisioning receipt. */
+
 import type { ComponentProps, VNode } from 'preact';
 import { api, path } from '../../api/client.js';
 import type { UserStatus } from '../../api/types.js';
@@ -10,15 +12,16 @@ import { lazyCard } from '../../lazy-card.js';
 import { counted } from '../../text/format.js';
 import type { StillListed } from '../teams/of-user.js';
 
+/** The kinds of credential that the receipt advises rotating. Other kinds must be replaced. */
 const ROTATED = ['device', 'gateway'];
-/** Other credentials are listed with their user. */
+/** The kinds of credential with a page of their own. Other kinds link to their user's page. */
 const WITH_PAGE = [...ROTATED, 'api-key'];
 
 const LazyStillListed = lazyCard<ComponentProps<typeof StillListed>>('teams', 'StillListed');
 
 const kindText = (kind: string): string => kind.replace(/^api-/, 'API-').replaceAll('-', ' ');
 
-/** Undefined without tokens, so that `Facts` omits the row. */
+/** Returns admin tokens as tags, or undefined if there are none, so that `Facts` omits the row. */
 export function tokenTags(
   tokens: readonly { name: string; role: string }[] = [],
 ): VNode | undefined {

@@ -1,4 +1,7 @@
-/** Every user known from the SCIM directory, a device, an API key or a session. */
+/**
+ * The People screens: the list of every user known from the SCIM directory, a device, an API key or
+ * a session, and one user's page with their limits, spend, access and history.
+ */
 
 import type { ComponentProps, VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';

@@ -1,3 +1,5 @@
+/** The table of a user's browser sessions, on their page and in My access. */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import type { Resource } from '../../api/resource.js';
@@ -32,7 +34,9 @@ const COLUMNS: readonly Column<Session>[] = [
   ['Actions', (session) => <ActionButton action={end(session)} />, 'actions'],
 ];
 
-/** A user who may list a session may also end it. */
+/**
+ * Lists sessions. The End button needs no role, as a user who may list a session may also end it.
+ */
 export function SessionTable({ of }: { readonly of: Resource<Listed<Session>> }): VNode {
   return (
     <List

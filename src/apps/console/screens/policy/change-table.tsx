@@ -1,4 +1,7 @@
-/** A preview's table: a row for each group of callers whose limits or models change alike. */
+/**
+ * The table in an edit's preview, with a row per group of callers whose limits or models change.
+ */
+
 import type { VNode } from 'preact';
 import type { EditPreview } from '../../api/types.js';
 import { Badge, Tags } from '../../components/layout.js';
@@ -16,7 +19,7 @@ const MARKS = {
 interface FoldedNamesProps {
   readonly title: string;
   readonly total: number;
-  /** The first of them. */
+  /** The first of the `total` names. */
   readonly names: readonly string[];
 }
 

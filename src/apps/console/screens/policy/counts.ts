@@ -1,4 +1,8 @@
-/** Reading the counts of the calls that rules stopped. */
+/**
+ * Fetches and sums the calls that each policy rule stopped in the last week (`enforced`), or would
+ * have stopped if hooks were not only observing (`observed`).
+ */
+
 import { api } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -7,10 +11,10 @@ import type { PolicyRules } from '../../api/types.js';
 export type Rule = PolicyRules['items'][number];
 export type Stopped = Rule['stopped'];
 
-/** A week's counts change slowly. */
+/** The poll interval is long, because a week's counts change slowly. */
 export const POLL_MS = 8_000;
 
-/** Stays empty for a caller who may not see calls. */
+/** Polls the rules with their counts. The resource stays empty unless the user is an auditor. */
 export function useRules(): Resource<PolicyRules> {
   const url = useSession().may('auditor') ? api('GET /api/v1/policy/rules') : undefined;
   return useResource(url, POLL_MS);

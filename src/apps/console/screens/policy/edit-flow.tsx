@@ -1,4 +1,10 @@
-/** The one flow of every change to the policy's files: a form, a preview, and a reason. */
+/**
+ * The two-step dialog for every change to the policy's files, such as a budget, a team or a role.
+ *
+ * 1. The user fills in a form, and the server previews the change without applying it.
+ * 2. The dialog shows the effects and the diff, and asks for a reason. Depending on the preview's
+ *    `method`, Halos then writes the file, opens a pull request, or leaves the edit to the user.
+ */
 
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
@@ -22,10 +28,11 @@ export type Edit = Action<EditPreview>;
 interface EditForm
   extends Pick<Action, 'title' | 'target' | 'effect' | 'resolve' | 'preview' | 'divert'> {
   readonly fields?: readonly Field[];
-  /** The API's `change`. `changed` has only the values that differ from the initial ones. */
+  /** Builds the API's `change`. `changed` has only the values that differ from the initial ones. */
   readonly change: (values: Values, changed: Values) => object;
 }
 
+/** Returns the first step: the form, whose submission requests the preview. */
 export function edit(form: EditForm): Edit {
   const { fields = [] } = form;
   const changeOf = (values: Values): object => {
@@ -54,9 +61,10 @@ export function edit(form: EditForm): Edit {
 
 const VERBS = { write: 'Apply', 'pull-request': 'Open pull request', manual: 'Wait for my edit' };
 
+/** Returns the second step, which shows the preview and submits the change. */
 function confirmation(preview: EditPreview, change: object): Omit<Action<RequestedEdit>, 'title'> {
   const { method, errors, digest, summary, changes = [], affectsNoOne } = preview;
-  // Halos has a part in a hand edit only if overrides must end with it.
+  // A manual edit is submitted only if Halos must end overrides once it loads that edit.
   const awaitsHandEdit = method === 'manual' && preview.endsOverrides === true;
   const isReadOnly = (method === 'manual' && !awaitsHandEdit) || errors.length > 0;
   return {
@@ -140,7 +148,7 @@ function Method(preview: EditPreview): VNode {
 
 function Effects(preview: EditPreview): VNode {
   const { errors, summary, denials = [], warnings = [], changes = [] } = preview;
-  // A replica of an earlier release has only sentences.
+  // A replica of an earlier release sends only `consequences`.
   const { remarks = preview.consequences, nameLists } = preview;
   const others = remarks.filter((one) => !denials.includes(one) && !warnings.includes(one));
   const concerns = remarks.filter((one) => !others.includes(one));

@@ -1,4 +1,8 @@
-/** A file's diff, folded. A name that only moved to a line of its own is not marked as changed. */
+/**
+ * The collapsible diff in an edit's preview. It highlights changed words instead of lines, so a
+ * name that only moved to a line of its own is not marked.
+ */
+
 import type { VNode } from 'preact';
 import type { EditPreview } from '../../api/types.js';
 

@@ -23,7 +23,7 @@ import { PendingEdits } from './pending-edits.js';
 import { Counts, Effect, noteOf, Rules } from './rules.js';
 import { Trial } from './trial.js';
 
-/** As Git abbreviates a commit. */
+/** How many characters of a hash are shown, as in an abbreviated Git commit. */
 const HASH_SHOWN = 12;
 
 function useFiles(digest: string | undefined): Resource<{ files: PolicyFile[] }> {
@@ -64,7 +64,7 @@ function ModeSwitch({ to: mode }: { readonly to: 'observe' | 'enforce' }): VNode
   );
 }
 
-/** What is shown is the accepted policy, which is then not what the files contain. */
+/** Warns of problems with the policy files, since the screen shows the last accepted policy. */
 function Problems(): VNode {
   const problems = useResource(api('GET /api/v1/overview')).data?.problems ?? [];
   return (

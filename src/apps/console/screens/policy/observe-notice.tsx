@@ -3,7 +3,7 @@ import { Notice, type Parent } from '../../components/layout.js';
 import { counted } from '../../text/format.js';
 import { callsIn, observed, useRules } from './counts.js';
 
-/** Observing is a stage of a rollout, so this informs and does not warn. */
+/** States that hooks only observe. That is a normal stage of a rollout, so it is not a warning. */
 export function ObserveNotice({ children }: Parent): VNode {
   const total = useRules().data?.total;
   const calls = total && counted(callsIn(observed(total)), 'call');

@@ -1,3 +1,5 @@
+/** The card of requested policy changes that are not in effect: still pending, or failed. */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -14,7 +16,7 @@ function statusOf({ detail, method, pullRequest }: PolicyEdit): string {
   return pullRequest.state === 'open' ? 'it awaits review' : 'it awaits deployment';
 }
 
-/** Changes that were requested but are not in effect. Without `files`, those of all files. */
+/** Lists the changes to `files`, or to all files by default. */
 export function PendingEdits({ files }: { readonly files?: readonly string[] }): VNode | null {
   const all = useResource(api('GET /api/v1/policy/edits')).data?.items ?? [];
   // Only the newest attempt at a change can still need attention, and a closed one needs none.

@@ -1,4 +1,4 @@
-/** The permanent roles of `roles.yaml`. */
+/** The Roles screen, which lists, grants and removes the permanent roles of `roles.yaml`. */
 
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';

@@ -77,7 +77,9 @@ export function Counts({ of, rule, since }: CountsProps): VNode {
   );
 }
 
-/** A decision that was requested through the API is only in the audit log. */
+/**
+ * Returns the URL of a rule's calls. Decisions requested through the API are only in the audit log.
+ */
 function callsHref(rule: string, outcome: string, from: string): string {
   return outcome === 'deny' || outcome === 'needs_approval'
     ? withQuery('/console/audit', { rule, decision: outcome, from: from.slice(0, 10) })

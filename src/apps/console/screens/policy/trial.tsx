@@ -1,4 +1,9 @@
-/** What the files on trial would have changed. The server sends commands only to auditors. */
+/**
+ * The card for policy files on trial. Halos evaluates such files against real calls without
+ * enforcing them, and the card shows which results they would change. The server sends example
+ * commands only to auditors.
+ */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -48,7 +53,7 @@ function kindsText({ hook, model, tool, egress, other }: Kinds): string {
   return `${hook} hook, ${model} model, ${tool} MCP, ${egress} egress, ${other} other`;
 }
 
-/** An invalid trial is among the screen's problems instead. */
+/** Renders the card, unless no file is on trial. An invalid trial is shown as a problem instead. */
 export function Trial(): VNode | null {
   const trial = useResource(api('GET /api/v1/policy/trial'), POLL_MS).data;
   if (!trial?.valid || trial.files.length === 0) return null;

@@ -1,4 +1,8 @@
-/** Releases: experiments and rollouts, with their intervals, history and commands. */
+/**
+ * The Releases screens. An experiment or a rollout (both called a trial) gives a share of traffic
+ * to a candidate, such as a new model, and compares it with the current value. These screens show
+ * each trial's metrics and history, and let a user approve, pause or roll it back.
+ */
 
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
@@ -44,6 +48,7 @@ const COMMANDS = {
   restart: ['Restart', 'The candidate gets traffic in a new run.'],
   rollback: ['Roll back', 'Kills the candidate now. All traffic gets the stable value.'],
 } as const;
+/** The commands that are offered in each state of a trial. */
 const AVAILABLE: Readonly<Record<string, readonly (keyof typeof COMMANDS)[]>> = {
   running: ['pause', 'restart', 'rollback'],
   waiting: ['approve', 'pause', 'rollback'],
@@ -78,7 +83,7 @@ function action({ kind, name, run, step }: Trial, command: keyof typeof COMMANDS
   };
 }
 
-/** The interval of the increase as a bar, against zero and the dashed tolerance. */
+/** Draws the interval of a metric's increase as a bar, against zero and the dashed tolerance. */
 function Plot({ of: { metric, low, high, tolerance } }: { readonly of: Interval }): VNode {
   const from = Math.min(low, 0);
   const to = Math.max(high, tolerance);

@@ -8,7 +8,7 @@ import { View } from '../../components/view.js';
 import { compactAmount } from '../../text/format.js';
 import { type Dimension, dollars, nameOf, type Scope, type SpendItem, useSpend } from './report.js';
 
-/** One series per chart color. */
+/** The most series in a chart: one per chart color. */
 const SERIES_MAX = 6;
 /** The server's retention period for daily totals. */
 const DAYS_MAX = 400;
@@ -19,7 +19,7 @@ const labelOf = (day = ''): string => LABEL.format(new Date(day));
 interface Series {
   readonly name: string;
   readonly isOther: boolean;
-  /** Any of its items. */
+  /** Any one item of the series, from which its link is built. */
   readonly item: SpendItem;
   readonly days: Map<string | undefined, number>;
   total: number;
@@ -134,7 +134,9 @@ function Stacks({
   );
 }
 
-/** The scope's filter can also select the period. */
+/**
+ * The chart of a scope's daily spend, grouped by `by`. The scope's filter can select the period.
+ */
 export function DailySpend({
   scope,
   by,

@@ -69,7 +69,7 @@ const DRILL_DOWN: Readonly<Record<Dimension, Dimension>> = {
   client: 'user',
 };
 
-/** The most that the API ranks. It sums the others in one row. */
+/** The most rows that the API ranks. It sums the others in one row. */
 const RANKED_ROWS = 100;
 
 const TOKEN_COLUMNS: readonly Column<SpendItem>[] = [
@@ -142,7 +142,7 @@ function absentIn({ without = '' }: Readonly<Record<string, string>>): Dimension
   return DIMENSIONS.filter((name) => without.split(',').includes(name));
 }
 
-/** Selects a row, and groups its spend by a dimension that is still open. */
+/** Returns the URL that filters by a row, and groups its spend by a dimension not yet filtered. */
 function drillHref(
   query: Readonly<Record<string, string>>,
   item: SpendItem,
@@ -225,7 +225,7 @@ function promptCells({ prompts = 0, microusdPerPrompt, cachedShare }: SpendItem)
   ];
 }
 
-/** Shown while no repository has a name. */
+/** Explains how to name repositories, while none has a name. */
 function RepositoryAdvice({ items }: Pick<SpendReport, 'items'>): VNode | null {
   if (items.some(({ repository = 'other' }) => repository !== 'other')) return null;
   return (
@@ -263,7 +263,7 @@ async function exported(scope: Scope, by: Dimension): Promise<Blob> {
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }
 
-/** Names the selection, because the totals appear above the filters. */
+/** Returns the page's subtitle. It names the filters, because the totals appear above them. */
 function leadOf(query: Readonly<Record<string, string>>): string {
   const parts = DIMENSIONS.flatMap((name) => {
     if (query[name]) return `${nounOf(name)} ${query[name]}`;
@@ -279,7 +279,7 @@ function periodOf({ days, from, to }: Readonly<Record<string, string>>): Query {
   return days === 'custom' ? { from, to } : { days };
 }
 
-/** With a `team` in its path, it is the screen of that team's leads, who need no role. */
+/** The Spend screen. With a `team` in its path, it is for that team's leads, who need no role. */
 export function SpendScreen({ params }: { readonly params: Params }): VNode {
   const { team: ledTeam } = params;
   const isLed = ledTeam !== undefined;

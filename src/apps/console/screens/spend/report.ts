@@ -1,4 +1,5 @@
-/** Reading spend reports, and the names of their dimensions. */
+/** Requests spend reports and formats their values, for every screen that shows spend. */
+
 import type { ApiRequest, QueryOf } from '#client/api/operations.js';
 import { api, type Query } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';

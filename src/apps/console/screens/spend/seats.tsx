@@ -1,4 +1,8 @@
-/** The self-reported usage of subscription seats. It has its own card, apart from billed money. */
+/**
+ * The card for subscription seats: usage that coding agents on a subscription report themselves. It
+ * is shown at list price and apart from spend, because it is not billed.
+ */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import type { ApiRequest } from '#client/api/operations.js';
@@ -26,7 +30,7 @@ const GROUPINGS = ['user', 'team', 'model', 'session'] as const;
 type Grouping = (typeof GROUPINGS)[number];
 type Item = SeatReport['items'][number];
 
-/** The most that the API ranks. */
+/** The most rows that the API ranks. */
 const RANKED_ROWS = 100;
 const COLUMNS: readonly Column<Item>[] = [
   ['At list price', ({ listMicrousd }) => dollars(listMicrousd), 'number'],
@@ -61,7 +65,9 @@ async function exported(url: ApiRequest<SeatReport>, groups: readonly Grouping[]
   return csv([['from', 'to', ...groups, 'self_reported_list_usd', ...counts], ...rows]);
 }
 
-/** `by` is the grouping of the spend on the same screen. */
+/**
+ * Shows a scope's seat usage. Its default grouping is `by`, that of the spend on the same screen.
+ */
 export function SeatUsage({
   scope,
   by,

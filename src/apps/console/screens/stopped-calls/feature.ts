@@ -7,7 +7,7 @@ const screen = lazyScreens('stopped-calls');
 export const EXCEPTION_KIND = 'rule-exception';
 export const EXCEPTIONS_HOME = '/console/exceptions';
 
-/** They belong to My access, but are a download of their own. */
+/** The routes of these screens. My access registers them, but they have a bundle of their own. */
 export const STOPPED_CALL_SCREENS: Feature['screens'] = {
   [EXCEPTIONS_HOME]: screen('ExceptionsScreen'),
   '/console/waiting': screen('WaitingCalls'),

@@ -1,4 +1,7 @@
-/** The pages that the hook of a coding agent links to when it stops a call. */
+/**
+ * The pages that a coding agent's hook links to when it stops a call. There, the user can see the
+ * calls that wait for approval, confirm a call, or request an exception to a rule.
+ */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
@@ -20,7 +23,9 @@ import { EXCEPTION_KIND, EXCEPTIONS_HOME } from './feature.js';
 
 const BACK = ['My access', '/console/me'] as const;
 
-/** Any other command is shown as JSON, which reveals invisible characters. */
+/**
+ * Matches printable ASCII. Any other command is shown as JSON, which reveals invisible characters.
+ */
 const PLAIN_TEXT = /^[\n -~]*$/;
 
 const COLUMNS: readonly Column<PendingDecision>[] = [

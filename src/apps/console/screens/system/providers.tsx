@@ -1,4 +1,7 @@
-/** How well the gateways keep up with providers: their prices, and the features they rejected. */
+/**
+ * Two cards of the System screen: how current each gateway's price catalog is, and which provider
+ * features the gateways have rejected.
+ */
 
 import type { VNode } from 'preact';
 import type { processPrices, rejectedFeature } from '#actors/catalog/schemas.js';

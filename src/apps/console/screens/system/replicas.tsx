@@ -15,12 +15,16 @@ const LEADER_LEASE = 'controller';
 
 const shortId = (id: string): string => `…${id.slice(-8)}`;
 
-/** Several replicas can share a host. One of release 1.1 reports none. */
+/**
+ * Names a replica by its host, which several can share, and its ID. Release 1.1 reports no host.
+ */
 export function replicaName({ id, host }: Identified): string {
   return host === undefined ? id : `${host} (${shortId(id)})`;
 }
 
-/** A holder's name is its replica's ID, a period, and more. */
+/**
+ * Whether the replica is the lease's holder, whose name starts with the replica's ID and a period.
+ */
 export function holds({ holder }: Lease, { id }: Identified): boolean {
   return holder.startsWith(`${id}.`);
 }
@@ -90,7 +94,7 @@ interface Props {
 }
 
 export function Replicas({ replicas, leases }: Props): VNode {
-  // The lease decides, because a crashed leader's last status still claims it.
+  // The lease identifies the leader, because a crashed leader's last status still claims to lead.
   const leading = leases.find(
     ({ lease, remainingMs }) => lease === LEADER_LEASE && remainingMs > 0,
   );

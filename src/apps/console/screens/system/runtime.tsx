@@ -44,7 +44,10 @@ function actorsOf({ items }: ReplicaList, chosen: string | undefined): Actor[] {
   );
 }
 
-/** Starts with the oldest replica, because a load balancer may send each poll to another. */
+/**
+ * Lists a replica's actors. The default is the oldest replica, not the one that responds, because a
+ * load balancer may send each poll to another.
+ */
 export function Runtime({ replicas }: { readonly replicas: Resource<ReplicaList> }): VNode {
   const chosen = useLocation().query['replica'];
   const all = replicas.data?.items ?? [];

@@ -26,7 +26,10 @@ const COLUMNS: readonly Column<ActivityCall>[] = [
   ['Time', ({ at }) => <Time at={at} />, 'number'],
 ];
 
-/** From the call records, because a budget or a list of models denies without an audit record. */
+/**
+ * A card with a team's latest denied and failed calls. It reads call records, because a budget or a
+ * list of models denies a call without an audit record.
+ */
 export function DeniedCalls({ team }: { readonly team: string }): VNode {
   const filter = { team, outcome: 'failed' };
   const url = api('GET /api/v1/calls', { query: { ...filter, limit: SHOWN } });

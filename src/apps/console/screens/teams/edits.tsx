@@ -1,4 +1,7 @@
-/** The forms that change `teams.yaml`. */
+/**
+ * The forms that change teams and their members in `teams.yaml`. Each is previewed and applied
+ * through `policy/edit-flow.tsx`.
+ */
 
 import type { ComponentProps, VNode } from 'preact';
 import { api, get } from '../../api/client.js';
@@ -45,7 +48,9 @@ const DEFAULT_MODEL: Field = {
   choices: ({ models }) => modelsIn(models).map((one) => [one, one]),
 };
 
-/** The first entry of a team's list is its default. */
+/**
+ * Returns the chosen models with the default first, which is how a team's list marks its default.
+ */
 function orderedModels(values: Values): string[] {
   const all = modelsIn(values.models);
   return distinct([...all.filter((one) => one === values.default), ...all]);
@@ -77,8 +82,9 @@ function difference(before: readonly string[] = [], after: readonly string[]): L
 }
 
 /**
- * The API takes whole lists. They are read just before the preview, which keeps what another
- * administrator has changed since the form was opened.
+ * Applies the additions and removals to the team's current lists, because the API takes whole
+ * lists. Reading them just before the preview keeps what another administrator has changed since
+ * the form was opened.
  */
 async function changedLists(name: string, changes: ListChanges): Promise<object> {
   const team = (await get(api('GET /api/v1/teams'))).items.find((one) => one.name === name);
@@ -160,7 +166,9 @@ export function changeModels({ name, models }: Team): Edit {
   });
 }
 
-/** `teams` are the user's, the paying one first. */
+/**
+ * Returns the form that chooses which of a user's teams pays. The list has the paying team first.
+ */
 export function changePayingTeam(user: string, [paying, ...others]: readonly Team[]): Edit {
   return edit({
     title: 'Choose which team pays',

@@ -1,4 +1,5 @@
-/** Every team on one line. */
+/** The Teams screen: a table of all teams, with their size, leads, models and spend. */
+
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -40,7 +41,9 @@ interface TeamSpend {
   readonly cell: (team: Team) => VNode | null;
 }
 
-/** Spend against the limit in the first budget for whole teams, or else that of the last days. */
+/**
+ * Returns the spend column: usage in the first budget per team, or else the last 30 days' spend.
+ */
 function useTeamSpend(): TeamSpend {
   const budget = useResource(api('GET /api/v1/budgets')).data?.items.find(
     ({ per, unit, models }) => per === 'team' && unit === 'microusd' && !models,

@@ -1,3 +1,5 @@
+/** The Members tab of a team's page: who is in the team and why, and which team pays for them. */
+
 import type { VNode } from 'preact';
 import type { Team, TeamMember } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';

@@ -1,4 +1,4 @@
-/** The changes of teams and roles that a user's page offers. */
+/** The buttons on a user's page that change their teams and roles. */
 
 import type { VNode } from 'preact';
 import { listedRoleText } from '#actors/directory/listed-role-text.js';

@@ -1,9 +1,13 @@
+/** Extracts user names from text that was pasted into a team's form. */
+
 import { distinct } from '../../components/list-field.js';
 
-/** As a mail program copies it: `Ann Lee <ann@example.com>`, with commas only within quotes. */
+/**
+ * Matches a mail recipient, such as `Ann Lee <ann@example.com>`, with commas only within quotes.
+ */
 const RECIPIENT = /(?:"[^"]*"\s*|[^,;\t<>"]*)<([^<>]*@[^<>]*)>/g;
 
-/** Chats and web pages add these, and the policy's files reject them. */
+/** Invisible characters that chats and web pages add, and that the policy's files reject. */
 const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\ufeff]/g;
 
 function namesInLine(line: string): string[] {

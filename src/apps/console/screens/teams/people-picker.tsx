@@ -1,3 +1,5 @@
+/** A form field for a list of users, with a search box that suggests the users whom Halos knows. */
+
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Field, PickerProps } from '../../components/field.js';
@@ -37,10 +39,10 @@ function PeoplePicker({ text, onChange }: PickerProps): VNode {
     if (event.key !== 'Enter') return;
     // Enter would otherwise submit the form.
     event.preventDefault();
-    // A suggestion only contains the text: ann@example.com would find joann@example.com.
+    // Add the typed text, not a suggestion: ann@example.com would also find joann@example.com.
     if (part.trim() !== '') add(part.trim());
   };
-  // The field has one line, so a pasted list goes straight below it.
+  // The search box has one line, so a pasted list of names goes straight into the text below it.
   const addPasted = (event: ClipboardEvent): void => {
     const names = pastedNames(event.clipboardData?.getData('text'));
     if (names.length < 2) return;
