@@ -35,6 +35,7 @@ const BUNDLE_SOURCES = [
 ];
 const BUNDLE_STEPS = [
   'native-files',
+  'bundle-opencode-plugin',
   'bundle',
   'bundle-console',
   'bundled-licenses',

@@ -322,6 +322,7 @@ const OWN_CONNECTIONS = [
   'src/apps/console/',
   'src/apps/halod/',
   'src/apps/demo/',
+  'src/coding-agents/opencode/plugin/',
   'src/command-line/api/api.ts',
   // It opens the sockets of the database driver, which speaks no HTTP.
   'src/storage/postgres/connection/host-resolver.ts',

@@ -5,6 +5,9 @@ import { lineOf, type SourceUnit, type UnitRule, type Violation, walk } from './
 
 const isTest = (unit: SourceUnit): boolean => unit.path.startsWith('test/');
 const isSource = (unit: SourceUnit): boolean => unit.path.startsWith('src/');
+/** The plugin for OpenCode runs inside that program, without the runtime's parser and clock. */
+const hasRuntime = (unit: SourceUnit): boolean =>
+  isSource(unit) && !unit.path.startsWith('src/coding-agents/opencode/plugin/');
 
 /** Builds a rule about single nodes. `validate` returns a message for a node that violates it. */
 function nodeRule(
@@ -68,7 +71,7 @@ const plainLiterals = nodeRule(
 /** The console only displays what the server has parsed. */
 const oneJsonParser = nodeRule(
   'one-json-parser',
-  (unit) => isSource(unit) && !/^src\/(runtime\/json\.ts|apps\/console\/)/.test(unit.path),
+  (unit) => hasRuntime(unit) && !/^src\/(runtime\/json\.ts|apps\/console\/)/.test(unit.path),
   [ts.SyntaxKind.PropertyAccessExpression],
   (node) => {
     const isParser = node.getText() === 'JSON.parse';
@@ -112,7 +115,7 @@ const TIMER_MODULES = new Set(['node:timers', 'node:timers/promises', 'timers', 
 
 const injectedTime = nodeRule(
   'injected-time',
-  (unit) => isSource(unit) && !PROVIDERS.has(unit.path),
+  (unit) => hasRuntime(unit) && !PROVIDERS.has(unit.path),
   [
     ts.SyntaxKind.ImportDeclaration,
     ts.SyntaxKind.NewExpression,

@@ -1,11 +1,29 @@
-/** The plugin's source for OpenCode 2, whose background service has plugins register hooks. */
+/**
+ * The plugin for OpenCode 2, in which plugins register their hooks with a background service. One
+ * service serves all of a user's terminals, and keeps running across a new `halod setup`.
+ */
+import { attempt } from './attempt.js';
+import { logEnd } from './call-log.js';
+import { Connection } from './connection.js';
+import { type Gateway, readSettings } from './settings.js';
+import type { Context, ToolCall } from './version-2-api.js';
 
-export const VERSION_2 = `// OpenCode 2
+/** Part of the description of OpenCode's own shell tool. */
 const BUILT_IN_SHELL = 'Execute a shell command and return its output.';
 
-async function setup(context) {
+/** A call of the shell tool that has not created its shell yet, and is decided when it does. */
+interface UndecidedCall {
+  readonly call: ToolCall;
+  /** The shell tool's description at the time of the call. */
+  readonly description: string;
+  /** A shell with another command may have been this call's. */
+  hasShell?: boolean;
+}
+
+/** Registers the hooks. Returns the function that OpenCode calls when it unloads the plugin. */
+export async function setup(context: Context): Promise<() => void> {
   const { app, location, session, mcp } = context;
-  const halos = connect({
+  const halos = new Connection({
     major: Number.parseInt(app.version, 10),
     directory: location.directory,
     worktree: location.project.directory,
@@ -24,20 +42,31 @@ async function setup(context) {
   return () => stop.abort();
 }
 
-async function guardTools({ tool, shell, permission, event }, halos, signal) {
-  // The running calls of execute. The tools that such a script calls have the script's ID.
-  const scripts = new Set();
-  const backgroundShells = new Map();
-  // The service has the variables of the first terminal. Those of a command are known only when
-  // its shell is created, so its call is decided then. These calls have not got there yet.
-  const undecided = new Map();
+/**
+ * Has every tool call decided before it runs.
+ *
+ * A shell command is decided later than other calls, when its shell is created. The service has the
+ * variables of the first terminal, and the command's own variables are known only at that point.
+ * But another plugin can replace the shell tool with one that creates no shell. So a tool with an
+ * unfamiliar description is also decided beforehand, until it has created a shell once.
+ */
+async function guardTools(
+  { tool, shell, permission, event }: Context,
+  halos: Connection,
+  signal: AbortSignal,
+): Promise<void> {
+  /** The running calls of `execute`. The tools that such a script calls have the script's ID. */
+  const scripts = new Set<string>();
+  /** By shell ID, the calls that continue in the background. */
+  const backgroundShells = new Map<string, readonly [sessionID: string, callID: string]>();
+  /** By call ID. */
+  const undecided = new Map<string, UndecidedCall>();
   let createsShells = shell?.hook !== undefined;
-  // A plugin can replace the tool with one that creates no shell. So a tool with another
-  // description is also decided beforehand, until it has created one.
-  let provenDescription;
-  const isProven = (description) =>
+  /** The description of the last shell tool that has created a shell. */
+  let provenDescription: string | undefined;
+  const isProven = (description: string): boolean =>
     description === provenDescription || description.includes(BUILT_IN_SHELL);
-  const describeShell = async () => {
+  const describeShell = async (): Promise<string> => {
     const found = (await tool.list?.())?.find(({ id }) => id === 'shell');
     return String(found?.description ?? '');
   };
@@ -45,7 +74,7 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
   await tool.hook('execute.before', async (call) => {
     const { tool: name, input, sessionID, id } = call;
     const mayWait = name === 'shell' && createsShells;
-    const description = mayWait ? await describeShell() : undefined;
+    const description = mayWait ? await describeShell() : '';
     if (!mayWait || !isProven(description)) await halos.check(name, input, sessionID, id);
     if (mayWait) undecided.set(id, { call, description });
     if (name === 'execute') scripts.add(id);
@@ -71,7 +100,7 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
 
   await tool.hook('execute.after', ({ tool: name, sessionID, id, status: outcome, result }) => {
     // The tool has created no shell, so later calls cannot wait for one.
-    if (outcome === 'completed' && undecided.has(id) && !undecided.get(id).hasShell) {
+    if (outcome === 'completed' && undecided.has(id) && !undecided.get(id)?.hasShell) {
       createsShells = false;
     }
     undecided.delete(id);
@@ -83,18 +112,19 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
     } else if (!scripts.has(id)) halos.end(sessionID, id);
   });
 
-  // A script's fetch() is no tool call, but needs this permission.
+  // A script's `fetch()` is not a tool call, but it needs this permission.
   await permission.hook('evaluate', async (request) => {
     const { action, resources, sessionID, source, effect } = request;
-    if (action !== 'webfetch' || effect === 'deny' || !scripts.has(source?.id)) return;
+    if (action !== 'webfetch' || effect === 'deny' || !source || !scripts.has(source.id)) return;
     try {
       for (const url of resources) await halos.check(action, { url }, sessionID, source.id);
-    } catch ({ message }) {
-      Object.assign(request, { effect: 'deny', message });
+    } catch (error) {
+      request.effect = 'deny';
+      request.message = (error as Error).message;
     }
   });
 
-  const follow = async () => {
+  const followEnds = async (): Promise<void> => {
     for await (const { type, data } of event.subscribe({ signal })) {
       if (type === 'session.tool.failed') {
         scripts.delete(data.id);
@@ -102,27 +132,32 @@ async function guardTools({ tool, shell, permission, event }, halos, signal) {
         halos.end(data.sessionID, data.id);
       } else if (/^session[.]execution[.](?:succeeded|failed|interrupted)$/.test(type)) {
         halos.end(data.sessionID);
-      } else if (type === 'shell.exited' && backgroundShells.has(data.id)) {
-        logEnd(...backgroundShells.get(data.id));
+      } else if (type === 'shell.exited') {
+        const call = backgroundShells.get(data.id);
+        if (call !== undefined) logEnd(...call);
         backgroundShells.delete(data.id);
       }
     }
   };
   // The stream fails when OpenCode unloads the plugin.
-  follow().catch(() => {});
+  followEnds().catch(() => undefined);
 }
 
-async function routeModels({ provider, session }, halos) {
-  // An error while loading would turn off the plugin, so the model call reports it.
-  const currentGateway = () => attempt(readSettings)?.gateway;
-  const repeatable = new WeakMap();
-  let applied;
+/** Sends every model call to the gateway with a token, and blocks those that would bypass it. */
+async function routeModels({ provider, session }: Context, halos: Connection): Promise<void> {
+  // An error while loading would turn off the plugin, so model calls report unreadable settings.
+  const currentGateway = (): Gateway | undefined => attempt(readSettings)?.gateway;
+  /** A copy of each request with a cached token, to send again if that token is rejected. */
+  const repeatable = new WeakMap<Request, Request>();
+  /** The gateway that the providers are configured for, as JSON. */
+  let applied: string | undefined;
 
   await provider.transform((providers) => {
     const gateway = currentGateway();
     applied = JSON.stringify(gateway);
     if (gateway === undefined) return;
-    for (const { provider: { id } } of providers.list()) {
+    for (const listed of providers.list()) {
+      const { id } = listed.provider;
       if (!gateway.dialects.includes(id)) providers.remove(id);
     }
     const settings = { baseURL: gateway.url, apiKey: 'halod', transport: 'http' };
@@ -134,7 +169,7 @@ async function routeModels({ provider, session }, halos) {
     }
   });
 
-  // The service outlives a new setup.
+  // The service outlives a new setup, which may have changed the gateway.
   await session.hook('prompt', async () => {
     if (applied !== JSON.stringify(currentGateway())) await provider.reload();
   });
@@ -144,7 +179,7 @@ async function routeModels({ provider, session }, halos) {
     const { gateway } = readSettings();
     if (gateway === undefined) return;
     if (!gateway.dialects.includes(call.model.providerID)) {
-      throw new Error('Halos serves only the models of: ' + gateway.dialects.join(', '));
+      throw new Error(`Halos serves only the models of: ${gateway.dialects.join(', ')}`);
     }
     call.baseURL = gateway.url;
     await halos.addPromptId(call.sessionID, call.headers);
@@ -165,8 +200,8 @@ async function routeModels({ provider, session }, halos) {
     halos.forgetToken();
     const request = repeatable.get(call.request);
     if (request === undefined) return;
-    await halos.authorize(readSettings().gateway, request.headers);
+    // If the gateway has been removed since the request, this throws, and the call fails.
+    await halos.authorize(readSettings().gateway as Gateway, request.headers);
     call.response = await fetch(request);
   });
 }
-`;
