@@ -1,12 +1,21 @@
-/** Checks the programs with which coding agents confine commands on Linux. */
+/**
+ * Checks that bubblewrap, with which coding agents sandbox commands on Linux, works on this
+ * machine. Each agent's `sandbox.ts` uses it to explain why a sandbox cannot start.
+ */
 import type { Run, SandboxFault } from './parts/diagnosis.js';
 
 export const ALLOW_NAMESPACES = 'Allow bubblewrap to create user namespaces.';
 export const EMPTY_COMMAND = ['/bin/sh', '-c', ':'];
-/** An installed bubblewrap still fails where the kernel or a container denies it namespaces. */
+/**
+ * An empty command in bubblewrap. An installed bubblewrap still fails where the kernel or a
+ * container denies it namespaces.
+ */
 const TRIAL = ['bwrap', '--ro-bind', '/', '/', '--unshare-net', '--unshare-pid', ...EMPTY_COMMAND];
 
-/** `networkTrial` runs the program that connects the agent's sandbox to the network. */
+/**
+ * Returns why the sandbox cannot start, or undefined if it can. `networkTrial` runs the program
+ * that connects the agent's sandbox to the network.
+ */
 export async function bubblewrapFault(
   run: Run,
   networkTrial: readonly string[],

@@ -1,13 +1,16 @@
-/** How a device reports which of its coding agents run their hook, and which are sandboxed. */
+/**
+ * Coverage: whether each coding agent on a device runs its hook, and whether it is sandboxed.
+ * `halod` encodes that as the flat facts of a fleet report, and the server decodes them.
+ */
 import { CODING_AGENTS, type CodingAgent } from './names.js';
 
-/** A kind of fleet report. Servers of any release store it. */
+/** The kind of the fleet report. Servers of any release store it. */
 export const COVERAGE_REPORT_KIND = 'halod.agents';
 
 export const COVERAGE_STATES = ['governed', 'unconfirmed', 'not_set_up'] as const;
 export type CoverageState = (typeof COVERAGE_STATES)[number];
 
-/** With `unavailable`, it is turned on, but cannot start. */
+/** `unavailable` means that the sandbox is turned on, but cannot start. */
 export const SANDBOX_STATES = ['on', 'off', 'unavailable'] as const;
 export type SandboxState = (typeof SANDBOX_STATES)[number];
 
@@ -15,7 +18,7 @@ export type SandboxState = (typeof SANDBOX_STATES)[number];
 export const GATEWAY_CONFLICT_CODES = ['signed_in', 'required'] as const;
 export type GatewayConflict = (typeof GATEWAY_CONFLICT_CODES)[number];
 
-/** `halod` and the console show the same remedy. */
+/** The label and remedy of each conflict, which `halod` and the console both show. */
 export const GATEWAY_CONFLICTS: Readonly<Record<GatewayConflict, { label: string; fix: string }>> =
   {
     signed_in: {
@@ -33,13 +36,14 @@ export interface AgentCoverage {
   readonly state: CoverageState;
   readonly version?: string;
   readonly sandbox?: SandboxState;
-  /** Its hook denies the placeholders of hidden secrets. */
+  /** Whether the agent's hook denies calls with the placeholder of a hidden secret. */
   readonly guard?: boolean;
   readonly otherGateway?: GatewayConflict;
 }
 
 const VERSION = /^[!-~]{1,64}$/;
 
+/** Encodes the agents' coverage as the facts of a fleet report. */
 export function coverageFacts(
   agents: readonly (Omit<AgentCoverage, 'version'> & { readonly version: string | null })[],
 ): Record<string, string | null> {
@@ -54,7 +58,7 @@ export function coverageFacts(
   );
 }
 
-/** Ignores what it does not know, because a device can report anything. */
+/** Decodes a report's facts. Unknown values are ignored, because a device can report anything. */
 export function coverageIn(facts: Readonly<Record<string, unknown>>): AgentCoverage[] {
   return CODING_AGENTS.flatMap((agent) => {
     const state = COVERAGE_STATES.find((one) => one === facts[agent]);

@@ -1,3 +1,5 @@
+/** One result of `halod status`: what is wrong with a coding agent's setup, and how to fix it. */
+
 export interface Finding {
   /** A `note` needs no action now, and does not affect the exit code. */
   readonly severity: 'problem' | 'note';

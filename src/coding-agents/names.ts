@@ -10,7 +10,7 @@
 export const PROFILE_AGENTS = ['claude-code', 'codex'] as const;
 export type ProfileAgent = (typeof PROFILE_AGENTS)[number];
 
-/** Each is also its agent's name in policies. */
+/** All supported agents. Each name is also that agent's name in policies. */
 export const CODING_AGENTS = [...PROFILE_AGENTS, 'copilot', 'opencode'] as const;
 export type CodingAgent = (typeof CODING_AGENTS)[number];
 
@@ -26,7 +26,7 @@ export function isProfileAgent(name: unknown): name is ProfileAgent {
   return PROFILE_AGENTS.some((one) => one === name);
 }
 
-/** Whether it came after release 1.1, so that a server or a policy may not know it. */
+/** Whether the agent was added after release 1.1, so that a server or a policy may not know it. */
 export function isNewerAgent(agent: CodingAgent): boolean {
   return !isProfileAgent(agent);
 }

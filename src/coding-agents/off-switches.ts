@@ -1,11 +1,14 @@
-/** The ways in which a user can turn off an agent's hook. Status and the manual share each list. */
+/**
+ * The ways in which a user can turn off an agent's hook. Each agent lists its own, which
+ * `halod status` looks for and the manual describes.
+ */
 import { type Finding, problem } from './finding.js';
 
 export interface OffSwitch {
   /** Status cannot see an `option`, which is on the agent's command line. */
   readonly kind: 'variable' | 'setting' | 'option';
   readonly name: string;
-  /** A variable that leaves a hook in the machine's managed settings on. */
+  /** Set for a variable that does not affect a hook in the machine's managed settings. */
   readonly sparesManaged?: true;
 }
 
@@ -13,7 +16,7 @@ export function namesOf(switches: readonly OffSwitch[], kind: OffSwitch['kind'])
   return switches.filter((one) => one.kind === kind).map(({ name }) => name);
 }
 
-/** The switches that these variables turn on. */
+/** Returns the names of the off switches that are set in `variables`. */
 export function activeVariables(
   switches: readonly OffSwitch[],
   variables: Readonly<Record<string, unknown>>,

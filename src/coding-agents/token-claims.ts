@@ -1,7 +1,7 @@
-/** What an agent token says about its coding agent. Nothing here verifies the token. */
+/** Reads what an agent token states about its coding agent. Nothing here verifies the token. */
 import { isRecord, parseObject } from '#runtime/json.js';
 
-/** A field of the token's `halo` claim. Undefined for any other credential. */
+/** Returns a field of the token's `halo` claim, or undefined for any other credential. */
 export function unverifiedClaim(token: string, name: 'guard' | 'hook'): unknown {
   const [, payload = ''] = token.split('.');
   const halo = parseObject(Buffer.from(payload, 'base64url').toString())?.['halo'];

@@ -3,7 +3,10 @@
 import { isRecord } from '#runtime/json.js';
 import { without } from '../profiles/combine.js';
 
-/** `sonnet` and `claude-sonnet-5` both allow `claude-sonnet-5-5`. */
+/**
+ * Returns the models that both lists allow. `sonnet` and `claude-sonnet-5` both allow
+ * `claude-sonnet-5-5`.
+ */
 export function modelsOfBoth(one: readonly unknown[], other: readonly unknown[]): unknown[] {
   const stem = (name: unknown): string => `${String(name).replace(/^claude-/, '')}-`;
   const allowedBy = (list: readonly unknown[]) => (name: unknown) =>
@@ -12,8 +15,9 @@ export function modelsOfBoth(one: readonly unknown[], other: readonly unknown[])
 }
 
 /**
- * Claude Code matches a server by name only while the list has no entry with a URL or a command. If
- * the last of those is dropped, the names would admit more than before, so they are dropped too.
+ * Returns the MCP servers that both lists allow. Claude Code matches a server by name only while
+ * the list has no entry with a URL or a command. If the last of those is dropped, the names would
+ * admit more than before, so they are dropped too.
  */
 export function serversOfBoth(one: readonly unknown[], other: readonly unknown[]): unknown[] {
   const common = without(one, without(one, other));

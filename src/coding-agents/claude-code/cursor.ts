@@ -1,6 +1,6 @@
 /**
- * Cursor runs the hooks in Claude Code's settings, with events of its own. They are translated, so
- * that the same rules apply.
+ * Translates Cursor's hook events into those of Claude Code, so that the same rules apply. Cursor
+ * runs the hooks in Claude Code's settings, but sends them events in its own format.
  */
 import { isAbsolute, resolve } from 'node:path';
 import { isRecord, parseObject } from '#runtime/json.js';
@@ -19,7 +19,7 @@ export function isCursorEvent(event: Event): boolean {
   return 'cursor_version' in event || 'workspace_roots' in event;
 }
 
-/** The event that Claude Code would send for the same call, and the project's directory. */
+/** Returns the event that Claude Code would send for the same call, and the project's directory. */
 export function translateCursorEvent(event: Event, home: string): Event {
   const sent = event['tool_input'];
   const parsed = typeof sent === 'string' ? parseObject(sent) : sent;

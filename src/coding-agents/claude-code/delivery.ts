@@ -1,4 +1,6 @@
-/** Applies a profile to Claude Code. */
+/**
+ * What `halod` needs to apply a profile, the settings that a company distributes, to Claude Code.
+ */
 
 import { existsSync } from 'node:fs';
 import type { DeliveryPart } from '../parts/delivery.js';
@@ -28,7 +30,7 @@ export const delivery: DeliveryPart = {
     requireRepeatable(managed, unchecked);
     return managed;
   },
-  // Its policy helper gets the first variable, and its hooks get the second.
+  // Claude Code gives its policy helper the first variable, and its hooks the second.
   runningVersion: ({ CLAUDE_CODE_VERSION, AI_AGENT }) =>
     CLAUDE_CODE_VERSION ??
     /^claude-code_(\d+-\d+-\d+)/.exec(AI_AGENT ?? '')?.[1]?.replaceAll('-', '.'),

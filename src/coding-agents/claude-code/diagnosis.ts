@@ -54,6 +54,7 @@ function readSources(files: readonly string[]): Promise<Source[]> {
   );
 }
 
+/** Returns why model calls lack the prompt's ID, or undefined if they have it. */
 async function whyNoPromptId(
   userFile: string,
   machine: Machine,
@@ -68,6 +69,7 @@ async function whyNoPromptId(
   return `${HINT_HEADERS} is ${last === undefined ? 'not set' : `turned off in ${last[0]}`}`;
 }
 
+/** Finds the user's, project's and managed settings that turn off the hook or the gateway. */
 async function overridesOf(
   installed: Installed,
   machine: Machine,

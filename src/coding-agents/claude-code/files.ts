@@ -15,7 +15,10 @@ export const FILES: SettingsFiles = {
   mcpHelperKey: 'headersHelper',
 };
 
-/** At the repository's root, it reads only the local settings. */
+/**
+ * Returns a project's settings files. At the repository's root, Claude Code reads only the local
+ * one.
+ */
 export function projectFiles(directory: string): string[] {
   const local = projectDirectories(directory).map((one) =>
     join(one, '.claude', 'settings.local.json'),

@@ -1,4 +1,7 @@
-/** Claude Code's requests, and the errors that it shows to its user. */
+/**
+ * How the gateway recognizes Claude Code's requests, and shapes errors and budgets so that Claude
+ * Code shows them to its user.
+ */
 
 import { type CloudRequest, TOOL_SEARCH_BETA } from '../parts/cloud-rewrite.js';
 import type { BudgetGauge, GatewayPart } from '../parts/gateway.js';
@@ -8,7 +11,10 @@ import { HOOKED_TOOLS } from './tool-runs.js';
 import { causeOf, isAutomaticTurn } from './turns.js';
 
 const USER_AGENT = /^claude-(cli|code)\//;
-/** Failed Dependency. Claude Code neither retries it nor takes it for a failed login. */
+/**
+ * Failed Dependency, sent in place of 401 and 403. Claude Code neither retries it nor takes it for
+ * a failed login.
+ */
 const SHOWN_STATUS = 424;
 /** The shares of a budget at which Claude Code shows a notice, the highest first. */
 const WARNING_SHARES = [0.95, 0.75];
@@ -37,14 +43,16 @@ export const gateway: GatewayPart = {
 
   cloudRewrites: [
     {
-      // Claude Code uses the flag only for tool search, and sends these clouds the other itself.
+      // Claude Code uses this beta flag only for tool search. When it calls these clouds directly,
+      // it sends the other name.
       clouds: ['bedrock', 'vertex'],
       applies: isOwnRequest,
       isHarmless: true,
       renameBetas: TOOL_SEARCH_BETA,
     },
     {
-      // Claude Code works without it. Another program that asks for it may depend on it.
+      // Claude Code works without context management. Another program that requests it may depend
+      // on it.
       clouds: ['bedrock', 'vertex'],
       applies: isOwnRequest,
       dropBetas: ['context-management-*'],
@@ -54,7 +62,9 @@ export const gateway: GatewayPart = {
   sampleCall,
 };
 
-/** Claude Code shows the fullest budget in its footer, as "usage credits". */
+/**
+ * Returns headers for the fullest budget, which Claude Code shows in its footer as "usage credits".
+ */
 function budgetHeaders([gauge]: readonly BudgetGauge[]): [string, string][] {
   if (gauge === undefined) return [];
   // The call was admitted, and a share of 1 would tell the client that it was not.
@@ -76,6 +86,7 @@ function budgetHeaders([gauge]: readonly BudgetGauge[]): [string, string][] {
     .map(([name, value]) => [`anthropic-ratelimit-unified-${name}`, String(value)]);
 }
 
+/** Whether the user agent or a beta flag shows that the request comes from Claude Code. */
 function isOwnRequest({ headers }: CloudRequest): boolean {
   return headers.some((value, at) => {
     const name = at % 2 === 1 ? headers[at - 1] : undefined;

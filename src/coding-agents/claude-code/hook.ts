@@ -1,4 +1,7 @@
-/** Claude Code's hook events and tools. */
+/**
+ * What `halod hook` needs to know about Claude Code: how to read its events, what each built-in
+ * tool does, and how to respond.
+ */
 
 import { isRecord } from '#runtime/json.js';
 import { requireKnownFormat } from '../hooks/event-format.js';

@@ -1,7 +1,9 @@
 /**
- * The values of a machine's own managed settings that the helper can safely repeat. Claude Code
- * ignores an invalid value in a file, but does not start if its helper prints the same value, so
- * no type here may be looser than the client's.
+ * Validates a machine's own managed settings before `halod policy-helper` repeats them. The
+ * helper's output replaces those settings, so it must include them.
+ *
+ * Claude Code ignores an invalid value in a file, but does not start if its helper prints the same
+ * value. So no type here may be looser than Claude Code's own.
  */
 
 import { isRecord } from '#runtime/json.js';
@@ -20,10 +22,11 @@ import {
 
 const STRING: ValueType = { expected: 'text', test: (value) => typeof value === 'string' };
 const STRINGS = listOf(STRING);
-/** For these, Claude Code skips an invalid item, also in a helper's output. */
+/** For the keys in which Claude Code skips an invalid item, also in a helper's output. */
 const ANY_LIST: ValueType = { expected: 'a list', test: Array.isArray };
 const ANY_MAP: ValueType = { expected: 'a map', test: isRecord };
 
+/** The type of a map with any keys, whose values all have the type `item`. */
 function namesOf(item: ValueType): ValueType {
   return {
     expected: `a map, with each value ${item.expected}`,
@@ -151,12 +154,15 @@ const KEYS_BY_TYPE: readonly (readonly [ValueType, readonly string[]])[] = [
   [mapOf({ type: oneOf('command'), command: STRING }), ['fileSuggestion', 'statusLine']],
 ];
 
-/** By dotted path. */
+/** The type of each known key, by dotted path. */
 export const MACHINE_KEYS: ReadonlyMap<string, ValueType> = new Map(
   KEYS_BY_TYPE.flatMap(([type, keys]) => keys.map((key) => [key, type] as const)),
 );
 
-/** Claude Code has no such key. Examples are `_comment`, `//`, and `PayloadUUID` from an MDM. */
+/**
+ * A name that cannot be a key of Claude Code, such as `_comment`, `//`, or `PayloadUUID` from an
+ * MDM.
+ */
 const FOREIGN_NAME = /^[^a-z]/;
 
 /** Throws for the first key that could stop the client, unless the administrator vouches for it. */

@@ -1,4 +1,7 @@
-/** The input and output of `halod policy-helper`, a command that only Claude Code runs. */
+/**
+ * The input and output of `halod policy-helper`. Claude Code runs that command if its managed
+ * settings name it, and uses the output in place of those settings. No other agent has this.
+ */
 
 import type { ProfileAgent } from '../names.js';
 import type { Environment, Machine } from '../parts/files.js';
@@ -8,10 +11,13 @@ import { requireRepeatable } from './machine-keys.js';
 import { readManagedSettings } from './managed-settings.js';
 
 export const HELPER_CLIENT: ProfileAgent = 'claude-code';
-/** Without `managedSettings`, Claude Code uses the machine's own. */
+/** The output without `managedSettings`, with which Claude Code keeps the machine's own. */
 export const NO_CHANGE = '{}';
 
-/** The machine's own settings, which the output replaces. Throws unless it can repeat them. */
+/**
+ * Returns the machine's own settings, which the output replaces. Throws unless the helper can
+ * safely repeat them.
+ */
 export function repeatableSettings(machine: Machine, unchecked: readonly unknown[]): Settings {
   const { policyHelper: _, ...managed } = readManagedSettings(machine);
   requireRepeatable(managed, unchecked);

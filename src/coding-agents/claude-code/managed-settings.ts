@@ -1,4 +1,7 @@
-/** Reads Claude Code's managed settings as the client does: a helper's output replaces them. */
+/**
+ * Reads Claude Code's machine-wide (managed) settings in the same way as Claude Code. The policy
+ * helper must repeat them, because its output replaces them.
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { userInfo } from 'node:os';
@@ -18,14 +21,14 @@ const DIRECTORIES: Readonly<Record<string, string>> = {
   win32: 'C:\\Program Files\\ClaudeCode',
 };
 const MDM_FILE = 'com.anthropic.claudecode.plist';
-/** Well within the helper's own timeout. */
+/** The time limit for converting an MDM profile, well within the policy helper's own timeout. */
 const PLUTIL_MS_MAX = 2_000;
 
 export function managedDirectory(platform: string): string {
   return DIRECTORIES[platform] ?? '/etc/claude-code';
 }
 
-/** In the order in which they apply. The first may not exist. */
+/** Returns the settings files in the order in which they apply. The first may not exist. */
 export function managedFiles({ platform, systemRoot }: Machine): string[] {
   const directory = systemRoot + managedDirectory(platform);
   const parts = join(directory, 'managed-settings.d');
@@ -34,7 +37,10 @@ export function managedFiles({ platform, systemRoot }: Machine): string[] {
   return [join(directory, 'managed-settings.json'), ...read.map((one) => join(parts, one))];
 }
 
-/** Throws if a source cannot be read, because leaving it out would lift its restrictions. */
+/**
+ * Returns the merged settings. Throws if a source cannot be read, because leaving it out would lift
+ * its restrictions.
+ */
 export function readManagedSettings(machine: Machine): Settings {
   const files = (): Settings[] => managedFiles(machine).filter(existsSync).map(readJsonFile);
   return mdmSettings(machine) ?? (files().reduce<unknown>(mergedFiles, {}) as Settings);
@@ -44,7 +50,9 @@ export function delegatesToHalod({ policyHelper }: Settings): boolean {
   return isRecord(policyHelper) && basename(String(policyHelper['path'])) === POLICY_SCRIPT;
 }
 
-/** A configuration profile with any key hides the files. */
+/**
+ * Returns the settings of a macOS configuration profile. A profile with any key hides the files.
+ */
 function mdmSettings({ platform, systemRoot }: Machine): Settings | undefined {
   if (platform !== 'darwin') return undefined;
   const directory = `${systemRoot}/Library/Managed Preferences`;
@@ -59,7 +67,7 @@ function mdmSettings({ platform, systemRoot }: Machine): Settings | undefined {
   return undefined;
 }
 
-/** Lists add up, maps are merged, and a later file's other values win. */
+/** Merges two files' values: lists add up, maps are merged, and otherwise the later file wins. */
 function mergedFiles(earlier: unknown, later: unknown): unknown {
   if (Array.isArray(earlier) && Array.isArray(later)) {
     return [...earlier, ...without(later, earlier)];

@@ -1,18 +1,27 @@
-/** Installs Claude Code's managed settings, and the helper that adds a user's profile to them. */
+/**
+ * Claude Code's part of the script from `halod setup --print --managed`. It installs the managed
+ * settings, and the policy helper that adds a user's profile to them.
+ */
 
 import { shellWord } from '#command-line/program/shell-word.js';
 import { MANAGED_HOME, type ManagedSteps } from '../parts/setup.js';
 import type { Setting } from '../settings/table.js';
 import { managedDirectory, POLICY_HELPER } from './managed-settings.js';
 
-/** Claude Code's shortest interval, and its longest wait. */
+/**
+ * The `policyHelper` setting, with the longest timeout and shortest interval that Claude Code
+ * allows.
+ */
 const HELPER = { path: POLICY_HELPER, timeoutMs: 10_000, refreshIntervalMs: 60_000 };
 /**
- * Only the base URL in these settings. Claude Code then rejects a sign-in to another gateway, whose
- * settings would replace the hook and the profile.
+ * Allows only the base URL in these settings. Claude Code then rejects a sign-in to another
+ * gateway, whose settings would replace the hook and the profile.
  */
 const PROVIDERS = ['customEndpoint'];
-/** What the helper and its background refresh need. `NODE_OPTIONS` would let a user inject code. */
+/**
+ * The only variables that the helper and its background refresh get. `NODE_OPTIONS` would let a
+ * user inject code.
+ */
 const KEPT_VARIABLES = [
   'HOME',
   'CLAUDE_CODE_VERSION',

@@ -1,6 +1,7 @@
 /**
- * Claude Code's own sign-in to a gateway. It outranks `apiKeyHelper` and `ANTHROPIC_BASE_URL`, and
- * the settings that such a gateway serves replace the machine's managed settings.
+ * Detects that Claude Code is signed in to a gateway through its own login, which bypasses Halos.
+ * That sign-in outranks `apiKeyHelper` and `ANTHROPIC_BASE_URL`, and the settings that such a
+ * gateway serves replace the machine's managed settings.
  */
 import { dirname, join } from 'node:path';
 import { isRecord, parseObject } from '#runtime/json.js';

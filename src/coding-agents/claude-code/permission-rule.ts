@@ -1,11 +1,13 @@
 /**
- * Claude Code's permission rules. It skips or never matches any other rule, so a mistake would
- * permit what it should deny, and show every user a warning at each start.
+ * Validates a profile's permission rules for Claude Code, such as `Bash(git push *)`. Claude Code
+ * skips or never matches a malformed rule, so a mistake would permit what it should deny, and show
+ * every user a warning at each start.
  */
 import { LINE, type ValueType } from '../profiles/value-types.js';
 
+/** Captures the tool, and the pattern in parentheses. */
 const SHAPE = /^(mcp__[\w*-]+|[A-Z*][\w*]*)(?:\((.*[^\\])\))?$/;
-/** Only `Read` and `Edit` rules match paths, for all of these tools too. */
+/** Tools whose rules take no path. `Read` and `Edit` rules match paths for these tools too. */
 const WITHOUT_PATHS = ['Write', 'MultiEdit', 'NotebookEdit', 'Glob'];
 
 function isRule(rule: string): boolean {

@@ -3,7 +3,8 @@ import type { Product } from '../parts/product.js';
 export const product: Product = {
   title: 'Claude Code',
   program: 'claude',
-  // It then creates empty files, such as `package.json`, in its working directory.
+  // With this variable, Claude Code creates empty files such as `package.json` in its working
+  // directory.
   writingVariables: ['CLAUDE_CODE_SUBPROCESS_ENV_SCRUB'],
   testedMajors: [2],
   dialects: ['anthropic'],

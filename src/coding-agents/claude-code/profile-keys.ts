@@ -1,4 +1,8 @@
-/** The keys of Claude Code's settings that a profile can have. */
+/**
+ * The keys of Claude Code's settings that a profile can have. Each has a type, a way to merge two
+ * values, and whether it needs the consent of the machine's administrator: see
+ * `../profiles/key-rule.ts`.
+ */
 import {
   type KeyRules,
   ordered,
@@ -62,7 +66,7 @@ const MARKETPLACE = mapOf({
     mapOf({ source: oneOf('git'), url: WEB_ADDRESS }, { ref: LINE }),
   ),
 });
-/** Leaves out the variables that would take calls away from the gateway. */
+/** The variables that a profile may set. It excludes those that would bypass the gateway. */
 const VARIABLE =
   /^(?!ANTHROPIC_(?:BASE_URL|API_KEY|AUTH_TOKEN)$|CLAUDE_CODE_USE_|HALO_)[A-Z][A-Z\d_]*$/;
 /**
@@ -117,7 +121,7 @@ export const CLAUDE_CODE_KEYS: KeyRules = {
   'sandbox.filesystem.allowWrite': withConsent(LINES, 'all', 'sandbox'),
   'sandbox.network.allowedDomains': withConsent(LINES, 'all', 'sandbox'),
   'sandbox.network.allowLocalBinding': restricting(false, 'sandbox'),
-  // It stops the client on a machine that lacks the sandbox's programs.
+  // This key stops Claude Code on a machine that lacks the sandbox's programs.
   'sandbox.failIfUnavailable': withConsent(FLAG, [true, false]),
   'hooks.*': {
     ...withConsent(HOOK_GROUPS, 'all', MANAGED_HOOKS),
@@ -135,6 +139,6 @@ export const CLAUDE_CODE_KEYS: KeyRules = {
   },
   statusLine: withConsent(mapOf(COMMAND), 'one', MANAGED_HOOKS),
   claudeMd: { ...withConsent(TEXT, 'one'), isManagedOnly: true },
-  // It deletes the user's transcripts.
+  // This key deletes the user's transcripts.
   cleanupPeriodDays: withConsent(COUNT, 'one'),
 };

@@ -1,4 +1,4 @@
-/** What a profile can set for Claude Code. */
+/** What a profile can set for Claude Code, with warnings and the settings that its keys imply. */
 import { isRecord } from '#runtime/json.js';
 import type { ProfilePart } from '../parts/profile.js';
 import { CLAUDE_CODE_KEYS } from './profile-keys.js';
@@ -29,7 +29,10 @@ export const profile: ProfilePart = {
   },
 };
 
-/** A single word that is no alias is usually a typo, with which every prompt would fail. */
+/**
+ * Whether a model's name is a single word but not an alias. That is usually a typo, with which
+ * every prompt would fail.
+ */
 function isDoubtfulModel(name: unknown): boolean {
   return typeof name === 'string' && /^[a-z]+$/i.test(name) && !MODEL_ALIASES.includes(name);
 }

@@ -1,7 +1,10 @@
 /**
- * Infers a session's home directory and project from a hook event alone. Both are in the path of
- * the transcript, which is `SETTINGS/projects/PROJECT/SESSION.jsonl`. In `PROJECT`, each character
- * of the starting directory's path that is no letter or digit has become a hyphen.
+ * Infers a session's home directory and project from a hook event alone. The server needs this when
+ * Claude Code has signed in without `halod`, and sends its events there directly.
+ *
+ * Both are in the path of the transcript, which is `SETTINGS/projects/PROJECT/SESSION.jsonl`. In
+ * `PROJECT`, each character of the starting directory's path that is not a letter or digit has
+ * become a hyphen.
  */
 import { resolvePath } from '../hooks/paths.js';
 import { ANY_HOME, isWithin } from '../hooks/places.js';
@@ -11,7 +14,7 @@ import { isPrintMode } from './asking.js';
 
 const TRANSCRIPT = /^(.+)\/projects\/([^/]+)\/[^/]+$/;
 const USUAL_SETTINGS = '/.claude';
-/** With this, `~/.ssh` is still recognized, although its absolute path is not. */
+/** Stands for an unknown home. `~/.ssh` is still recognized, although its absolute path is not. */
 const UNKNOWN_HOME = '/unknown-home';
 
 export function remoteSession(event: HookEvent, cwd: string, entrypoint: string): RemoteSession {
@@ -41,7 +44,10 @@ function homeOf(settings: string | undefined, directory: string): string {
   return parent || (ANY_HOME.exec(settings ?? '') ?? ANY_HOME.exec(directory))?.[0] || UNKNOWN_HOME;
 }
 
-/** The working directory follows `cd`, so the project is the directory or one of its ancestors. */
+/**
+ * Finds the project. The working directory follows `cd`, so the project is that directory or one of
+ * its ancestors.
+ */
 function ancestorNamed(projectName: string | undefined, directory: string): string | undefined {
   if (projectName === undefined) return undefined;
   const ancestor = directory.slice(0, projectName.length);

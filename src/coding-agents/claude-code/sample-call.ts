@@ -1,4 +1,7 @@
-/** A model call with the flags, headers and fields that Claude Code sends. */
+/**
+ * A model call with the flags, headers and fields that Claude Code sends, with which
+ * `halo-gateway check` tests a provider.
+ */
 import type { Probe } from '../parts/gateway.js';
 
 const BETAS = [

@@ -1,4 +1,6 @@
-/** Claude Code's sandbox. If it cannot start, commands run unconfined. */
+/**
+ * Tells whether Claude Code's sandbox is on and can start. If it cannot, commands run unconfined.
+ */
 import { bubblewrapFault } from '../bubblewrap.js';
 import type { Sandbox } from '../parts/diagnosis.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
@@ -8,7 +10,10 @@ import { projectFiles } from './files.js';
 import { delegatesToHalod } from './managed-settings.js';
 
 const ENABLED = ['sandbox', 'enabled'];
-/** On Linux, it mounts a device at each of these paths that does not exist, to protect the path. */
+/**
+ * Paths in a project that the sandbox protects. On Linux, it mounts a device at each one that does
+ * not exist.
+ */
 const PLACEHOLDERS = [
   '.bash_profile',
   '.bashrc',

@@ -1,4 +1,7 @@
-/** The settings that connect Claude Code to Halos. */
+/**
+ * The settings that `halod setup` writes to connect Claude Code to Halos: a key helper and base URL
+ * for the gateway, the hooks, and the gateway's MCP servers.
+ */
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -15,7 +18,7 @@ import { usage, usageLeftovers, usageSettings } from './usage.js';
 import { HINT_HEADERS } from './variables.js';
 
 export const BASE_URL = 'ANTHROPIC_BASE_URL';
-/** Each takes precedence over the settings for Halos. */
+/** Variables that would take precedence over the settings for Halos. Setup removes them. */
 export const OVERRIDING_VARIABLES = [
   'ANTHROPIC_API_KEY',
   'ANTHROPIC_AUTH_TOKEN',

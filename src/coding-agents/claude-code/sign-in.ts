@@ -1,4 +1,8 @@
-/** Claude Code's own sign-in to a gateway: the settings that it needs, and that it fetches. */
+/**
+ * Supports Claude Code's own sign-in to Halos, on a machine without `halod`. The machine's settings
+ * name the server. After the sign-in, Claude Code fetches its profile from there, together with an
+ * HTTP hook that sends each tool call to the server.
+ */
 
 import { hash } from 'node:crypto';
 import { isRecord } from '#runtime/json.js';
@@ -12,10 +16,10 @@ import { remoteSession } from './remote-session.js';
 import { HINT_HEADERS } from './variables.js';
 
 const AGENT = 'claude-code';
-/** Older versions ignore a hook's `onFailure`. */
+/** The oldest version that may sign in. Older ones ignore a hook's `onFailure`. */
 const MINIMUM_VERSION = '2.1.295';
 const ENTRYPOINT = 'CLAUDE_CODE_ENTRYPOINT';
-/** Claude Code saves the settings there, and with them the hook's secret. */
+/** Hides the file in which Claude Code saves the fetched settings, including the hook's secret. */
 const DENY_SAVED_SETTINGS = 'Read(~/.claude/remote-settings.json)';
 
 export const signIn: SignInPart = {
@@ -39,6 +43,7 @@ function withImplied(own: Settings): Settings {
   return settingsOf([...entriesOf(AGENT, implied).entries, ...entriesOf(AGENT, own).entries]);
 }
 
+/** Adds the hook, ahead of the profile's own hooks, and the settings that it requires. */
 function withHook(own: Settings, hook: HttpHook): Settings {
   const required = {
     permissions: { deny: [DENY_SAVED_SETTINGS] },
@@ -54,7 +59,10 @@ function withHook(own: Settings, hook: HttpHook): Settings {
   return settingsOf([...combined, { path, value: [hookGroup(hook), ...others] }], own);
 }
 
-/** Claude Code asks its user again after each change, so this has nothing that expires. */
+/**
+ * Returns the hook's entry. It contains nothing that expires, because Claude Code prompts its user
+ * again after each change.
+ */
 function hookGroup(hook: HttpHook): object {
   const entry = {
     type: 'http',

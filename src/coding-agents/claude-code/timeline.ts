@@ -1,4 +1,7 @@
-/** The ends of tool calls and background tasks in Claude Code's transcripts. */
+/**
+ * Finds the ends of tool calls and background tasks in Claude Code's transcripts. The hook uses
+ * them to tell the files that a session has written from those of others.
+ */
 import { join } from 'node:path';
 import { isRecord } from '#runtime/json.js';
 import type { Timeline } from '../parts/hook.js';

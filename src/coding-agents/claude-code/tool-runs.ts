@@ -1,10 +1,13 @@
-/** The tools that a transcript of Claude Code shows to have run. */
+/**
+ * Finds the tools that a transcript of Claude Code shows to have run. Each of them should also have
+ * run the hook.
+ */
 import { isRecord } from '#runtime/json.js';
 import type { Transcripts } from '../parts/setup.js';
 import { valueAt } from '../settings/table.js';
 
 export const HOOKED_TOOLS = /^(?:Bash|Read|Write|Edit|Glob|Grep)$/;
-/** The result of a command that has run and failed. */
+/** Matches the result of a command that has run and failed. */
 const EXITED = /^Exit code \d/;
 
 export const transcripts: Transcripts = {

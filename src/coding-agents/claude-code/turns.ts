@@ -1,12 +1,18 @@
 /**
- * Who started a turn of Claude Code. Nothing marks a user's own text, but Claude Code frames every
- * message from another source, and gives a prompt ID to each message that a user types.
+ * Tells who started a turn of Claude Code, so that the gateway's cap per prompt charges each model
+ * call to the right prompt.
+ *
+ * Nothing marks a user's own text. But Claude Code gives a prompt ID to each message that a user
+ * types, and *frames* every message from another source, which means that it adds a recognizable
+ * prefix.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isRecord } from '#runtime/json.js';
 import type { CallWithoutPromptId, RequestBody } from '../parts/gateway.js';
 
-/** In the user agent of a turn from `/loop` or `ScheduleWakeup`, whose text looks like a user's. */
+/**
+ * Marks the user agent of a turn from `/loop` or `ScheduleWakeup`, whose text looks like a user's.
+ */
 const WORKLOAD = /\bworkload\/cron\b/;
 /** The beginnings of messages from background tasks, sessions, teammates and plugins. */
 const FRAMES = [
@@ -22,9 +28,13 @@ const INTERRUPTION = '[Request interrupted by user';
 const COMMAND_OUTPUT = '<local-command-stdout>';
 /** What Claude Code adds to a teammate's conversation without a frame. */
 const INSERTED = /^(?:\w+ hook feedback:|Base directory for this skill:|Output token limit hit)/;
-/** Titles, `/btw`, `/recap` and compaction. Users start many of these, and none can loop. */
+/**
+ * The request classes of titles, `/btw`, `/recap` and compaction. Users start many of these, and
+ * none can loop.
+ */
 const SINGLE_CLASSES: readonly unknown[] = ['auxiliary', 'compaction'];
 
+/** Whether a turn with a new prompt ID began without a message from the user. */
 export function isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody): boolean {
   if (WORKLOAD.test(headers['user-agent'] ?? '')) return true;
   const texts = lastTexts(body);
@@ -32,6 +42,7 @@ export function isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody)
   return isFramed(texts.at(-1)) && !texts.at(-2)?.startsWith(COMMAND_OUTPUT);
 }
 
+/** Returns what has caused a call without a prompt ID, or undefined if no cap applies to it. */
 export function causeOf(
   headers: IncomingHttpHeaders,
   body: RequestBody,
@@ -86,8 +97,9 @@ function lastContent(body: RequestBody): unknown {
 }
 
 /**
- * The blocks of the last user turn without its reminders. A block without text is undefined. After
- * a denied call, the next message joins the same turn, so only the last block is new.
+ * Returns the texts of the last user turn, without its reminders. A block without text is
+ * undefined. After a denied call, the next message joins the same turn, so only the last block is
+ * new.
  */
 function lastTexts(body: RequestBody): (string | undefined)[] {
   const content = lastContent(body);

@@ -1,28 +1,35 @@
 /**
- * Reads the model calls in Claude Code's OTLP log events. `ReportedCall` is the allowlist: nothing
- * else of an export leaves this file, not even in an error.
+ * Reads the model calls in Claude Code's OTLP log events, which report the usage of a subscription
+ * seat to the server. `ReportedCall` is the allowlist: nothing else of an export leaves this file,
+ * not even in an error.
  */
 import { isRecord } from '#runtime/json.js';
 
 /** The server's OTLP endpoint. */
 export const OTLP_PATH = '/api/v1/otlp';
-/** The origin of the client's own base URL, or a word if that may be a gateway under any name. */
+/**
+ * The header with the origin of the client's own base URL. Its value is `keyed` instead if that URL
+ * may be a gateway under any name.
+ */
 export const BASE_URL_HEADER = 'x-model-base-url';
 
-/** The client's largest batch. */
+/** The most calls in one export, which is the client's largest batch. */
 const CALLS_MAX = 512;
-/** $100, or a hundred context windows. A year's sums then stay exact. */
+/**
+ * The largest amount of one call: $100, or a hundred context windows. A year's sums then stay
+ * exact.
+ */
 const AMOUNT_MAX = 1e8;
 const ID = /^\w[\w-]{0,63}$/;
 const MODEL = /^\w[\w.:@/[\]-]{0,99}$/;
 
 export interface ReportedCall {
-  /** The same in every retry. */
+  /** Identifies the call, and is the same in every retry of the export. */
   readonly id: string;
   readonly atMs: number;
   readonly session: string;
   readonly model: string;
-  /** Whether it went to another address than the vendor's. Undefined if the client omits that. */
+  /** Whether the call went to another address than the vendor's. Undefined if not reported. */
   readonly hasBaseUrl: boolean | undefined;
   /** As in spend reports, this includes the tokens that were read from or written to the cache. */
   readonly inputTokens: number;
@@ -36,7 +43,10 @@ export interface ReportedCall {
 type Message = Readonly<Record<string, unknown>>;
 type Attributes = ReadonlyMap<unknown, unknown>;
 
-/** Undefined unless the body has the shape of an `ExportLogsServiceRequest`. */
+/**
+ * Returns the valid calls, and the number of rejected ones. Undefined unless the body has the shape
+ * of an `ExportLogsServiceRequest`.
+ */
 export function readExport(
   body: Message,
 ): { readonly calls: ReportedCall[]; readonly rejected: number } | undefined {
@@ -60,6 +70,7 @@ export function readExport(
   return { calls, rejected };
 }
 
+/** Returns the items of each parent's list `key`, or undefined if any list is malformed. */
 function childrenOf(parents: readonly Message[] | undefined, key: string): Message[] | undefined {
   const lists = parents?.map((parent) => parent[key] ?? []);
   if (lists === undefined || !lists.every(Array.isArray)) return undefined;
@@ -104,7 +115,7 @@ function callOf(record: Message, attributes: Attributes): ReportedCall | undefin
     Number.isSafeInteger(atMs) && [uncached, ...Object.values(amounts)].every(isAmount);
   if (!isValid || model === undefined) return undefined;
   const session = text('session.id', ID) ?? '';
-  // A resumed session starts its sequence again, so that needs the time.
+  // A resumed session restarts its sequence numbers, so the ID also needs the time.
   const request = text('request_id', ID) ?? `${amount('event.sequence')} ${atMs}`;
   const custom = attributes.get('anthropic.custom_base_url');
   const hasBaseUrl = custom === undefined ? undefined : custom !== false && custom !== 'false';

@@ -1,4 +1,7 @@
-/** Has Claude Code report a seat's usage through its telemetry, unless that is already in use. */
+/**
+ * Configures Claude Code's telemetry to report a subscription seat's usage to Halos, unless that
+ * telemetry already goes to another collector.
+ */
 import { dirname, join } from 'node:path';
 import type { Target, UsagePart } from '../parts/setup.js';
 import { tokenLine } from '../settings/command-line.js';
@@ -8,7 +11,10 @@ import { managedFiles, readManagedSettings } from './managed-settings.js';
 import { BASE_URL_HEADER, OTLP_PATH } from './usage-events.js';
 
 const HELPER = 'otelHeadersHelper';
-/** Not the variable for logs only, which would override a project's or a company's general one. */
+/**
+ * The general endpoint. The variable for logs only would override a project's or a company's
+ * general one.
+ */
 const ENDPOINT = 'OTEL_EXPORTER_OTLP_ENDPOINT';
 const SWITCHES: Readonly<Record<string, string>> = {
   CLAUDE_CODE_ENABLE_TELEMETRY: '1',
@@ -20,7 +26,7 @@ const TELEMETRY = new RegExp(
   '^(?:CLAUDE_CODE_ENABLE_TELEMETRY|OTEL_(?:LOGS|METRICS|TRACES)_EXPORTER|' +
     'OTEL_EXPORTER_OTLP_(?:[A-Z]+_)?(?:ENDPOINT|HEADERS|PROTOCOL|COMPRESSION))$',
 );
-/** A gateway needs a credential of Halos, which takes one of these or a key helper. */
+/** Variables that can hold a credential of Halos. A gateway needs one of them, or a key helper. */
 const CREDENTIALS = ['ANTHROPIC_API_KEY', 'ANTHROPIC_AUTH_TOKEN', 'ANTHROPIC_CUSTOM_HEADERS'];
 
 export const USAGE_KEYS: readonly string[] = [HELPER, ENDPOINT, ...Object.keys(SWITCHES)];
@@ -70,7 +76,7 @@ export function usageSettings(target: Target, file: string): Setting[] {
   ];
 }
 
-/** Those of an earlier setup. `isOwn` recognizes its commands. */
+/** Returns the usage settings of an earlier setup. `isOwn` recognizes that setup's commands. */
 export function usageLeftovers(
   file: string,
   table: Table,

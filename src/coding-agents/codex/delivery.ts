@@ -1,4 +1,4 @@
-/** Applies a profile to Codex. */
+/** What `halod` needs to apply a profile, the settings that a company distributes, to Codex. */
 
 import { dirname, join } from 'node:path';
 import type { DeliveryPart } from '../parts/delivery.js';
@@ -22,7 +22,10 @@ export const delivery: DeliveryPart = {
   },
 };
 
-/** Codex reads a user's command rules only from files of their own, in Starlark. */
+/**
+ * Renders a profile's command rules in Starlark. Codex reads a user's rules only from separate
+ * files in that language.
+ */
 function rulesText(rules: readonly PrefixRule[]): string | undefined {
   if (rules.length === 0) return undefined;
   // For validated text, which has no control characters, JSON and Starlark quote alike.

@@ -81,7 +81,7 @@ async function overridesOf({ file, gatewayUrl, hasHook }: Installed): Promise<Fi
   return findings;
 }
 
-/** A profile is a file of its own, or in older versions of Codex a table. */
+/** Returns Codex's own configuration profiles. Each is a file, or in older versions a table. */
 async function profilesOf(
   file: string,
   { profiles }: Table,

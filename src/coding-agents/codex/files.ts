@@ -12,7 +12,7 @@ export const FILES: SettingsFiles = {
   mcpHelperKey: 'http_headers_helper',
 };
 
-/** The first holds defaults, which a value in the user's file replaces. */
+/** Returns the machine-wide files. The first holds defaults, which the user's file can replace. */
 export function managedFiles({ systemRoot }: Machine): string[] {
   const names = ['config.toml', 'managed_config.toml', 'requirements.toml'];
   return names.map((one) => join(`${systemRoot}/etc/codex`, one));

@@ -1,4 +1,7 @@
-/** Codex's requests, and the errors and budgets that it shows to its user. */
+/**
+ * How the gateway recognizes Codex's requests, and shapes errors and budgets so that Codex shows
+ * them to its user.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isRecord } from '#runtime/json.js';
 import type { BudgetGauge, GatewayPart } from '../parts/gateway.js';
@@ -6,7 +9,7 @@ import { LITE_HEADER, sampleCall } from './sample-call.js';
 import { hasSucceeded, runsHook } from './tool-runs.js';
 import { isAutomaticTurn, TURN_HEADER, turnOf } from './turns.js';
 
-/** Codex retries every other status, or replaces its message. */
+/** The status of an error that the user must see. Codex retries others, or replaces the message. */
 const SHOWN_STATUS = 400;
 /** Upgrade Required. After it, Codex replaces a WebSocket connection with HTTP. */
 const NO_WEBSOCKET = 426;
@@ -21,7 +24,7 @@ export const gateway: GatewayPart = {
     const isNamed = [originator, userAgent].some((name) => /^codex/i.test(String(name)));
     return isNamed || TURN_HEADER in headers;
   },
-  // The spelling depends on its version.
+  // The header's spelling depends on the version of Codex.
   sessionHeaders: ['session-id', 'session_id'],
   promptIdOf(headers) {
     const turn = turnOf(headers);
@@ -30,9 +33,9 @@ export const gateway: GatewayPart = {
   },
   remoteUrlOf,
   isAutomaticTurn,
-  // Each turn has an ID, so such a call belongs to a tool of the current turn.
+  // Each turn has an ID, so a call without one belongs to a tool of the current turn.
   causeOf: () => ({ origin: 'continuation' }),
-  // Such as the thread that names a session.
+  // An example is the thread that generates a session's name.
   isSideThread(headers) {
     const { thread_source: source = 'user' } = turnOf(headers);
     return source !== 'user';
@@ -73,7 +76,7 @@ export const gateway: GatewayPart = {
   sampleCall,
 };
 
-/** As `halod` does, this prefers `origin` to the first remote. */
+/** Returns the workspace's Git remote. Like `halod`, it prefers `origin` to the first remote. */
 function remoteUrlOf(headers: IncomingHttpHeaders): string | undefined {
   const { workspaces } = turnOf(headers);
   const [workspace] = isRecord(workspaces) ? Object.values(workspaces) : [];
@@ -82,7 +85,10 @@ function remoteUrlOf(headers: IncomingHttpHeaders): string | undefined {
   return typeof url === 'string' ? url : undefined;
 }
 
-/** Codex shows them as a warning, a footer and a bar, which it names after the period's length. */
+/**
+ * Returns headers for the fullest budgets. Codex shows each as a warning, a footer and a bar, which
+ * it names after the period's length.
+ */
 function budgetHeaders(gauges: readonly BudgetGauge[]): [string, string][] {
   return gauges.slice(0, WINDOWS.length).flatMap(({ percent, periodMinutes, resetAtMs }, at) => {
     const values = {

@@ -1,6 +1,12 @@
 /**
- * Codex runs a hook only if its settings trust the hook's hash. The trust is keyed by the hook's
- * list position, so a moved hook needs a new key.
+ * Makes Codex trust the hooks that `halod setup` writes. Codex silently skips a hook unless
+ * `hooks.state` in its settings has the hook's hash, under a key of the form
+ * `FILE:EVENT:GROUP:INDEX`.
+ * - Setup computes the entries (`computeTrust`), and has the installed Codex confirm them
+ *   (`trustHooks`).
+ * - Background updates renew them without starting Codex (`renewTrust`).
+ * - Removing a hook shifts the positions of the user's own hooks, whose entries then need new keys
+ *   (`moveTrust`).
  */
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
@@ -19,7 +25,7 @@ import { isSame, isTable, type Setting, type Table, valueAt } from '../settings/
 const TRUST = ['hooks', 'state'];
 /** Captures the settings file, the event, the hook group's index, and the hook's index in it. */
 const KEY = /^(.+):([a-z_]+):(\d+):(\d+)$/s;
-/** Codex starts in well under a second. */
+/** How long Codex may take to list its hooks. It starts in well under a second. */
 const CODEX_MS_MAX = 10_000;
 
 /** A hook as Codex lists it. */
@@ -35,7 +41,10 @@ function eventOf(path: readonly string[]): string {
   return (path[1] ?? '').replace(/\B[A-Z]/g, '_$&').toLowerCase();
 }
 
-/** Call this after removing hooks from `before`, the list at `path`. Returns the changed paths. */
+/**
+ * Moves the trust entries of the remaining hooks to their new positions, after others were removed
+ * from `before`, the list at `path`. Returns the changed paths.
+ */
 export function moveTrust(
   file: string,
   table: Table,
@@ -67,7 +76,7 @@ function positionIn(groups: readonly unknown[], group: unknown, index: number): 
   return at < 0 ? undefined : `${at}:${handlersOf(groups[at]).indexOf(handler)}`;
 }
 
-/** A key may name the file with its symbolic links resolved. */
+/** Returns the spellings that a key can have for the file, whose symbolic links may be resolved. */
 function namesOf(file: string): string[] {
   if (!existsSync(file)) return [file];
   return [file, join(realpathSync(dirname(file)), basename(file)), realpathSync(file)];
@@ -116,14 +125,14 @@ function keyOf(
   return `${path}:${eventOf(list)}:${position}`;
 }
 
-/** As Codex computes it, with the keys in alphabetical order. */
+/** Hashes a hook as Codex does, with the keys in alphabetical order. */
 function hashOf(list: readonly string[], handler: Handler): string {
   const keys = Object.entries({ async: false, ...handler }).sort(([a], [b]) => (a < b ? -1 : 1));
   const identity = { event_name: eventOf(list), hooks: [Object.fromEntries(keys)] };
   return `sha256:${hash('sha256', JSON.stringify(identity))}`;
 }
 
-/** Codex silently skips a hook until its hash is recorded as trusted. */
+/** Returns the trust entries for hooks that are already in `table`. */
 export function computeTrust(
   hooks: readonly Setting[],
   table: Table,
@@ -138,8 +147,9 @@ export function computeTrust(
 }
 
 /**
- * Needs no Codex. Setup had Codex confirm the present entries, so one that `hashOf` reproduces
- * shows both how Codex names this file, and that it hashes a hook as `hashOf` does.
+ * Returns the trust entries for a changed or added hook, without starting Codex. Setup had Codex
+ * confirm the present entries, so one that `hashOf` reproduces shows both how Codex names this
+ * file, and that it hashes a hook as `hashOf` does. Undefined without such an entry.
  */
 export function renewTrust(hook: Setting, index: number, table: Table): Setting[] | undefined {
   const { file, path, value } = hook;
@@ -199,7 +209,10 @@ function startAppServer(env: NodeJS.ProcessEnv): ChildProcessByStdio<Writable, R
   return spawn('codex app-server', { env: withoutProject, stdio, shell: true, windowsHide: true });
 }
 
-/** Undefined if Codex is not installed, too old to list its hooks, or too slow. */
+/**
+ * Requests the list of hooks from `codex app-server`. Undefined if Codex is not installed, too old
+ * to list its hooks, or too slow.
+ */
 async function listHooks(env: NodeJS.ProcessEnv, clock: Clock): Promise<Listed[] | undefined> {
   // Without a PATH in `env`, Node would search a default one.
   if (env['PATH'] === undefined) return undefined;

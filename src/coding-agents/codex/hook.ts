@@ -1,4 +1,7 @@
-/** Codex's hook events and tools. */
+/**
+ * What `halod hook` needs to know about Codex: how to read its events, what each built-in tool
+ * does, and how to respond.
+ */
 import { requireKnownFormat } from '../hooks/event-format.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
 import type { HookPart, HookProcess, Tool } from '../parts/hook.js';

@@ -1,4 +1,7 @@
-/** Installs Codex's `requirements.toml`, which users cannot override. */
+/**
+ * Codex's part of the script from `halod setup --print --managed`. It installs `requirements.toml`,
+ * which users cannot override.
+ */
 import type { ManagedSteps } from '../parts/setup.js';
 import type { Setting } from '../settings/table.js';
 

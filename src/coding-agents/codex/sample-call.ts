@@ -1,4 +1,7 @@
-/** A model call with the headers and fields that Codex sends. */
+/**
+ * A model call with the headers and fields that Codex sends, with which `halo-gateway check` tests
+ * a provider.
+ */
 import type { Probe } from '../parts/gateway.js';
 
 export const LITE_HEADER = 'x-openai-internal-codex-responses-lite';

@@ -1,4 +1,4 @@
-/** Codex's sandbox, which is on by default, except on Windows. */
+/** Tells whether Codex's sandbox is on and can start. It is on by default, except on Windows. */
 import { readFileSync } from 'node:fs';
 import { ALLOW_NAMESPACES, EMPTY_COMMAND } from '../bubblewrap.js';
 import type { Sandbox } from '../parts/diagnosis.js';
@@ -9,7 +9,7 @@ import { sandboxModeOf } from './transcript.js';
 
 const UNCONFINED = 'danger-full-access';
 const CONFINED = ['read-only', 'workspace-write'];
-/** The first process in its sandbox. */
+/** The name of the first process inside the sandbox. */
 const LINUX_SANDBOX = 'codex-linux-sandbox';
 const FAILURE = /bwrap|bubblewrap|namespace|landlock/i;
 
@@ -48,7 +48,7 @@ export const sandbox: Sandbox = {
     if (platform === 'win32') return 'unknown';
     const { failure } = await run(['codex', 'sandbox', '--', ...EMPTY_COMMAND]);
     if (failure === undefined) return undefined;
-    // A Codex that is missing, or too old for this command, fails in other words.
+    // Any other message comes from a Codex that is missing, or too old for this command.
     if (!FAILURE.test(failure)) return 'unknown';
     return { cause: failure.replace(/\.$/, ''), fix: ALLOW_NAMESPACES };
   },

@@ -1,10 +1,14 @@
-/** Codex resumes a session with the provider that began it, whatever its settings now select. */
+/**
+ * Handles the sessions that exist when Codex is connected to Halos or disconnected from it. Codex
+ * resumes a session with the provider that began it, whatever its settings now select. So setup
+ * redirects the earlier providers to the gateway where it can, and tells the user about the rest.
+ */
 import { dirname, join } from 'node:path';
 import type { EarlierSessions } from '../parts/setup.js';
 import { namesIn, tableOrEmpty } from '../settings/read-settings.js';
 import { valueAt } from '../settings/table.js';
 
-/** `codex fork` lists only the current provider's sessions. */
+/** Tells how to find the ID, because `codex fork` lists only the current provider's sessions. */
 export const FORK_ADVICE =
   'To continue it through Halos, run `codex fork ID`. /status in the session shows its ID.';
 const HALOS_SESSIONS =

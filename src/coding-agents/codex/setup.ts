@@ -1,4 +1,7 @@
-/** The settings that connect Codex to Halos. */
+/**
+ * The settings that `halod setup` writes to connect Codex to Halos: a model provider for the
+ * gateway, the hooks, and the gateway's MCP servers.
+ */
 
 import type { SetupPart, Target } from '../parts/setup.js';
 import { tokenLine } from '../settings/command-line.js';
@@ -10,7 +13,10 @@ import { managedSteps } from './managed-steps.js';
 import { EARLIER_SESSIONS, hasChatGptLogin } from './sessions.js';
 import { transcripts } from './tool-runs.js';
 
-/** Well within the default token lifetime of 15 minutes, and equal to Claude Code's interval. */
+/**
+ * How often Codex renews its token: well within the default lifetime of 15 minutes, and as often as
+ * Claude Code.
+ */
 const REFRESH_MS = 300_000;
 /** Covers `halod`'s retries during a server restart. */
 const HELPER_TIMEOUT_MS = 20_000;
@@ -19,7 +25,7 @@ const HELPER_TIMEOUT_MS = 20_000;
  * stream. Seven of them take about 25 s, as long as its defaults together.
  */
 const RETRIES = { request_max_retries: 1, stream_max_retries: 7 };
-/** Without it, Codex offers its newer models no web search at a provider other than its own. */
+/** Without this flag, Codex offers its newer models no web search at another provider. */
 const SEARCH_FLAG = 'supports_standalone_web_search';
 
 export const setup: SetupPart = {
@@ -27,7 +33,7 @@ export const setup: SetupPart = {
   managedFiles,
   settings,
   choicesIn,
-  // It runs its key helper without a shell, and a hook's trust entry has the path of its file.
+  // Codex runs its key helper without a shell, and a trust entry has the path of its file.
   canTravel: false,
   leftoversIn(file, table, isOwn) {
     const own = ['model_providers', FILES.mcpKey]

@@ -1,9 +1,12 @@
-/** The ends of tool calls in Codex's transcripts. */
+/**
+ * Finds the ends of tool calls in Codex's transcripts. The hook uses them to tell the files that a
+ * session has written from those of others.
+ */
 import { isRecord } from '#runtime/json.js';
 import type { Timeline } from '../parts/hook.js';
 import { valueAt } from '../settings/table.js';
 
-/** In the output of a command that outlasts its call. Its item is completed when it exits. */
+/** Matches the output of a command that outlasts its call. Its item is completed when it exits. */
 const STILL_RUNNING = /session_id\\*":\s?\d|Process running with session ID|Script running/;
 
 export const timeline: Timeline = {

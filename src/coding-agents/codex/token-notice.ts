@@ -3,7 +3,7 @@
  * a notice instead, and the gateway returns its text as the error. A notice grants nothing.
  */
 const NOTICE = /^halo_notice_(\d{1,15})_([\w-]{1,4000})$/;
-/** At most three bytes each, which `NOTICE` fits. */
+/** In characters. Each takes at most three bytes, so the encoded text fits `NOTICE`. */
 const TEXT_LENGTH_MAX = 1_000;
 
 export interface Notice {
@@ -16,7 +16,7 @@ export function encodeNotice({ text, atMs }: Notice): string {
   return `halo_notice_${Math.floor(atMs)}_${encoded}`;
 }
 
-/** Undefined for any other credential. The text has no control characters. */
+/** Returns the notice without control characters, or undefined for any other credential. */
 export function decodeNotice(credential: string): Notice | undefined {
   const [, atMs, encoded] = NOTICE.exec(credential) ?? [];
   if (encoded === undefined) return undefined;

@@ -1,4 +1,7 @@
-/** The tools that Codex has run, as its requests and its transcripts show them. */
+/**
+ * Finds the tools that Codex has run, in its model calls and in its transcripts. Each of them
+ * should also have run the hook.
+ */
 import { isRecord } from '#runtime/json.js';
 import type { ConversationItem } from '../parts/gateway.js';
 import type { Transcripts } from '../parts/setup.js';

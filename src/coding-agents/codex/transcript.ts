@@ -3,7 +3,7 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { isRecord, parseObject } from '#runtime/json.js';
 import type { HookEvent, TurnState } from '../parts/hook.js';
 
-/** The first record names its originator after a few paths. */
+/** Enough for the first record, which names its originator after a few paths. */
 const HEAD_BYTES = 16 * 1024;
 /** Far more than Codex appends between two polls. */
 const TAIL_BYTES = 1024 * 1024;
@@ -14,9 +14,9 @@ export function isExecSession(path: string): boolean {
 }
 
 /**
- * Codex stops waiting for a tool after about 30 seconds and lets the model end its turn, but keeps
- * the hook alive and runs the command whenever the hook allows it. The result is `running` whenever
- * the transcript cannot be read.
+ * Returns whether the event's turn is still running, which is assumed if the transcript cannot be
+ * read. Codex stops waiting for a tool after about 30 seconds and lets the model end its turn, but
+ * keeps the hook alive and runs the command whenever the hook allows it.
  */
 export function turnStateOf({ turn_id: turn, transcript_path: path }: HookEvent): TurnState {
   if (typeof turn !== 'string' || typeof path !== 'string') return 'running';
@@ -40,7 +40,7 @@ export function sandboxModeOf(path: string): string | undefined {
   return typeof mode === 'string' ? mode : undefined;
 }
 
-/** Empty if the file cannot be read. */
+/** Returns the start or the end of a file, or an empty string if the file cannot be read. */
 function excerptOf(path: string, end: 'head' | 'tail', bytesMax: number): string {
   try {
     const stats = statSync(path);

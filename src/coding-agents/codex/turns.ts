@@ -1,6 +1,7 @@
 /**
- * Who started a turn of Codex. Each front end has its own names for a user's triggers, so the end
- * of the input decides: a user's turn ends with a message that Codex has not written itself.
+ * Tells whether a user started a turn of Codex, for the gateway's cap per prompt. Each front end
+ * has its own names for a user's triggers, so the end of the input decides: a user's turn ends with
+ * a message that Codex has not written itself.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isRecord, parseObject } from '#runtime/json.js';
@@ -8,13 +9,14 @@ import type { ConversationItem, RequestBody } from '../parts/gateway.js';
 
 export const TURN_HEADER = 'x-codex-turn-metadata';
 
-/** An automation that its schedule has started. Its text is the user's own. */
+/** The trigger of an automation that its schedule has started. Its text is the user's own. */
 const SCHEDULED = /^automation_\w+_scheduled$/;
 const OWN_MESSAGE = /^<(?:codex_internal_context|subagent_notification)[ >]/;
 const GOAL_REMINDER = '<codex_internal_context source="goal">';
 /** Records that the user has set, changed or resumed the goal. */
 const GOAL_CHANGE = '<codex_internal_context source="user_goal">';
 
+/** Parses the metadata that Codex sends about the turn. Empty if there is none. */
 export function turnOf(headers: IncomingHttpHeaders): Readonly<Record<string, unknown>> {
   const text = headers[TURN_HEADER];
   return (typeof text === 'string' && parseObject(text)) || {};
@@ -44,7 +46,7 @@ function followsGoalChange(items: readonly ConversationItem[]): boolean {
   return textOf(last).startsWith(GOAL_CHANGE);
 }
 
-/** Empty unless the item is a message in the user's role. */
+/** Returns the text of a message in the user's role, and an empty string for any other item. */
 function textOf({ role, content }: ConversationItem = {}): string {
   const text = role === 'user' && Array.isArray(content) ? content[0]?.text : undefined;
   return typeof text === 'string' ? text : '';

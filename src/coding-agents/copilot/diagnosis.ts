@@ -13,7 +13,7 @@ import { sandbox } from './sandbox.js';
 import { BASE_URL, KEY_COMMAND, loadingAdvice, MODEL } from './setup.js';
 
 const DISABLE_ALL = 'disableAllHooks';
-/** Its settings can have comments, so they are searched instead of parsed. */
+/** Finds that key outside a comment. The settings can have comments, so they are not parsed. */
 const DISABLES_HOOKS = new RegExp(String.raw`^(?:(?!//).)*"${DISABLE_ALL}"\s*:\s*true`, 'm');
 /** The first bytes of the byte order marks of UTF-8 and UTF-16. */
 const MARK_BYTES: readonly unknown[] = [0xef, 0xfe, 0xff];

@@ -1,4 +1,7 @@
-/** Copilot CLI's two formats of an event: its own, and the one for hooks of Claude Code. */
+/**
+ * Reads a tool call from a hook event of Copilot CLI. It has two formats: its own, and a translated
+ * one for the hooks that it finds in Claude Code's settings.
+ */
 import { isRecord, parseObject } from '#runtime/json.js';
 import { UnusableCall } from '../hooks/actions.js';
 import type { HookEvent } from '../parts/hook.js';
@@ -10,7 +13,7 @@ export interface Call {
   readonly atMs: number;
 }
 
-/** The names that it reports to a hook of Claude Code, with its own. */
+/** Maps the tool names of a translated event back to those of Copilot CLI. */
 const OWN_NAMES = new Map([
   ['Bash', process.platform === 'win32' ? 'powershell' : 'bash'],
   ['Read', 'view'],
@@ -25,7 +28,10 @@ const OWN_NAMES = new Map([
   ['Agent', 'task'],
 ]);
 
-/** Other programs that imitate Claude Code's events send a transcript or the call's ID. */
+/**
+ * Whether Copilot CLI has sent the event in Claude Code's format. Other programs that imitate that
+ * format send a transcript or the call's ID.
+ */
 export function isTranslated(event: HookEvent): boolean {
   const isBare = !('transcript_path' in event || 'tool_use_id' in event);
   return isBare && event['hook_event_name'] === 'PreToolUse' && 'timestamp' in event;
@@ -46,7 +52,7 @@ export function callOf(event: HookEvent): Call {
   return { tool, input, session: event['session_id'], atMs: Date.parse(String(timestamp)) };
 }
 
-/** Earlier versions send the arguments as JSON text. A patch is plain text. */
+/** Parses a tool's arguments, which earlier versions send as JSON text. A patch is plain text. */
 function inputOf(sent: unknown): unknown {
   return typeof sent === 'string' ? (parseObject(sent) ?? sent) : sent;
 }

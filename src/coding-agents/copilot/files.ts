@@ -4,7 +4,10 @@ import { type Machine, movedDirectory, type SettingsFiles } from '../parts/files
 
 export const POLICY_FILE = '/etc/github-copilot/policy.d/50-halos.json';
 
-/** Its own `settings.json` can have comments, and one invalid hook there turns off all of them. */
+/**
+ * The hooks get a file of their own, because `settings.json` can have comments, and one invalid
+ * hook there turns off all of them.
+ */
 export const FILES: SettingsFiles = {
   directoryVariable: 'COPILOT_HOME',
   userFiles(home, environment) {
@@ -21,7 +24,10 @@ export function directoryOf(file: string): string {
   return dirname(dirname(file));
 }
 
-/** It takes a command for its API key only from the environment, which this script sets. */
+/**
+ * Returns the path of the script that sets the provider's variables. Copilot CLI takes a command
+ * for its API key only from the environment.
+ */
 export function scriptOf(file: string): string {
   return join(directoryOf(file), process.platform === 'win32' ? 'halos.ps1' : 'halos.sh');
 }

@@ -1,12 +1,15 @@
-/** Copilot CLI's requests, and the errors that it shows to its user. */
+/**
+ * How the gateway recognizes Copilot CLI's requests, and shapes errors so that Copilot CLI shows
+ * them to its user.
+ */
 import type { GatewayPart } from '../parts/gateway.js';
 
-/** Failed Dependency. */
+/** Failed Dependency, sent in place of `HIDDEN_STATUSES`. */
 const SHOWN_STATUS = 424;
-/** For these, it replaces the message with its own advice. */
+/** For these statuses, Copilot CLI replaces the message with its own advice. */
 const HIDDEN_STATUSES = [401, 403, 404];
 
-/** Its calls name neither their session nor their prompt. */
+/** Copilot CLI's calls name neither their session nor their prompt. */
 export const gateway: GatewayPart = {
   // `halod setup` sets this header.
   isSender: (headers) => headers['user-agent'] === 'copilot-cli',

@@ -1,4 +1,7 @@
-/** Copilot CLI's hook events and tools. */
+/**
+ * What `halod hook` needs to know about Copilot CLI: how to read its events, what each built-in
+ * tool does, and how to respond.
+ */
 import { join } from 'node:path';
 import { isRecord } from '#runtime/json.js';
 import { mcpNames } from '../hooks/mcp-names.js';
@@ -24,7 +27,7 @@ const TOOLS = new Map<string, Tool>([
   ['glob', { kind: 'search', key: 'pattern', facts: { namesOnly: true } }],
   ['web_fetch', { kind: 'fetch', key: 'url' }],
 ]);
-/** These type into a running shell. */
+/** The tools that type into a running shell, each with the tool of that shell. */
 const TYPING_TOOLS = new Map([
   ['write_bash', 'bash'],
   ['write_powershell', 'powershell'],
@@ -56,7 +59,7 @@ export const hook: HookPart = {
       callId: Number.isFinite(atMs) ? `${session}-${atMs}` : undefined,
     };
   },
-  // It also runs the hooks in a repository's `.claude/settings.json`.
+  // Copilot CLI also runs the hooks in a repository's `.claude/settings.json`.
   isGuestEvent: (event, environment) => PROJECT_VARIABLE in environment && isTranslated(event),
   hasOwnTools: true,
   toolOf(name, input) {
@@ -68,16 +71,17 @@ export const hook: HookPart = {
   timeline,
   serverSpelling: (name) => name,
   ...FLAT_OUTPUT,
-  // It runs the tool if it cannot parse a denial, unless the exit code is 2.
+  // Copilot CLI runs the tool if it cannot parse a denial, unless the exit code is 2.
   needsExitCode: (_event, _platform, isQuestion) => !isQuestion,
   hidesErrors: true,
-  // It runs the prompt hook, but shows none of its output.
+  // Copilot CLI runs the prompt hook, but shows none of its output.
   showsNotices: () => false,
 };
 
 /**
- * Only a terminal session has the loader, which restarts it after an update. A wrong result is
- * safe: without a user, Copilot CLI denies the call, and the console can always confirm it.
+ * Whether the session runs in a terminal. Only a terminal session has the loader, which restarts it
+ * after an update. A wrong result is safe: without a user, Copilot CLI denies the call, and the
+ * console can always confirm it.
  */
 function isInteractive(environment: NodeJS.ProcessEnv): boolean {
   return 'COPILOT_LOADER_PID' in environment;
@@ -97,7 +101,7 @@ function serversIn(file: string): string[] {
     const servers = table[FILES.mcpKey] ?? table;
     return isRecord(servers) ? Object.keys(servers) : [];
   } catch {
-    // Its tools are then decided under every name that they can have.
+    // The tools of this file's servers are then decided under every name that they can have.
     return [];
   }
 }

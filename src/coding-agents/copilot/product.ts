@@ -7,7 +7,7 @@ export const product: Product = {
   dialects: ['anthropic', 'openai'],
   keepsLogin: true,
   modelPatterns: [],
-  // Its catalog spells versions with a dot, so only a name without one fits the provider too.
+  // Copilot CLI spells versions with a dot, so only a name without one fits the provider too.
   defaultModel: 'claude-sonnet-5',
   offersSearchAlways: false,
   canConfirm: true,

@@ -1,4 +1,4 @@
-/** Copilot CLI's sandbox, in which it also runs the user's hooks. */
+/** Tells whether Copilot CLI's sandbox is on and can start. The user's hooks also run inside it. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseObject } from '#runtime/json.js';

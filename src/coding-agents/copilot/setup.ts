@@ -1,4 +1,7 @@
-/** The settings that connect Copilot CLI to Halos. */
+/**
+ * The settings that `halod setup` writes to connect Copilot CLI to Halos: a file of hooks, and a
+ * shell script with the variables that send model calls to the gateway.
+ */
 import { shellWord } from '#command-line/program/shell-word.js';
 import { powerShellWord } from '#command-line/program/windows-word.js';
 import type { SetupPart, Target } from '../parts/setup.js';
@@ -17,9 +20,12 @@ export const BASE_URL = 'COPILOT_PROVIDER_BASE_URL';
 export const KEY_COMMAND = 'COPILOT_PROVIDER_API_KEY_COMMAND';
 export const MODEL = 'COPILOT_MODEL';
 const TYPE = 'COPILOT_PROVIDER_TYPE';
-/** It requires a model, and does not ask a provider for its list. */
+/** The model for OpenAI's API. Copilot CLI requires one, and does not request a provider's list. */
 const OPENAI_MODEL = 'gpt-5.4';
-/** Its terminal shows nothing during the wait, and Esc takes effect only afterward. */
+/**
+ * The hook's wait for an approver. Copilot CLI shows nothing during it, and Esc takes effect only
+ * afterward.
+ */
 const WAIT = ['--wait', '1m'];
 
 export const setup: SetupPart = {
@@ -37,7 +43,7 @@ export const setup: SetupPart = {
       allowsWebSearch: true,
     };
   },
-  // Its hooks run without a shell, which would expand `$HOME`.
+  // Copilot CLI runs hooks without a shell, which would be needed to expand `$HOME`.
   canTravel: false,
   leftoversIn(file, table, isOwn) {
     if (isOwn(table[KEY_COMMAND]))
@@ -59,7 +65,10 @@ export const setup: SetupPart = {
   },
 };
 
-/** `file` is the main file. The line is harmless after `--undo` has removed the script. */
+/**
+ * Tells the user how to load the script of variables. `file` is the main settings file. The line is
+ * harmless after `--undo` has removed the script.
+ */
 export function loadingAdvice(file: string): string {
   const script = scriptOf(file);
   const literal = powerShellWord(script);
@@ -83,7 +92,7 @@ function settings(target: Target): Setting[] {
     [TYPE]: dialect,
     ...(isOpenAi && { COPILOT_PROVIDER_WIRE_API: 'responses' }),
     [KEY_COMMAND]: tokenLine(tokenCommand(target, MODEL_AUDIENCE), target),
-    // Its own is that of the provider's SDK, which the gateway cannot tell from other programs.
+    // The default user agent is that of the provider's SDK, which other programs send too.
     COPILOT_PROVIDER_HEADERS: 'User-Agent: copilot-cli',
     [MODEL]: isOpenAi ? OPENAI_MODEL : product.defaultModel,
   };

@@ -1,4 +1,8 @@
-/** The actions that describe a coding agent's tool call on its device, for policy evaluation. */
+/**
+ * The actions into which the hook splits a coding agent's tool call. Policies decide each action,
+ * and the strictest result applies. For example, `cat a > b` is a `shell:run`, a `file:read` and a
+ * `file:write`.
+ */
 import { hash } from 'node:crypto';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Facts } from './facts.js';
@@ -11,16 +15,23 @@ export const RESOURCE_TYPES = {
   'tool:call': 'Tool',
 } as const;
 
-/** The limit per call. Each action blocks other decisions for a fraction of a millisecond. */
+/** The most actions per call. Each blocks other decisions for a fraction of a millisecond. */
 export const ACTIONS_MAX = 512;
-/** Leaves capacity for the rest of the context within `VALUES_MAX`. */
+/**
+ * The most arguments per command. It leaves the rest of the context capacity within `VALUES_MAX`.
+ */
 export const ARGS_MAX = 900;
-/** Excludes here-documents. An audit record contains a command up to three times. */
+/**
+ * The largest command, without its here-documents. An audit record contains it up to three times.
+ */
 export const COMMAND_BYTES_MAX = 64 * 1024;
 /** `PATH_MAX` on Linux. */
 export const PATH_LENGTH_MAX = 4_096;
 
-/** The resource's type follows from the action. The other fields become its context. */
+/**
+ * One thing that a tool call does. The resource's type follows from the action. The other fields
+ * become its context.
+ */
 export type LocalAction = Facts & {
   readonly action: keyof typeof RESOURCE_TYPES;
   readonly resource: string;
@@ -31,7 +42,7 @@ export type LocalAction = Facts & {
   readonly inside?: boolean | undefined;
   /** Part of the command or path is known only at run time. */
   readonly computed?: boolean | undefined;
-  /** It happens on another machine, behind `ssh`. Release 1.2 does not know such actions. */
+  /** The action happens on another machine, behind `ssh`. Release 1.2 does not know this field. */
   readonly remote?: boolean | undefined;
 };
 
@@ -44,7 +55,7 @@ export interface LocalCall {
 /** A call that cannot be evaluated. The message tells the model what to change. */
 export class UnusableCall extends Error {}
 
-/** Stands in for file contents, which never leave the device. */
+/** Returns the size and digest that stand in for file contents, which never leave the device. */
 export function summaryOf(content: string): string {
   return `[${Buffer.byteLength(content)} bytes, sha256:${hash('sha256', content)}]`;
 }

@@ -1,4 +1,7 @@
-/** Which action decides a coding agent's built-in tool. */
+/**
+ * Tells which action decides a coding agent's built-in tool. Policy validation uses this to warn
+ * about a rule such as `Tool::"Bash"`, which no call matches.
+ */
 import { isCodingAgent } from '../names.js';
 import type { Tool } from '../parts/hook.js';
 import { HOOK_PARTS } from '../registry/hook.js';
@@ -13,7 +16,10 @@ const ACTIONS: Readonly<Record<Tool['kind'], LocalAction['action']>> = {
   fetch: 'egress',
 };
 
-/** For `Bash` or `claude-code/Bash`. Undefined for a tool that is decided as `tool:call`. */
+/**
+ * Returns the action for an ID such as `Bash` or `claude-code/Bash`. Undefined for a tool that is
+ * decided as `tool:call`.
+ */
 export function builtInActionOf(id: string): LocalAction['action'] | undefined {
   const [first = '', name] = id.split('/', 2);
   if (name !== undefined && !isCodingAgent(first)) return undefined;

@@ -4,7 +4,10 @@ import type { Text } from './files.js';
 import { isDatabaseClient, isInterpreter, statementsIn, statementsInCode } from './sql.js';
 import { isDryRun, subcommandsOf } from './subcommands.js';
 
-/** The facts that follow from a command's words. `input` returns its standard input, if known. */
+/**
+ * Returns the facts (`facts.ts`) that follow from a command's words alone, without a look at the
+ * device. `input` returns the command's standard input, if that is known.
+ */
 export function commandFacts(program: string, args: readonly Text[], input: () => string): Facts {
   const words = args.map(({ value }) => value);
   const subcommands = subcommandsOf(program, words);

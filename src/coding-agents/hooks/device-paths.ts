@@ -1,4 +1,7 @@
-/** Looks up paths on a device. Every result has the spelling of `resolvePath`. */
+/**
+ * Looks up the paths of a tool call on the device: their letter case, their links, and whether they
+ * exist. Every result has the spelling of `resolvePath`.
+ */
 import {
   ignoresCase,
   isSamePath,
@@ -19,16 +22,18 @@ export class DevicePaths {
     this.ownShares = [home, directory, ...projects].map((one) => shareOf(this.spelled(one)));
   }
 
+  /** Returns the absolute form of a path, without a look at the disk. */
   spelled(path: string, directory = this.workspace.directory): string {
     return resolvePath(directory, path, windowsFolder('TEMP', this.workspace));
   }
 
-  /** Rules compare names exactly, so a file that exists gets its letter case from the disk. */
+  /** Returns the path in its letter case on disk, because rules compare names exactly. */
   cased(path: string): string {
     const real = ignoresCase(path) ? this.real(path) : path;
     return isSamePath(real, path) ? real : path;
   }
 
+  /** Follows every symbolic link in the path. */
   real(path: string): string {
     return this.isForeign(path) ? path : this.spelled(this.workspace.realPath(path));
   }
@@ -43,7 +48,10 @@ export class DevicePaths {
     return !this.isForeign(path) && this.workspace.exists(path);
   }
 
-  /** A look at another share would sign the user in to its server before the call is allowed. */
+  /**
+   * Whether the path is on another Windows share than the workspace. Such a path is not looked up,
+   * which would sign the user in to its server before the call is allowed.
+   */
   isForeign(path: string): boolean {
     const share = this.isWindows ? shareOf(path) : undefined;
     return share !== undefined && !this.ownShares.includes(share);

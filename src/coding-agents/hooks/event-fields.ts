@@ -1,4 +1,4 @@
-/** The checks of a tool call's event that `halod` and the server share. */
+/** Validates the event of a tool call, in the same way for `halod` and the server. */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { isRecord } from '#runtime/json.js';
 import type { CodingAgent } from '../names.js';
@@ -28,7 +28,10 @@ export interface EventFields {
   readonly input: JsonObject;
 }
 
-/** Throws `UnusableCall`. `isAbsolute` is that of the device's platform. */
+/**
+ * Returns the event's required fields, or throws `UnusableCall`. `isAbsolute` is that of the
+ * device's platform.
+ */
 export function fieldsOf(event: HookEvent, isAbsolute: (path: string) => boolean): EventFields {
   const field = (key: string): string => {
     const value = event[key];

@@ -1,24 +1,28 @@
 /**
- * What a device knows about an action beyond its command or path. A device omits the facts that
- * have their default value, and release 1.0 has none of them.
+ * Facts: what a device knows about an action beyond its command or path, such as whether a Git
+ * command discards work. Rules read them from the request's context.
+ *
+ * A device omits the facts that have their default value. Releases have added facts, and 1.0 has
+ * none, so the `without…` functions reduce an action to what an older release knows.
  */
 
+/** Where a path can be. `above` is a directory that contains the project, or a job's own folder. */
 export const PLACES = ['project', 'above', 'temporary', 'home', 'system', 'unknown'] as const;
 export type Place = (typeof PLACES)[number];
 
 export const STATEMENTS = ['drop', 'truncate', 'delete', 'update', 'update-all'] as const;
 export type Statement = (typeof STATEMENTS)[number];
 
-/** Together with `ARGS_MAX`, this stays within `VALUES_MAX`. */
+/** The most subcommands per command. With `ARGS_MAX`, it stays within `VALUES_MAX`. */
 export const SUBCOMMANDS_MAX = 48;
 /** The branch of a push that changes all branches, or one that is unknown. */
 export const ANY_BRANCH = '*';
 
-/** Together with `ARGS_MAX` and `SUBCOMMANDS_MAX`, this stays within `VALUES_MAX`. */
+/** The most variables per command. With the two other limits, it stays within `VALUES_MAX`. */
 export const VARIABLES_MAX = 24;
-/** For `NAME=value`, and for a target. Each command of a call repeats them. */
+/** The longest `NAME=value` or target. Each command of a call repeats them. */
 export const VARIABLE_LENGTH_MAX = 256;
-/** For the names of one command's targets. */
+/** The most names of one command's targets. */
 export const TARGET_NAMES_MAX = 32;
 /** A target, or a variable's value, that the device could not determine. */
 export const UNKNOWN = '?';
@@ -26,7 +30,10 @@ export const UNKNOWN = '?';
 export const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace'] as const;
 export type Target = (typeof TARGETS)[number];
 
-/** Absent where they do not apply. Release 1.2 does not know these facts. */
+/**
+ * What a command is aimed at. These facts are absent where they do not apply, and release 1.2 does
+ * not know them.
+ */
 interface TargetFacts extends Record<Target, string> {
   /** `NAME=value` for each variable that the command line sets for the command. */
   readonly variables: readonly string[];
@@ -34,13 +41,15 @@ interface TargetFacts extends Record<Target, string> {
   readonly targets: readonly string[];
   /** Its hosts, applications and further names. See `DESTINATION_KIND`. */
   readonly destinations: readonly string[];
-  /** It is not `readOnly`, but what it sends to its destination only reads. */
+  /** The command is not `readOnly`, but what it sends to its destination only reads. */
   readonly inspects: boolean;
   /** Only in a job: any database that the command reaches is the job's own. */
   readonly localDatabase: boolean;
 }
 export const TARGET_FACTS: readonly string[] = ['variables', 'targets', ...TARGETS];
-/** Begins a destination whose kind is known. Any other can be an arbitrary operand. */
+/**
+ * Matches the prefix of a destination whose kind is known. Any other can be an arbitrary operand.
+ */
 export const DESTINATION_KIND = new RegExp(`^(?:host|app|gcloudProject|${TARGETS.join('|')})=`);
 /** Release 1.3 does not know these facts. */
 const LATEST_FACTS: readonly string[] = [
@@ -54,13 +63,13 @@ const LATEST_FACTS: readonly string[] = [
 export interface CommandFacts {
   /** The program with each number of its leading operands: `git`, `git stash`, `git stash pop`. */
   readonly subcommands: readonly string[];
-  /** It only prints help, or what it would do. */
+  /** The command only prints help, or what it would do. */
   readonly dryRun: boolean;
-  /** It changes nothing at its target. */
+  /** The command changes nothing at its target. */
   readonly readOnly: boolean;
-  /** Its output reaches the model. */
+  /** The command's output reaches the model. */
   readonly printed: boolean;
-  /** It outputs all environment variables, or one whose name suggests a secret. */
+  /** The command outputs all environment variables, or one whose name suggests a secret. */
   readonly environment: boolean;
   /** The kinds of statements that a database client gets. */
   readonly sql: readonly Statement[];
@@ -115,7 +124,7 @@ const COMMAND_DEFAULTS: CommandFacts = {
 };
 const PATH_DEFAULTS: PathFacts = { place: 'unknown', homePath: '', projectPath: '' };
 
-/** By action. */
+/** By action, the values of the facts that a device omits. */
 export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   'shell:run': COMMAND_DEFAULTS,
   'file:read': { ...PATH_DEFAULTS, printed: false, namesOnly: false },
@@ -128,7 +137,7 @@ export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   },
 };
 
-/** A hook leaves out each of these for a server that does not know it. */
+/** The names of all facts. A hook leaves out each one that its server does not know. */
 export const FACT_NAMES: ReadonlySet<string> = new Set([
   'project',
   'repository',

@@ -1,4 +1,11 @@
-/** Resolves the paths of one tool call into file actions. */
+/**
+ * Turns the paths of one tool call into `file:read` and `file:write` actions.
+ *
+ * A relative path depends on the working directory, which is uncertain after a `cd` that may fail.
+ * So `Files` tracks every possible directory, and adds an action for each path that results. It
+ * also adds a path's other spellings, such as the target of a link, since a policy may name either.
+ * For a delete or an overwrite, it asks the workspace whether unsaved work would be lost.
+ */
 import { posix } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
 import { DevicePaths } from './device-paths.js';
@@ -12,8 +19,8 @@ import type { Loss, LossDetails, Workspace } from './workspace.js';
 export type { Change, Loss, Repositories, Workspace } from './workspace.js';
 
 /**
- * If `computed`, part of the text is known only at run time, and `value` has a placeholder or the
- * source text for that part.
+ * A word of a command, or a path. If `computed`, part of the text is known only at run time, and
+ * `value` has a placeholder or the source text for that part.
  */
 export interface Text {
   readonly value: string;
@@ -30,19 +37,21 @@ interface Path {
   readonly computed: boolean;
   /** If the path starts with an unknown part, and so can be anywhere: the rest of it. */
   readonly tail?: string | undefined;
-  /** It is only created, as an empty directory. */
+  /** The call only creates the path, as an empty directory. */
   readonly isNewDirectory?: boolean;
 }
 
-/** By path. Never changed in place. */
+/** Possible working directories, by path. The map is never changed in place. */
 export type Directories = ReadonlyMap<string, Path>;
 
 /** A limit is needed because every relative `cd` can double the number of possible directories. */
 const DIRECTORIES_MAX = 128;
 const DEVICE = String.raw`/dev/(?:null|zero|u?random|tty|std(?:in|out|err)|fd/\d+)`;
-/** Windows has `nul` in every directory. */
+/**
+ * Matches devices such as `/dev/null`, which need no action. Windows has `nul` in every directory.
+ */
 const STREAM = new RegExp(`^(?:(?:[A-Z]:)?${DEVICE}|[A-Z]:.*/(?:nul|NUL))$`);
-/** Also in a comment, or in the command of a `credential_process`. */
+/** Matches a sign of a key in `~/.aws/config`, also in a comment or in a `credential_process`. */
 const AWS_KEY = /access_?key|(?:session|security)_?token|secret|password|\bA[KS]IA[A-Z\d]{16}/i;
 const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
@@ -79,7 +88,7 @@ export class Files {
     };
   }
 
-  /** Returns the directories that are current if the change succeeds. */
+  /** Applies a `cd`. Returns the directories that are current if the change succeeds. */
   enter(directory: Text): Directories {
     const all = this.resolved(directory, this.directories);
     this.directories = byPath([...this.directories.values(), ...all]);
@@ -88,7 +97,7 @@ export class Files {
     return byPath(targets);
   }
 
-  /** For `cd -` and `popd`, which return to some earlier directory. */
+  /** Applies `cd -` or `popd`, which return to some earlier directory. */
   goBack(): void {
     this.current = this.directories;
   }
@@ -115,13 +124,13 @@ export class Files {
     return this.resolved(path, this.directories).some(({ value }) => this.paths.exists(value));
   }
 
-  /** A read, or a write that keeps the file's content. */
+  /** Adds a read, or a write that keeps the file's content. */
   add(action: Access, text: Text, facts: Partial<AccessFacts> = {}): void {
     if (action === 'file:write') this.reportWrite(text, false);
     this.addAccess(action, text, facts);
   }
 
-  /** A write that creates an empty directory. */
+  /** Adds a write that creates an empty directory. */
   addDirectory(text: Text): void {
     for (const one of this.resolved(text, this.directories)) {
       const path = { ...one, isNewDirectory: true };
@@ -130,7 +139,7 @@ export class Files {
     }
   }
 
-  /** A write that replaces the file's whole content. */
+  /** Adds a command's write that replaces the file's whole content. */
   addOverwrite(text: Text): void {
     for (const path of this.guessed(text, this.current)) {
       const facts = this.lossOf(path, 'content');
@@ -140,7 +149,10 @@ export class Files {
     this.addAccess('file:write', text, {});
   }
 
-  /** The same by a file tool, for which rules that read only `discardsWork` never ask. */
+  /**
+   * Adds a file tool's write that replaces the whole content. It never has `discardsWork`, so rules
+   * that read only that fact do not stop it.
+   */
   addReplacement(text: Text, content?: string): void {
     const paths = this.resolved(text, this.current);
     const unrecoverable = paths.some(
@@ -167,7 +179,10 @@ export class Files {
     return this.reached(steps).every((path) => this.placeOf(path) === 'temporary');
   }
 
-  /** A delete is also a write. An empty path deletes nothing. `content` is written there next. */
+  /**
+   * Adds a delete, which is also a write. An empty path deletes nothing. `content` is what the call
+   * writes there next.
+   */
   addDelete(text: Text, recursive: boolean, canLoseWork = true, content?: string): void {
     const guesses = text.guesses?.filter(Boolean);
     const deleted = this.guessed({ ...text, guesses }, this.current);
@@ -186,8 +201,9 @@ export class Files {
   }
 
   /**
-   * On Windows, several programs that delete a tree also empty the directories that junctions in it
-   * lead to. Their versions are unknown, so every recursive delete is assumed to.
+   * Adds deletes for the targets of the junctions in a tree. On Windows, several programs that
+   * delete a tree also empty the directories that junctions in it lead to. Their versions are
+   * unknown, so every recursive delete is assumed to.
    */
   addJunctions(tree: Text): void {
     const { linkTargets } = this.workspace;
@@ -234,6 +250,9 @@ export class Files {
     return this.locate(path.value, path).place;
   }
 
+  /**
+   * Returns whether deleting or replacing the path loses work: `discardsWork` and `unrecoverable`.
+   */
   private lossOf(path: Path, loss: Loss, details: LossDetails = {}): Partial<AccessFacts> {
     const { value } = path;
     const { losesWork, isUnrecoverable } = this.workspace;
@@ -253,6 +272,7 @@ export class Files {
     return { discardsWork, unrecoverable };
   }
 
+  /** Notifies the workspace of a file that the call would write. */
   private reportWrite(text: Text, isWhole: boolean, content?: string): void {
     for (const path of this.guessed(text, this.current)) {
       const isWatched = !STREAM.test(path.value) && !this.paths.isForeign(path.value);
@@ -309,7 +329,10 @@ export class Files {
     }
   }
 
-  /** AWS keeps profiles and regions there, but also accepts keys. */
+  /**
+   * Whether the path is `~/.aws/config` without a key. AWS keeps profiles and regions there, but
+   * also accepts keys.
+   */
   private isKeyless(path: string, usualPaths: readonly string[]): boolean {
     const isConfig = (one: string): boolean => one.endsWith('/.aws/config');
     // A link can lead from there to `credentials`, which stays what it is.
@@ -321,8 +344,9 @@ export class Files {
   }
 
   /**
-   * Rules forbid writing an agent's settings directory, which could replace the files in it.
-   * Creating it cannot, and the slash keeps those rules from matching.
+   * Returns the action's resource, with a trailing slash for a new settings directory. Rules forbid
+   * writing an agent's settings directory, which could replace the files in it. Creating it cannot,
+   * and the slash keeps those rules from matching.
    */
   private nameOf(resource: string, { isNewDirectory }: Path): string {
     const { settingsDirectories = [] } = this.workspace;
@@ -336,6 +360,7 @@ export class Files {
     return { place: 'unknown', homePath: tail === '' ? '' : `~${tail}`, projectPath: '' };
   }
 
+  /** Returns the path with its symbolic links resolved. */
   private followed(text: Text, path: Path): Path {
     if (STREAM.test(path.value)) return path;
     // The OS resolves a link before a following `..`, so such a path must not be normalized first.
@@ -344,10 +369,12 @@ export class Files {
     return { ...path, value: this.paths.real(target) };
   }
 
+  /** Like `resolved`, for each form that a computed text can take. */
   private guessed({ value, computed, guesses = [value] }: Text, from: Directories): Path[] {
     return guesses.flatMap((guess) => this.resolved({ value: guess, computed }, from));
   }
 
+  /** Returns the absolute path that the text has in each of the directories `from`. */
   private resolved({ value, computed }: Text, from: Directories): Path[] {
     const { home } = this.workspace;
     const slashed = this.paths.isWindows ? value.replaceAll('\\', '/') : value;

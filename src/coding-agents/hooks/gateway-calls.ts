@@ -1,18 +1,24 @@
 /**
- * What a hook reports of a tool call that a gateway decides. The report has no actions, so a server
- * up to release 1.6 allows it, instead of applying the gateway's rules a second time.
+ * Builds a hook's report of an MCP tool call that goes through a gateway, which decides it. The
+ * report has no actions, so a server up to release 1.6 allows it, instead of applying the gateway's
+ * rules a second time.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { mcpToolId } from '#policy/names/aliases.js';
 import type { LocalAction, LocalCall } from './actions.js';
 import { statementsInArguments } from './sql.js';
 
-/** The arguments are sent only if the server needs them for the rules about SQL. */
+/**
+ * Returns the report. It has the arguments only if the server needs them for the rules about SQL.
+ */
 export function gatewayCall(tool: string, input: JsonObject): LocalCall {
   return { actions: [], arguments: sqlActionOf(tool, input) === undefined ? {} : input };
 }
 
-/** `tool` is the client's name. Undefined unless an MCP tool's arguments have the fact `sql`. */
+/**
+ * Returns an action with the fact `sql` if an MCP tool's arguments contain such statements. `tool`
+ * is the client's name for the tool.
+ */
 export function sqlActionOf(tool: string, input: JsonObject): LocalAction | undefined {
   const resource = mcpToolId(tool);
   if (resource === undefined) return undefined;

@@ -1,19 +1,27 @@
-/** The files that a build or a tool creates again, by exact name. Paths are relative, with `/`. */
+/**
+ * Recognizes, by exact name, the files that a build or a tool creates again. Deleting them loses no
+ * work. Paths are relative, with `/`.
+ */
 
 const names = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
-/** Only tools use these names. */
+/** Folder names that only tools use. */
 const TOOL_FOLDERS = names(`
   node_modules __pycache__ .cache .pytest_cache .mypy_cache .ruff_cache .tox .venv .next .nuxt
   .turbo .svelte-kit .astro .angular .vite .parcel-cache .docusaurus .nyc_output .gradle .terraform
   .build .dart_tool DerivedData Pods htmlcov storybook-static playwright-report
   .output .expo .swc .rollup.cache .sass-cache .vscode-test .nox .eggs .stack-work .zig-cache
   dist-newstyle elm-stuff bower_components CMakeFiles`);
-/** A folder of source code can have one of these names too, but then Git tracks files in it. */
+/**
+ * The usual names of build output. A folder of source code can have one too, but then Git tracks
+ * files in it.
+ */
 const BUILD_FOLDERS = names(`
   build _build cmake-build-debug cmake-build-release dist out target obj coverage venv _site
   test-results`);
-/** These hold scripts or notes just as often, so only Git's ignore rules can tell. */
+/**
+ * Folders that hold scripts or notes just as often as output, so only Git's ignore rules can tell.
+ */
 const IGNORED_FOLDERS = names('bin vendor deps tmp');
 const FILES = names(`
   .DS_Store Thumbs.db .eslintcache .coverage a.out nohup.out coverage.out coverage.xml lcov.info
@@ -27,7 +35,7 @@ const TOOL_PATH = /(?:^|\/)(?:Library\/Caches|\.npm\/_\w+|[^/]+\.egg-info)\//;
  */
 export type Standing = 'ignored' | 'untracked' | 'other';
 
-/** The path of a folder ends with `/`. */
+/** Whether the path is generated. The path of a folder ends with `/`. */
 export function isGenerated(path: string, standing: Standing): boolean {
   const folders = path.split('/');
   const file = folders.pop() ?? '';
@@ -40,7 +48,10 @@ export function isGenerated(path: string, standing: Standing): boolean {
   );
 }
 
-/** For a path whose repository cannot be inspected. `projectPath` is empty outside the project. */
+/**
+ * Like `isGenerated`, for a path whose repository cannot be inspected. `projectPath` is empty
+ * outside the project.
+ */
 export function looksGenerated(path: string, projectPath: string, isFolder: boolean): boolean {
   const end = isFolder ? '/' : '';
   if (projectPath === '') return isGenerated(path + end, 'other');

@@ -1,4 +1,9 @@
-/** What a Git command would discard, and which branches it pushes. */
+/**
+ * Derives the facts of Git commands: whether one discards work that exists nowhere else, and which
+ * remote branches a push changes. Earlier commands of the same call count, so
+ * `git stash && git reset --hard` discards nothing. If in doubt, a command is assumed to discard
+ * work.
+ */
 import { ANY_BRANCH, type Facts } from './facts.js';
 import type { Change, Repositories, Text } from './files.js';
 
@@ -40,7 +45,7 @@ const VALUED: Readonly<Record<string, readonly string[]>> = {
 };
 /** The options with which `git stash` still saves every change. */
 const WHOLE_STASH = /^-(?:[amqu]|-all|-message|-quiet|-include-untracked)$/;
-/** Unlike `v1.2` and `fix/login`. */
+/** Matches an operand that is a path, unlike revisions such as `v1.2` and `fix/login`. */
 const FILE_LIKE = /^\.{1,2}(?:\/|$)|^:\/|[*?]|\/$|\.[A-Za-z]\w*$/;
 
 /** The Git commands of one call, in order. Only those that need it look at a repository. */
@@ -59,8 +64,9 @@ export class GitCommands {
   ) {}
 
   /**
-   * One entry for each branch of a push. `isOpen`: more arguments are added at run time.
-   * `hasSucceeded` reports whether a later command runs only if this one succeeds.
+   * Returns a command's facts, with one entry for each branch of a push. `isOpen` means that more
+   * arguments are added at run time. `hasSucceeded` reports whether a later command runs only if
+   * this one succeeds.
    */
   factsOf(args: readonly Text[], isOpen: boolean, hasSucceeded = () => false): Facts[] {
     const command = parsed(args);
@@ -79,6 +85,7 @@ export class GitCommands {
     return [{ discardsWork }];
   }
 
+  /** Records a `git stash` that saves every change of a known directory. */
   private noteStash(command: GitCommand, hasSucceeded: () => boolean): void {
     const { options, operands, paths, steps } = command;
     const [verb = 'push', ...rest] = operands.map(({ value }) => value);
@@ -98,7 +105,7 @@ export class GitCommands {
     const isForced = has('-f', '--force', '--discard-changes');
     const all = isOpen ? [] : [...operands, ...(paths ?? [])];
     const first = operands[0]?.value;
-    // These resolve a conflict.
+    // `--ours` and `--theirs` resolve a conflict.
     if (['checkout', 'restore'].includes(name) && has('--ours', '--theirs')) return false;
     switch (name) {
       case 'reset':
@@ -157,6 +164,9 @@ export class GitCommands {
     return this.hasChanges(command, [hasSource ? 'tracked' : 'modified'], isOpen ? [] : paths);
   }
 
+  /**
+   * Whether the paths have changes of these kinds that no earlier stash saves. True if in doubt.
+   */
   private hasChanges(command: GitCommand, kinds: Change[], paths: readonly Text[]): boolean {
     if (command.steps && this.location.isTemporary(command.steps)) return false;
     const directories = command.steps && this.location.after(command.steps);

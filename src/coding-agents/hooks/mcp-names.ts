@@ -1,4 +1,7 @@
-/** For agents that join an MCP server and its tool with a character that both names can contain. */
+/**
+ * Splits an MCP tool's name into its server and its tool, for agents that join the two with a
+ * character that both can contain. The call is then decided under each possible split.
+ */
 import { UnusableCall } from './actions.js';
 
 /** Real names have a few separators. The limit bounds the actions of a call. */

@@ -1,6 +1,7 @@
 /**
- * Recognizes the local MCP tools that run a command or use a file. An argument's name alone proves
- * nothing, because `path` and `command` also belong to URLs, repositories and databases.
+ * Recognizes the local MCP tools that run a command or use a file, so that the rules for commands
+ * and files apply to them too. The tool's name must show what it does. An argument's name alone
+ * proves nothing, because `path` and `command` also belong to URLs, repositories and databases.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { UNKNOWN_PROGRAM } from '../shell/programs.js';
@@ -99,6 +100,7 @@ function fileActions(operation: Operation, input: JsonObject, workspace: Workspa
   return actions.all;
 }
 
+/** Splits a name into lowercase words, such as `read file` for `readFile`. */
 function phrase(name: string): string {
   return wordsIn(name.slice(0, 256)).join(' ');
 }

@@ -1,6 +1,7 @@
 /**
- * Supplies the facts that `halod` 1.0 does not send. Some follow from the command or path. For the
- * others, an action has two readings, and the user is asked if they lead to different results.
+ * Supplies, on the server, the facts that `halod` 1.0 does not send. Some follow from the command
+ * or path. For the others, an action gets two *readings*, the least and the most harmful, and the
+ * user must confirm the call if they lead to different results.
  */
 
 import { deletionOf } from '../shell/files.js';
@@ -90,7 +91,10 @@ function fileReadings(
   };
 }
 
-/** The quotes are lost, so an argument with spaces is split. */
+/**
+ * Recovers a command's arguments from its text. The quotes are lost, so an argument with spaces is
+ * split.
+ */
 function argumentsOf({ command = '', computed = false }: LocalAction) {
   const words = command.split(' ').slice(1);
   return words.map((value) => ({ value, computed: computed && value.includes('$') }));

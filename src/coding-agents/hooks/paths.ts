@@ -5,6 +5,7 @@
 import { posix, win32 } from 'node:path';
 import type { Workspace } from './workspace.js';
 
+/** Matches a path that starts with a drive or a network share. */
 const WINDOWS = /^(?:[A-Za-z]:(?:[\\/]|$)|[\\/]{2}[^\\/]+[\\/][^\\/])/;
 /** A drive of Windows, as WSL mounts it. */
 const MOUNTED_DRIVE = /^\/mnt\/[a-z](?:\/|$)/;
@@ -12,7 +13,7 @@ const MOUNTED_DRIVE = /^\/mnt\/[a-z](?:\/|$)/;
 const MAC_FOLDER = /^\/(?:Users|Volumes|Library|Applications)(?=\/|$)/i;
 /** A hidden name, and at the end of a path also the two names below one. */
 const HIDDEN_PART = /\/\.[^/]+(?:(?:\/[^/]+){1,2}$)?/g;
-/** Each captures the letter of a drive. */
+/** The ways to write a drive in Windows, WSL and Git Bash. Each captures the drive's letter. */
 const DRIVE_PREFIXES = [
   /^(?:\/\/[?.]\/)?([a-z]):(?:\/|$)/i,
   /^(?:\/mnt|\/cygdrive)?\/([a-z])(?:\/|$)/i,
@@ -44,7 +45,10 @@ export function isRooted(path: string): boolean {
   return path.startsWith('/') || /^[A-Za-z]:[\\/]/.test(path);
 }
 
-/** `directory` must be absolute. `temporary` is what `/tmp` means in Git Bash. */
+/**
+ * Returns the path in its one spelling. `directory` must be absolute. `temporary` is what `/tmp`
+ * means in Git Bash.
+ */
 export function resolvePath(directory: string, path: string, temporary?: string): string {
   if (!isWindowsPath(directory)) return posix.resolve(directory, asMounted(path));
   const slashed = path.replaceAll('\\', '/').replace(/^\/\/[?.]\/UNC\//i, '//');
@@ -87,7 +91,7 @@ export function windowsFolder(name: string, { home, temporary }: Workspace): str
   return temporary ?? `${home}/AppData/Local/Temp`;
 }
 
-/** Such as `//server/share`. Undefined for a path on this machine. */
+/** Returns a path's network share, such as `//server/share`. Undefined for a local path. */
 export function shareOf(path: string): string | undefined {
   return /^\/\/[^/]+\/[^/]+/.exec(path)?.[0].toLowerCase();
 }
@@ -96,7 +100,10 @@ function folded(path: string): string {
   return path.replaceAll('\\', '/').toLowerCase();
 }
 
-/** In WSL, programs of Windows get paths in their own form. */
+/**
+ * Converts a Windows path to its place in WSL, where programs of Windows get paths in their own
+ * form.
+ */
 function asMounted(path: string): string {
   if (!/^(?:[A-Za-z]:[\\/]|\\\\[\w.$-]+\\\w)/.test(path)) return path;
   return path
@@ -115,7 +122,7 @@ function withDrive(path: string, directory: string): string {
   return isOnOtherDrive ? `${path.slice(0, 2)}/${path.slice(2)}` : path;
 }
 
-/** Windows opens `a` for `a.`, `a ` and `a::$DATA`. */
+/** Removes the end of a name that Windows ignores: it opens `a` for `a.`, `a ` and `a::$DATA`. */
 function withoutIgnoredEnd(name: string): string {
   const plain = name.replace(/::\$DATA$/i, '');
   let end = plain.length;

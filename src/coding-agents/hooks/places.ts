@@ -1,8 +1,14 @@
-/** Where a path is, relative to the project and the home directory. Paths use `/`. */
+/**
+ * Derives the facts `place`, `homePath` and `projectPath`, which tell where a path is relative to
+ * the project and the home directory. Paths use `/`.
+ */
 import type { PathFacts, Place } from './facts.js';
 import { isSamePath, isWindowsPath, usualSpelling } from './paths.js';
 
-/** Each list has every spelling of its directory, such as the one with its links resolved. */
+/**
+ * The directories that define the places. Each list has every spelling of its directory, such as
+ * the one with its links resolved.
+ */
 export interface Roots {
   readonly projects: readonly string[];
   readonly homes: readonly string[];
@@ -19,7 +25,10 @@ const VOLUME = String.raw`[A-Za-z]:|/mnt/[a-z]|//wsl(?:\$|\.localhost)/[^/]+`;
 /** The home directory of any user. */
 export const ANY_HOME = new RegExp(`^(?:(?:${VOLUME})?/(?:Users|home)/[^/*$]+|/root)(?=/|$)`);
 
-/** On Windows, either path can have backslashes and any letter case. */
+/**
+ * Whether `path` is `directory` or below it. On Windows, either path can have backslashes and any
+ * letter case.
+ */
 export function isWithin(path: string, directory: string): boolean {
   const separators = isWindowsPath(directory) ? '/\\' : '/';
   if (!isSamePath(path.slice(0, directory.length), directory)) return false;

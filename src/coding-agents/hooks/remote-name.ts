@@ -6,7 +6,9 @@ const NAME_LENGTH_MAX = 256;
 const SHORT_URL = /^(?:[^/]*@)?([^:/@]{2,}):(.+)$/;
 const NAME = /^[\w.-]+(?:\/[\w.~%+-]+)+$/;
 
-/** Such as `github.com/acme/shop`. It never has a user, password, port or query. */
+/**
+ * Returns a name such as `github.com/acme/shop`, without the URL's user, password, port or query.
+ */
 export function remoteName(url: string): string | undefined {
   // A long URL is long because of a token, which is rarely above 2 KB.
   if (url.length > 16 * NAME_LENGTH_MAX) return undefined;

@@ -1,4 +1,7 @@
-/** Turns local actions into requests, and combines their results. */
+/**
+ * Turns a tool call's actions into policy requests. It also derives the facts that a device has not
+ * sent, and lists the targets to which an approval is bound.
+ */
 
 import { hash } from 'node:crypto';
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -29,6 +32,7 @@ export interface JobFacts {
   readonly hostedRunner: boolean;
 }
 
+/** Returns the request for one action. Facts that the device has omitted get their defaults. */
 export function localRequest(
   principal: EntityUid,
   { action, resource, targets = [], destinations = [], ...facts }: LocalAction,
@@ -63,7 +67,10 @@ export function localRequest(
   return { ...request, hidesUndeclared: true };
 }
 
-/** Arguments, targets and destinations share a request's limit on values. */
+/**
+ * Returns how many more names fit. Arguments, targets and destinations share a request's limit on
+ * values.
+ */
 function capacityBeside(args: readonly string[] = [], names: readonly string[] = []): number {
   return Math.max(ARGS_MAX - args.length - names.length, 1);
 }
@@ -75,12 +82,18 @@ function destinationNames(destinations: readonly string[], countMax: number): st
   return fitting([...exact, ...namesAndWords(names, countMax)], countMax);
 }
 
-/** Rules that were written for a laptop apply behind `ssh` only once the schema opts in. */
+/**
+ * Whether the policy decides this request. Rules that were written for a laptop apply behind `ssh`
+ * only once the schema opts in.
+ */
 export function isDecidedBy(policy: Policy, { action, context }: CanonicalRequest): boolean {
   return context?.['remote'] !== true || policy.declaresContext(action, 'remote');
 }
 
-/** The server derives these, so that they apply to every release of `halod`. */
+/**
+ * Adds the facts that follow from the call's arguments. The server derives these, so that they
+ * apply to every release of `halod`.
+ */
 export function withArgumentFacts(
   actions: readonly LocalAction[],
   input: JsonObject,
@@ -106,19 +119,19 @@ export function knownTargets(requests: readonly CanonicalRequest[]): string[] {
   );
 }
 
-/** Likewise for the fact `targets`, which release 1.3 does not know. */
+/** Like `knownTargets`, for the fact `targets`, which release 1.3 does not know. */
 export function knownTargetNames(requests: readonly CanonicalRequest[]): string[] {
   const names = requests.flatMap(({ context }) => (context?.['targets'] ?? []) as string[]);
   return [...new Set(names)].filter((name) => name !== UNKNOWN).sort();
 }
 
-/** Likewise for hosts and applications, which a variable can select. */
+/** Like `knownTargets`, for hosts and applications, which a variable can select. */
 export function knownHosts(requests: readonly CanonicalRequest[]): string[] {
   const all = requests.flatMap(({ context }) => (context?.['destinations'] ?? []) as string[]);
   return [...new Set(all)].filter((one) => /^(?:host|app)=/.test(one)).sort();
 }
 
-/** A device before release 1.2 does not report `unrecoverable`. */
+/** Infers `unrecoverable`, which a device before release 1.2 does not report. */
 function inferredLoss(path: string, facts: Facts): Facts {
   const { discardsWork, projectPath = '', recursive = false } = facts;
   return discardsWork ? { unrecoverable: !looksGenerated(path, projectPath, recursive) } : {};

@@ -26,7 +26,10 @@ export function guardTagIn(token: string): string | undefined {
   return typeof tag === 'string' && GUARD_TAG.test(tag) ? tag : undefined;
 }
 
-/** It explains itself, because a client can reject an edit of its line before any hook runs. */
+/**
+ * Returns the full placeholder. It explains itself to the model, because a client can reject an
+ * edit of its line before any hook runs.
+ */
 export function placeholderOf(kind: string, tag: string): string {
   return (
     `[${MARKER_PREFIX}${tag}: Halos hides this ${kind} from you. The original is intact. ` +

@@ -1,9 +1,10 @@
 /**
- * A program can run the hooks of another agent. Its calls are decided as that agent's, so that the
- * agent's kills and rules cover them, and are shown under its own name.
+ * Names the *sender* of a hook's event: a program, such as Cursor, that runs the hooks of another
+ * agent. Its calls are decided as that agent's, so that the agent's kills and rules cover them, and
+ * are shown under its own name.
  */
 
-/** A header, because an older server ignores it, but would reject an unknown field. */
+/** Carries the sender. An older server ignores a header, but would reject an unknown field. */
 export const SENDER_HEADER = 'x-halo-client';
 
 /** The senders that are no coding agent of their own. */
@@ -15,7 +16,7 @@ export function isSender(text: string | undefined): text is string {
   return text !== undefined && SENDER.test(text);
 }
 
-/** Such as `cursor/2.4.7`. A version in another form is left out. */
+/** Returns a text such as `cursor/2.4.7`. A version in another form is left out. */
 export function senderText(name: (typeof GUEST_SENDERS)[number], version: unknown): string {
   const text = `${name}/${String(version)}`;
   return typeof version === 'string' && isSender(text) ? text : name;

@@ -1,4 +1,7 @@
-/** The kinds of statements that a command gives to a database client. Script files are not read. */
+/**
+ * Derives the fact `sql`: the kinds of destructive statements in a call. It searches what a
+ * database client gets, inline source code, and an MCP tool's arguments. Script files are not read.
+ */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { isRecord } from '#runtime/json.js';
 import type { Statement } from './facts.js';
@@ -16,7 +19,10 @@ const CLIENTS = new Set([
   'manage.py dbshell',
   'wp db query',
 ]);
-/** MongoDB's and Redis's commands count as their equivalents in SQL. */
+/**
+ * Recognizes each kind of statement. MongoDB's and Redis's commands count as their equivalents in
+ * SQL.
+ */
 const PATTERNS: readonly (readonly [Statement, RegExp])[] = [
   ['drop', /\bdrop\s+(?:table|database|schema|column|keyspace|owned)\b/i],
   ['drop', /\.drop(?:Database)?\(|\bflush(?:all|db)\b/i],
@@ -28,7 +34,10 @@ const UPDATE = /\bupdate\s+\S{1,128}\s+set\b/i;
 /** Programs that take source code as an argument or on standard input. */
 const INTERPRETER =
   /^(?:python[\d.]*|node|bun|deno|tsx|ts-node|ruby|php|rails runner|artisan tinker)$/;
-/** Without such a call, SQL in source code is only text, as in a script that edits a file. */
+/**
+ * Matches a call that runs SQL. Without one, SQL in source code is only text, as in a script that
+ * edits a file.
+ */
 const DATABASE_CALL = /(?:\.|::|->)\$?(?:exec(?:ute)?\w*|query\w*|prepare|statement|raw)\s?[(`]/;
 /** The same statements in Prisma, Mongoose, Django, SQLAlchemy, Active Record and Eloquent. */
 const LIBRARY_PATTERNS: readonly (readonly [Statement, RegExp])[] = [
@@ -37,7 +46,7 @@ const LIBRARY_PATTERNS: readonly (readonly [Statement, RegExp])[] = [
   ['delete', /\.(?:deleteMany|delete_many|delete_all|destroy_all)\b|\)(?:\.|->)delete\(\)/],
 ];
 
-/** A script that rewrites source code can contain any of these as text. */
+/** A sign of a script that rewrites source code, which can contain any statement as text. */
 const WRITES_FILE = /\.write(?:_text)?\(|\bwriteFile/;
 
 export function isInterpreter(subcommands: readonly string[]): boolean {
@@ -67,14 +76,17 @@ const SQL_KEY = /sql|^statements?$|^ddl$/i;
 /** Arguments that hold SQL in a tool for databases, and can be any text in others. */
 const QUERY_KEY = /^(?:query|queries|command|script)(?:_?text|_?string)?$/i;
 const DATABASE_TOOL = /sql|migrat|database|postgres|supabase|redis|db(?:\b|_)/i;
-/** Such a tool can also search logs or run JavaScript, so its text must start like a statement. */
+/**
+ * A tool with such a name can also search logs or run JavaScript, so its text must start like a
+ * statement.
+ */
 const GENERIC_TOOL = /query|exec/i;
 const STATEMENT_START =
   /^(?:alter|begin|create|delete|drop|insert|match|select|set|start|truncate|update|use|with)\b/i;
 const SEARCH_TOOL = /\/.*(?:search|docs)/i;
 /**
- * Strings, comments and the bodies of new functions. An unclosed one extends to the end, which
- * keeps the search linear. MySQL runs a comment that starts with `!`.
+ * Matches text that does not run: strings, comments and the bodies of new functions. An unclosed
+ * one extends to the end, which keeps the search linear. MySQL runs a comment that starts with `!`.
  */
 const INERT = /'[^']*(?:'|$)|--.*|\/\*(?!!)[\s\S]*?(?:\*\/|$)|\bas\s+(\$\w*\$)[\s\S]*?(?:\1|$)/gi;
 /** `TRUNCATE` as a privilege, or as the event of a trigger. */

@@ -1,11 +1,18 @@
-/** The subcommands of a command, and whether it is only a dry run. */
+/**
+ * Derives the facts `subcommands` and `dryRun`. With `subcommands`, a rule matches `git push`
+ * whatever options come between the words. A *carrier* is a program that runs another command, such
+ * as `ssh` or `npm run`, and that command's subcommands count too.
+ */
 import { SUBCOMMANDS_MAX } from './facts.js';
 
 const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
 
-/** Enough for `gcloud compute instances delete` and `az keyvault secret show`. */
+/**
+ * The most words after the program, enough for `gcloud compute instances delete` and
+ * `az keyvault secret show`.
+ */
 const WORDS_MAX = 4;
-/** As in `ssh host docker exec web php artisan migrate`. */
+/** The most nested carriers, as in `ssh host docker exec web php artisan migrate`. */
 const CARRIERS_MAX = 6;
 const WORD = /^[A-Za-z][\w:.-]{0,63}$/;
 
@@ -29,7 +36,10 @@ const DOCKER = options(
   '-D --debug -i -t -it -ti -T -d --rm',
 );
 const PACKAGES = options('--prefix -C --dir --cwd -F --filter --workspace', '-s --silent -r -y');
-/** An option that is not listed is read both ways: with and without a value. */
+/**
+ * The known options of common tools. An option that is not listed is read both ways: with and
+ * without a value.
+ */
 const OPTIONS = new Map<string, Options>([
   [
     'git',
@@ -92,13 +102,14 @@ const CARRIERS = new Map<string, number>([
     'docker-compose run',
   ].map((one) => [one, 1] as const),
 ]);
-/** The operands of these are source code, which can hold several commands. */
+/** Carriers whose operands are shell source, which can hold several commands. */
 const TAKES_SOURCE = names('ssh sh bash');
 
-/** For these, `-h` is not a host name or a size format. */
+/** Programs for which `-h` means help, and not a host name or a size format. */
 const SHORT_HELP = names('git gh kubectl helm terraform tofu terragrunt pulumi prisma gcloud az');
-/** These pass unknown options to a script that may ignore them, or take them for file names. */
+/** Programs that pass `--dry-run` to a script that may ignore it, or take it for a file name. */
 const NO_DRY_RUN = names('rm npm pnpm yarn bun ssh');
+/** Commands for which `-n` means a dry run. */
 const SHORT_DRY_RUN = ['git clean', 'git push', 'git rm', 'git prune', 'make', 'rsync'];
 
 /**
@@ -168,7 +179,7 @@ function addSubcommands(
   }
 }
 
-/** `takesValue`: how to read an unknown option. */
+/** Returns the positions of the leading operands. `takesValue` is assumed for an unknown option. */
 function operandIndexes(
   args: readonly string[],
   known: Options | undefined,
@@ -186,7 +197,10 @@ function operandIndexes(
   return indexes;
 }
 
-/** A rough split, because a remote command contributes only its subcommands. */
+/**
+ * Splits shell source into commands and words. A rough split is enough, because a remote command
+ * contributes only its subcommands.
+ */
 function commandsIn(source: string): string[][] {
   const commands = source.replace(/["']/g, '').split(/[;&|\n]+/, SUBCOMMANDS_MAX);
   return commands.map((command) => command.trim().split(/\s+/));

@@ -1,4 +1,8 @@
-/** Maps a coding agent's tool calls to actions. */
+/**
+ * The entry point for analyzing a tool call: `localCall` turns it into the actions that policies
+ * decide. The agent's adapter tells what kind of tool it is, such as a shell or a file read. A tool
+ * of no known kind becomes a `tool:call`.
+ */
 
 import { basename } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -31,14 +35,17 @@ const REWRITES =
   /--(?:write|fix|autostash)\b|fmt\b|\b(?:format|fix|black|isort|rubocop|pre-commit|stash)\b/;
 
 /**
- * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
- * `codex/update_plan`.
+ * Returns a tool's ID in policies. `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets
+ * its client's name: `codex/update_plan`.
  */
 export function toolId(client: CodingAgent, tool: string): string {
   return mcpToolId(tool) ?? `${client}/${tool}`;
 }
 
-/** Throws `UnusableCall` if the input is malformed or beyond a limit. */
+/**
+ * Returns a call's actions and the arguments to report. Throws `UnusableCall` if the input is
+ * malformed or beyond a limit.
+ */
 export function localCall(
   client: CodingAgent,
   tool: string,
@@ -62,14 +69,14 @@ export function localCall(
   return { actions: [{ action: 'tool:call', resource }, ...reads], arguments: bound };
 }
 
-/** `resource` is `server/tool`. Throws like `localCall`. */
+/** Like `localCall`, for the MCP tool `resource`, which is `server/tool`. */
 export function mcpCall(resource: string, input: JsonObject, workspace: Workspace): LocalCall {
   const own = { settingsDirectories: SETTINGS_DIRECTORIES, ...workspace };
   const actions = [{ action: 'tool:call', resource } as const, ...mcpActions(resource, input, own)];
   return { actions, arguments: input };
 }
 
-/** Throws like `localCall`. */
+/** Like `localCall`, for a built-in tool of a known kind. */
 export function builtInCall(tool: Tool, input: JsonObject, workspace: Workspace): LocalCall {
   const { key } = tool;
   switch (tool.kind) {
@@ -111,7 +118,10 @@ function fileCall(
   return { actions, arguments: { path, content: summaryOf(change) } };
 }
 
-/** The pattern under `key` selects files, and can lead into another directory. */
+/**
+ * Returns the reads of a search. The pattern under `key` selects files, and can lead into another
+ * directory.
+ */
 function searchCall(
   key: string,
   facts: Partial<AccessFacts>,

@@ -1,4 +1,7 @@
-/** What the evaluation of a tool call needs to know about the device. */
+/**
+ * What the analysis of a tool call needs to know about the device. `halod` implements it with the
+ * real disk and Git. Where there is no device to inspect, the optional members have defaults.
+ */
 
 /** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
 export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';

@@ -1,4 +1,8 @@
-/** Checks the programs, commands and arguments in a rule against those that the hook reports. */
+/**
+ * Warns about the programs, commands and arguments in a rule that the hook never reports in that
+ * spelling, and suggests a condition that works. `request-spelling.ts` explains the method. Each
+ * `…Warning` function returns undefined for a sound literal.
+ */
 
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
 import { isDatabaseClient, isInterpreter } from '../hooks/sql.js';
@@ -25,7 +29,7 @@ import {
   valuesIn,
 } from './samples.js';
 
-/** After a wildcard, these are usually inside a quoted argument, such as code or SQL. */
+/** Characters that, after a wildcard, are usually inside a quoted argument, such as code or SQL. */
 const QUOTED_TEXT = /[;()'"`\\#{}<\s]|\$(?!HOME)/g;
 /** The name of an application or a file, such as `Google Chrome`, which is typed in quotes. */
 const QUOTED_NAME = /^\p{Lu}\p{Ll}|^\/.* \p{Lu}/u;
@@ -44,7 +48,10 @@ export function programWarning(id: string): string | undefined {
   return `${program} matches no command, whose resource is only a file name: ${correction}`;
 }
 
-/** `program` is the only one that the rule applies to, if there is one. */
+/**
+ * Checks a literal of `context.command`. `program` is the only one that the rule applies to, if
+ * there is one.
+ */
 export function commandWarning(
   literal: ContextLiteral,
   program: string | undefined,
@@ -76,7 +83,10 @@ function withoutQuotedText(part: string): string {
   );
 }
 
-/** Undefined if the pattern matches a command that is typed like it, or cannot be read. */
+/**
+ * Returns advice for a pattern that the shell would change, as with quotes or a pipe. Undefined if
+ * the pattern matches a command that is typed like it, or cannot be read.
+ */
 function shellCorrection(parts: readonly string[]): string | undefined {
   const [start = ''] = parts;
   const unclosed = ['"', "'"].filter((quote) => start.split(quote).length % 2 === 0).join('');
@@ -122,7 +132,10 @@ export function argumentWarning(text: string, program: string | undefined): stri
   return `${never}: ${separate}, or for a part of a quoted argument ${inQuotes}`;
 }
 
-/** Only for a rule that tests nothing else, because `which git` does have that argument. */
+/**
+ * Warns about a program's name in `context.args`. Use it only for a rule that tests nothing else,
+ * because `which git` does have that argument.
+ */
 export function programInArgumentsWarning(text: string): string | undefined {
   if (!isKnownTool(text)) return undefined;
   const correction = advice(`resource == Program::${quoted(text)}`);

@@ -1,4 +1,4 @@
-/** Writes the Cedar conditions that warnings suggest. */
+/** Writes the Cedar conditions that the warnings about a rule's literals suggest as corrections. */
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
 import { FILLER, POSIX_DEVICE } from './samples.js';
 
@@ -17,7 +17,7 @@ function condition(field: string, test: string): string {
   return `${guard}context.${field}${test}`;
 }
 
-/** Whatever stands for any text in a sample's value becomes a wildcard. */
+/** Turns a sample's value into a pattern: the filler and the sample's home become wildcards. */
 export function patternOf(value: string): string {
   return value.replaceAll(POSIX_DEVICE.home, '*').replaceAll(FILLER, '*').replace(/\*+/g, '*');
 }

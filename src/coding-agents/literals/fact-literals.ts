@@ -1,4 +1,7 @@
-/** Checks the values that a rule expects of the hook's other facts. */
+/**
+ * Warns about values that a rule expects of a fact, such as `place`, `sql` or `branch`, but that
+ * the hook never reports. Each function returns undefined for a sound literal.
+ */
 import { hostPatternIn } from '#policy/request/resource-groups.js';
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
 import { ANY_BRANCH, DESTINATION_KIND, PLACES, STATEMENTS, UNKNOWN } from '../hooks/facts.js';
@@ -55,7 +58,7 @@ export function targetWarning(field: string, text: string): string | undefined {
   return `context.${field} ${form}, never ${quoted(text)}: ${correction}`;
 }
 
-/** For a string field whose values are names, which have no `*`. */
+/** Warns about a `*` outside `like`, in a string field whose values are names. */
 export function wildcardWarning(literal: ContextLiteral): string | undefined {
   const { field, parts, isPattern } = literal;
   const [text = ''] = parts;

@@ -1,6 +1,7 @@
 /**
- * Finds literals that match some calls, but not the usual form of the call that they describe.
- * A rule gets no warning if it covers that form with another test.
+ * Warns about a rule's literals that match some calls, but not the usual form of the call that they
+ * describe. For example, `context.command == "docker push"` misses `docker push IMAGE`. A rule gets
+ * no warning if it covers that form with another test.
  */
 import { comparisonsOf, type Observation } from '#policy/analysis/observations.js';
 import type { ContextLiteral, LiteralUse } from '#policy/validation/request-spelling.js';
@@ -15,7 +16,10 @@ type Check = (literal: ContextLiteral, rule: Rule) => string | undefined;
 
 /** Arguments such as `of=/dev/sda` have the same form, but a name in lower case. */
 const ASSIGNMENT = /^[A-Z][A-Z\d_]*=[^\s*]+$/;
-/** A file name also has dots, so only an address or a common top-level domain counts as a host. */
+/**
+ * Matches a host. A file name also has dots, so only an address or a common top-level domain counts
+ * as a host.
+ */
 const HOST =
   /^(?:(?:[a-z\d-]+\.)+(?:com|net|org|io|cloud|corp|internal|lan)|\d{1,3}(?:\.\d{1,3}){3})$/;
 /** Subcommands that are rarely the name of a program or a task, each with a program that has it. */
@@ -48,7 +52,10 @@ export function commandHostAdvice(host: string): string | undefined {
   return `A hook decides a command such as curl as shell:run, so for that action also ${condition}`;
 }
 
-/** A narrow literal is safe in a rule that allows or in an exception, and may be intended. */
+/**
+ * Whether the literal is a condition of a rule that stops calls. A narrow literal is safe in a rule
+ * that allows or in an exception, and may be intended.
+ */
 function restricts(rule: Rule, { field, parts }: ContextLiteral): boolean {
   if (rule.effect === 'permit' && !needsApproval(rule) && !needsConfirmation(rule)) return false;
   const conditions = rule.conditions.filter(({ kind }) => kind === 'when');
@@ -63,6 +70,7 @@ function testsOf(rule: Rule, field: string): (readonly string[])[] {
     .map(({ literal = '', pattern }) => pattern ?? [String(literal)]);
 }
 
+/** Warns about `NAME=value` in a command or its arguments, which belongs in `context.variables`. */
 function assignmentWarning(literal: ContextLiteral, rule: Rule): string | undefined {
   const text = literal.parts.join('*').replace(/^\*+|[ *]+$/g, '');
   if (!ASSIGNMENT.test(text) || testsOf(rule, 'variables').length > 0) return undefined;
@@ -77,7 +85,7 @@ function assignmentWarning(literal: ContextLiteral, rule: Rule): string | undefi
   return `context.${literal.field} omits the variables before a program, ${missed}: ${correction}`;
 }
 
-/** For a common tool with only its subcommand, such as `docker push`. */
+/** Warns about a command that is a common tool with only its subcommand, such as `docker push`. */
 function wholeCommandWarning({ parts }: ContextLiteral, rule: Rule): string | undefined {
   const text = parts.join('*');
   const [, program = ''] = /^([a-z-]+) [a-z-]+$/.exec(text) ?? [];

@@ -1,4 +1,7 @@
-/** Recognizes a pattern in another syntax than Cedar's, whose only wildcard is `*`. */
+/**
+ * Recognizes a rule's pattern that is written as a regular expression or as a permission rule of
+ * Claude Code, and converts it for Cedar's `like`, whose only wildcard is `*`.
+ */
 import { isKnownTool } from '../hooks/subcommands.js';
 import { FILLER, sampleCommands, valuesIn } from './samples.js';
 

@@ -1,4 +1,7 @@
-/** Checks the paths in a rule against those that the hook reports. */
+/**
+ * Warns about the paths in a rule that the hook never reports in that spelling, such as `~/.ssh` in
+ * `context.path`, and suggests a condition that works.
+ */
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
 import { isRooted, isWindowsPath } from '../hooks/paths.js';
 import { advice, literalText, quoted, stringCondition } from './conditions.js';
@@ -45,7 +48,7 @@ export function pathWarning(literal: ContextLiteral): string | undefined {
   return `context.${field} ${PATH_FORMS.get(field)}, and ${never}: ${correction}`;
 }
 
-/** In a glob, two stars and a slash also stand for no directory at all. */
+/** Warns about two stars and a slash. In a glob, they also stand for no directory at all. */
 function globWarning(literal: ContextLiteral): string | undefined {
   const { field, parts, isPattern } = literal;
   const pattern = parts.join('*');
@@ -74,7 +77,7 @@ export function fileWarning(id: string, isGroup: boolean): string | undefined {
   return `${reason}: ${correction ?? advice(stringCondition('path', parts.join('*')))}`;
 }
 
-/** Undefined if the literal matches what the hook reports for the path that it describes. */
+/** Returns advice, or undefined if the literal matches what the hook reports for its path. */
 function pathCorrection({ field, parts }: ContextLiteral): string | undefined {
   const written = parts.join(FILLER);
   // The hook leaves the relative fields empty for a path elsewhere.

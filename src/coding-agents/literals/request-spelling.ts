@@ -1,6 +1,10 @@
 /**
- * Finds the literals of a rule that no request of a hook contains. A literal is read as the call
- * that its author had in mind, and compared with what the hook reports for that call.
+ * Finds the literals of a rule that no request of a hook contains, for policy validation. Such a
+ * rule is valid Cedar, but never matches.
+ *
+ * A literal is read as the call that its author had in mind. The hook's own code turns that call
+ * into requests (`samples.ts`), and the literal is compared with them. This file selects the check
+ * for each field and entity type, and its neighbors implement the checks.
  */
 
 import { observationsOf } from '#policy/analysis/observations.js';
@@ -42,7 +46,7 @@ type TextField =
 type Rule = LiteralUse['rule'];
 type FieldCheck = (literal: ContextLiteral, rule: Rule) => string | undefined;
 
-/** Longer literals are not typed by hand, and reading them as commands would take long. */
+/** Longer literals are skipped. They are not typed by hand, and reading them would take long. */
 const LITERAL_LENGTH_MAX = 1_024;
 
 /** Each literal is read once for each of a rule's programs, so a longer list is not compared. */
@@ -51,8 +55,9 @@ const PROGRAMS_MAX = 8;
 const member = ({ parts }: ContextLiteral): string => parts.join('*');
 
 /**
- * A glob that the shell gets stays in a path. A rule that looks for one has only the glob, or names
- * its directory too, as with `.git` and `.git/*`. Any other `*` is meant as a wildcard.
+ * Checks a path, whose `*` can be a glob or a mistaken wildcard. A glob that the shell gets stays
+ * in a path. A rule that looks for one has only the glob, or names its directory too, as with
+ * `.git` and `.git/*`. Any other `*` is meant as a wildcard.
  */
 const checkPath: FieldCheck = (literal, rule) => {
   const [text = ''] = literal.parts;
@@ -65,7 +70,7 @@ const checkPath: FieldCheck = (literal, rule) => {
   return pathWarning(asPattern) ?? wildcardWarning(literal);
 };
 
-/** A new fact with strings does not compile until it has a check here. */
+/** The check of each field. A new fact with strings does not compile until it has one. */
 const FIELD_CHECKS: Readonly<Record<TextField, FieldCheck>> = {
   command: (literal, rule) => forEachProgram(rule, (program) => commandWarning(literal, program)),
   args: (literal, rule) =>
@@ -111,7 +116,10 @@ export const REQUEST_SPELLING: RequestSpelling = {
   },
 };
 
-/** `halod setup` installs a hook only if the schema declares this action. */
+/**
+ * Whether the policy covers hooks. `halod setup` installs a hook only if the schema declares this
+ * action.
+ */
 function hasHooks({ declares }: LiteralUse): boolean {
   return declares('shell:run');
 }
@@ -120,7 +128,10 @@ function areHookActions(actions: readonly string[]): boolean {
   return actions.length > 0 && actions.every((action) => Object.hasOwn(RESOURCE_TYPES, action));
 }
 
-/** The callers of a company's own actions can spell their requests in any way. */
+/**
+ * Whether the literal concerns only the hook's actions. The callers of a company's own actions can
+ * spell their requests in any way.
+ */
 function isOfHooks(use: LiteralUse): boolean {
   return hasHooks(use) && areHookActions(use.actions);
 }

@@ -1,4 +1,7 @@
-/** Which programs a rule applies to, as far as its form shows that. */
+/**
+ * Finds the programs that a rule applies to, as far as its form shows that. The checks of a rule's
+ * literals use them to build sample commands.
+ */
 import { observationsOf } from '#policy/analysis/observations.js';
 import { entitiesIn } from '#policy/entity-uid.js';
 import type { LiteralUse } from '#policy/validation/request-spelling.js';
@@ -16,7 +19,7 @@ type Expression = Partial<Record<'&&' | '||' | '==' | 'in' | 'contains', Operand
   readonly Var?: string;
 };
 
-/** A call must run one of these to match the rule. Empty if the rule allows for any program. */
+/** Returns the programs of which a call must run one to match the rule. Empty for any program. */
 export function requiredPrograms({ resource, conditions }: Rule): string[] {
   const required = conditions.map(({ kind, body }) =>
     kind === 'when' ? requiredBy(body as Expression) : [],

@@ -1,6 +1,6 @@
 /**
- * Builds the requests of a sample call, with the hook's own code, on a device that does not exist.
- * Nothing is run or read.
+ * Builds the requests of a sample call, to compare a rule's literals with. It uses the hook's own
+ * code, on a device that does not exist. Nothing is run or read.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { UnusableCall } from '../hooks/actions.js';
@@ -25,7 +25,9 @@ function deviceWith(home: string): Workspace {
   return { home, directory, realPath: (path) => path, exists: () => false };
 }
 
-/** Empty if the hook could not evaluate the call. */
+/**
+ * Returns the requests for a command or a file read. Empty if the hook could not evaluate the call.
+ */
 export function sampleRequests(
   kind: 'shell' | 'read',
   text: string,

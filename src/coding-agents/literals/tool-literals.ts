@@ -4,7 +4,10 @@ import { mcpServerId, mcpToolId, toolSplits } from '#policy/names/aliases.js';
 import { builtInActionOf } from '../hooks/built-in-tools.js';
 import { advice } from './conditions.js';
 
-/** Without `hasHooks`, a gateway of the company's own may name tools in any way. */
+/**
+ * Returns a warning if no call has this tool ID. Without `hasHooks`, a gateway of the company's own
+ * may name tools in any way.
+ */
 export function toolWarning(id: string, hasHooks: boolean): string | undefined {
   const tool = entityKey({ type: 'Tool', id });
   const server = mcpServerId(id) ?? /^([^/*]+)\/\*?$/.exec(id)?.[1];

@@ -8,7 +8,10 @@ import { ancestorsOf } from '../settings/ancestors.js';
 import { valueAt } from '../settings/table.js';
 import { GATEWAY } from './setup.js';
 
-/** An entry of `plugins` in OpenCode 2. The file can have comments, so it is searched. */
+/**
+ * Finds an entry of `plugins` that turns off the plugin in OpenCode 2. The file can have comments,
+ * so it is not parsed.
+ */
 const REMOVES_PLUGIN =
   /^(?:(?!\s\/\/|^\/\/).)*("-(?:\*|halos(?:\.\*|\.managed)?)")\s*(?:[,\]]|\/\/)/m;
 

@@ -7,7 +7,10 @@ const MANAGED_DIRECTORIES: Partial<Record<NodeJS.Platform, string>> = {
   win32: 'C:\\ProgramData\\opencode',
 };
 
-/** Only the plugin reads the main file. OpenCode's own settings, which can have comments, stay. */
+/**
+ * The main file is `halos.json`, which only the plugin reads. Setup does not change OpenCode's own
+ * settings, which can have comments.
+ */
 export const FILES: SettingsFiles = {
   directoryVariable: 'XDG_CONFIG_HOME',
   isVariableParent: true,

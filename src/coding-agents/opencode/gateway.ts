@@ -1,4 +1,7 @@
-/** OpenCode's requests. It shows the message of an error with any status. */
+/**
+ * How the gateway recognizes OpenCode's requests. Errors need no special status, because OpenCode
+ * shows the message of any error.
+ */
 import type { GatewayPart } from '../parts/gateway.js';
 
 const HOOKED_TOOLS = /^(?:bash|shell|read|write|edit|glob|grep)$/;

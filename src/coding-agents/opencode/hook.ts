@@ -1,4 +1,7 @@
-/** The events that the plugin for OpenCode sends, and OpenCode's tools. */
+/**
+ * What `halod hook` needs to know about OpenCode: how to read the events of the plugin (`plugin/`),
+ * what each built-in tool does, and how to respond.
+ */
 import { shellWord } from '#command-line/program/shell-word.js';
 import { isRecord } from '#runtime/json.js';
 import { UnusableCall } from '../hooks/actions.js';
@@ -14,7 +17,7 @@ const READ: Tool = { kind: 'read', key: 'filePath' };
 const WRITE: Tool = { kind: 'write', key: 'filePath' };
 const PATCH: Tool = { kind: 'patch', key: 'patchText' };
 const NAMES: Tool = { kind: 'search', key: 'pattern', facts: { namesOnly: true } };
-/** The tool has one name in every shell. */
+/** OpenCode gives its shell tool the same name, whichever shell runs the command. */
 const SHELL: Tool = { kind: 'shell', key: 'command', language: 'either' };
 const FETCH: Tool = { kind: 'fetch', key: 'url' };
 const REMOVE_WORKTREE = 'opencode_worktree_remove';
@@ -80,7 +83,7 @@ export const hook: HookPart = {
   ...FLAT_OUTPUT,
   decisionOutput: (permissionDecision, permissionDecisionReason, userMessage) =>
     `${JSON.stringify({ permissionDecision, permissionDecisionReason, userMessage })}\n`,
-  // The plugin reads standard error too, but only that output has the message for the user.
+  // The plugin reads standard error too, but only the JSON has the message for the user.
   hidesErrors: true,
   showsNotices: ({ isInteractive }) => isInteractive === true,
 };

@@ -1,4 +1,7 @@
-/** The settings that connect OpenCode to Halos. */
+/**
+ * The settings that `halod setup` writes to connect OpenCode to Halos: the plugin, and
+ * `halos.json`, which gives the plugin its hooks and its gateway.
+ */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

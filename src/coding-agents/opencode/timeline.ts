@@ -1,4 +1,8 @@
-/** OpenCode keeps its sessions in a database, so the plugin logs the ends of calls itself. */
+/**
+ * Finds the ends of OpenCode's tool calls, with which the hook tells a session's files from those
+ * of others. OpenCode keeps its sessions in a database, so the plugin logs the ends itself
+ * (`plugin/call-log.ts`).
+ */
 import { isRecord } from '#runtime/json.js';
 import type { Timeline } from '../parts/hook.js';
 

@@ -1,6 +1,6 @@
 /** A change that the gateway makes to a request, because a cloud would reject it as it is. */
 
-/** In a flag or a header, a trailing `*` matches any suffix. */
+/** The changes themselves. In a flag or a header, a trailing `*` matches any suffix. */
 export interface Rewrites {
   /** Flags of `anthropic-beta`, each with the name to send instead. */
   readonly renameBetas?: Readonly<Record<string, string>> | undefined;
@@ -8,7 +8,7 @@ export interface Rewrites {
   readonly dropBetas?: readonly string[] | undefined;
   /** Body fields to remove, as dotted paths. A path applies to each element of an array. */
   readonly dropFields?: readonly string[] | undefined;
-  /** Lowercase. */
+  /** Headers to remove, in lowercase. */
   readonly dropHeaders?: readonly string[] | undefined;
 }
 
@@ -21,7 +21,10 @@ export interface CloudRequest {
 export interface CloudRewrite extends Rewrites {
   readonly clouds: readonly ('bedrock' | 'vertex' | 'azure')[];
   readonly applies: (request: CloudRequest) => boolean;
-  /** It cannot break a request that the cloud accepts, so it applies if `adapt` is not set. */
+  /**
+   * The rewrite cannot break a request that the cloud accepts, so it applies even if the provider's
+   * `adapt` is not set.
+   */
   readonly isHarmless?: true;
 }
 

@@ -1,4 +1,7 @@
-/** What `halod` must know about a coding agent to apply a profile to it on a device. */
+/**
+ * What `halod` must know about a coding agent to apply a profile to it on a device. A profile is
+ * the agent settings that a company distributes to its users.
+ */
 import type { Entry, Settings } from '../profiles/entries.js';
 import type { Environment, Machine } from './files.js';
 
@@ -28,6 +31,6 @@ export interface DeliveryPart {
    * that the machine's administrator vouches for.
    */
   delegatedSettings?(machine: Machine, unchecked: readonly unknown[]): Settings | undefined;
-  /** Its version, if it has started this process and reveals that. */
+  /** Returns the agent's version, if the agent has started this process and reveals that. */
   runningVersion?(environment: Environment): string | undefined;
 }

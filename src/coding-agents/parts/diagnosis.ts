@@ -1,4 +1,9 @@
-/** What `halod status` must know about a coding agent to find out why it bypasses Halos. */
+/**
+ * What `halod status` must know about a coding agent to find out why it bypasses Halos.
+ *
+ * Each agent implements `DiagnosisPart` in its `diagnosis.ts`, and `registry/diagnosis.ts` lists
+ * them.
+ */
 import type { Clock } from '#runtime/time/clock.js';
 import type { Finding } from '../finding.js';
 import type { OffSwitch } from '../off-switches.js';
@@ -41,22 +46,33 @@ export interface SandboxSession {
 
 export interface Sandbox {
   isRequiredBy(profile: Settings): boolean;
-  /** By the user's and the machine's settings. A project or an option can still turn it off. */
+  /**
+   * Whether the user's and machine's settings turn it on. A project or an option can still turn it
+   * off.
+   */
   isEnabled(userFile: string, machine: Machine, profile: Settings): Promise<boolean>;
-  /** Undefined if the session is sandboxed, and `unknown` if that cannot be determined. */
+  /**
+   * Returns why a session is not sandboxed: undefined if it is, and `unknown` if that cannot be
+   * determined.
+   */
   whyOffIn?(
     session: SandboxSession,
     machine: Machine,
   ): Promise<SandboxFault | 'unknown' | undefined>;
   /** The directory whose settings apply to the session that has started a hook. */
   projectOf?(environment: Environment): string | undefined;
-  /** Whether this process runs inside it. */
+  /** Whether this process runs inside the sandbox. */
   isInside?(environment: Environment, machine: Machine): boolean;
-  /** The dotted key that lists the paths that it leaves writable. */
+  /** The dotted key that lists the paths that the sandbox leaves writable. */
   readonly writableKey?: string;
-  /** What it puts into a project while a command runs. A directory's name ends with a slash. */
+  /**
+   * The paths that the sandbox adds to a project while a command runs. A directory ends with a
+   * slash.
+   */
   placeholdersOf?(settings: Settings, machine: Machine): readonly string[];
-  /** Tries it on this machine. Undefined if it starts, and `unknown` if it cannot be tried. */
+  /**
+   * Tries the sandbox on this machine. Undefined if it starts, and `unknown` if it cannot be tried.
+   */
   faultOf(machine: Machine, run: Run): Promise<SandboxFault | 'unknown' | undefined>;
 }
 
@@ -72,7 +88,7 @@ export interface GatewaySignIn {
 }
 
 export interface DiagnosisPart {
-  /** `overridesOf` looks for the settings among them. */
+  /** The ways to turn off the hook. `overridesOf` looks for the settings among them. */
   readonly offSwitches: readonly OffSwitch[];
   /** Environment variables that take precedence over the settings. */
   readonly overridingVariables: readonly string[];
@@ -107,9 +123,7 @@ export interface DiagnosisPart {
     directory: () => string,
     environment: Environment,
   ): Promise<string | undefined>;
-  /** Absent if it has none. */
   readonly sandbox?: Sandbox;
-  /** Absent if it has none. */
   readonly gatewaySignIn?: GatewaySignIn;
   /** The existing sessions that would bypass the gateway. */
   sessionFindings?(file: string): Promise<Finding[]>;

@@ -1,4 +1,8 @@
-/** What the gateway must know about a coding agent. Every header is untrusted. */
+/**
+ * What the gateway must know about a coding agent: how to recognize its requests, which prompt a
+ * call belongs to, and how to send errors and budgets so that its user sees them. Every header is
+ * untrusted.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { CloudRewrite } from './cloud-rewrite.js';
 
@@ -51,6 +55,7 @@ export interface Probe {
   readonly body: object;
 }
 
+/** Each agent implements this in its `gateway.ts`. In the comments below, "it" is the agent. */
 export interface GatewayPart {
   /** Whether a request claims to come from this agent. */
   isSender(headers: IncomingHttpHeaders): boolean;
@@ -62,7 +67,7 @@ export interface GatewayPart {
   remoteUrlOf?(headers: IncomingHttpHeaders): string | undefined;
   /** Whether this turn, which has a new prompt ID, began without a message of the user. */
   isAutomaticTurn(headers: IncomingHttpHeaders, body: RequestBody): boolean;
-  /** For a call without a prompt ID. If the result is undefined, no cap per prompt applies. */
+  /** Returns the cause of a call without a prompt ID. With undefined, no cap per prompt applies. */
   causeOf?(headers: IncomingHttpHeaders, body: RequestBody): CallWithoutPromptId | undefined;
   /** Whether the call is in a thread of its own, outside the user's conversation. */
   isSideThread?(headers: IncomingHttpHeaders): boolean;
@@ -79,7 +84,7 @@ export interface GatewayPart {
   streamErrorCodeOf?(error: GatewayError): string;
   /** The next step for a user whose client has sent a provider's key instead of a Halos token. */
   foreignKeyAdvice?(headers: IncomingHttpHeaders): string | undefined;
-  /** If not, the gateway treats a provider's 429 as a lasting failure of the call. */
+  /** Whether it retries a 429. If not, the gateway treats a provider's 429 as a lasting failure. */
   readonly retriesRateLimits: boolean;
 
   /** The response headers with which it shows budgets. `gauges` has the fullest first. */

@@ -18,6 +18,7 @@ export interface HookProcess {
   readonly directory?: () => string;
 }
 
+/** An agent's event for a tool call, in the form that all agents share. */
 export interface ToolEvent {
   /** Has `tool_name`, `tool_input`, `session_id` and `cwd`. */
   readonly fields: HookEvent;
@@ -89,17 +90,20 @@ export interface Timeline {
 
 export type TurnState = 'running' | 'completed' | 'aborted';
 
+/** Each agent implements this in its `hook.ts`. In the comments below, "it" is the agent. */
 export interface HookPart {
   readonly files: SettingsFiles;
-  /** Throws `UnusableCall` for an event in a format that it does not know. */
+  /** Normalizes an event. Throws `UnusableCall` for a format that the adapter does not know. */
   toolEventOf(event: HookEvent, hook: HookProcess): ToolEvent;
   /** Whether this agent has sent the event to the hook in another agent's settings. */
   isGuestEvent?(event: HookEvent, environment: NodeJS.ProcessEnv): boolean;
   /** No other agent uses its tools' names in the same way, so they apply only to its events. */
   readonly hasOwnTools?: true;
-  /** Undefined for a tool that policies know only by its name. */
+  /**
+   * Returns what a built-in tool does. Undefined for a tool that policies know only by its name.
+   */
   toolOf(name: string, input: JsonObject): Tool | undefined;
-  /** The files that such a tool sends off the device. */
+  /** The files that a tool without a known kind sends off the device. */
   publishedFiles?(name: string, input: JsonObject): string[];
   readonly timeline: Timeline;
   /** An MCP server's name as it appears in the names of its tools. */
@@ -118,7 +122,7 @@ export interface HookPart {
   readonly hidesErrors?: true;
   /** The output that shows this text while the hook keeps running. */
   progressOutput?(text: string): string;
-  /** For an agent that keeps its hook running after the turn has ended. */
+  /** Whether the turn has ended, for an agent that keeps its hook running after that. */
   turnStateOf?(event: HookEvent): TurnState;
 
   /** Whether the user of this session would see the prompt hook's message. */

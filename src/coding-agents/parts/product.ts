@@ -2,6 +2,7 @@
 
 export type Dialect = 'anthropic' | 'openai';
 
+/** Each agent has these facts in its `product.ts`. In the comments below, "it" is the agent. */
 export interface Product {
   /** Its name in messages. */
   readonly title: string;
@@ -25,6 +26,6 @@ export interface Product {
   readonly offersSearchAlways: boolean;
   /** Whether its hook can ever prompt the user to confirm a tool call. */
   readonly canConfirm: boolean;
-  /** `version` can be `latest`. */
+  /** Returns the shell command that installs a version, which can be `latest`. */
   installCommand(version: string): string;
 }

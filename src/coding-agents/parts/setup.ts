@@ -1,4 +1,7 @@
-/** What `halod setup` must know about a coding agent. */
+/**
+ * What `halod setup` must know about a coding agent: which settings connect it to Halos, how to
+ * recognize those of an earlier setup, and how an administrator installs them for a whole machine.
+ */
 import type { Clock } from '#runtime/time/clock.js';
 import type { Setting, Table } from '../settings/table.js';
 import type { Environment, Machine, SettingsFiles, UserFiles } from './files.js';
@@ -84,10 +87,10 @@ export interface UsagePart {
   readonly switchVariable: string;
   /** Where a company can configure telemetry. `file` is the user's main file. */
   companyFiles(file: string, machine: Machine): string[];
-  /** Includes those that are in no JSON file. Throws if they are unreadable. */
+  /** Reads the managed settings, including those in no JSON file. Throws if they are unreadable. */
   managedSettings(machine: Machine): Table;
   projectFiles(directory: string): string[];
-  /** A telemetry setting that is not from Halos. `isSetUp`: Halos's are in effect. */
+  /** Returns a telemetry setting that is not from Halos. With `isSetUp`, Halos's are in effect. */
   conflictIn(table: Table, isSetUp: boolean): string | undefined;
   /** Whether a collector that the user has added since depends on this setting of Halos. */
   isTakenOver(setting: Setting, table: Table): boolean;
@@ -114,6 +117,7 @@ export interface Transcripts {
   read(line: Table): TranscriptLine;
 }
 
+/** Each agent implements this in its `setup.ts`. In the comments below, "it" is the agent. */
 export interface SetupPart {
   readonly files: SettingsFiles;
   /** The machine-wide settings files. The first is where the output of `--print` goes. */
@@ -172,7 +176,7 @@ export interface SetupPart {
 
   /** A caveat about the output of `--print`. */
   readonly printNotice?: string;
-  /** `textOf` renders settings in the format of `file`. */
+  /** Its steps in the administrator's script. `textOf` renders settings in the format of `file`. */
   managedSteps(
     file: string,
     settings: readonly Setting[],

@@ -1,6 +1,7 @@
 /**
- * What the server must know about a coding agent that signs in by itself. Such an agent gets its
- * settings from the server, and sends its hook's events there. This part does no I/O.
+ * What the server must know about a coding agent that signs in directly, without `halod`. Such an
+ * agent gets its settings from the server, and sends its hook's events there. This part does no
+ * I/O.
  */
 import type { Workspace } from '../hooks/workspace.js';
 import type { ProfileAgent } from '../names.js';
@@ -30,6 +31,6 @@ export interface SignInPart extends Pick<HookPart, 'decisionOutput'> {
   machineSettings(serverUrl: string): Settings;
   /** The response to the agent's request for its settings, and that response's entity tag. */
   settingsResponse(profile: Settings, hook: HttpHook): { body: object; entityTag: string };
-  /** `directory` is the event's working directory, as an absolute path. */
+  /** Infers the session from an event. `directory` is its absolute working directory. */
   sessionOf(event: HookEvent, directory: string, entrypoint: string): RemoteSession;
 }

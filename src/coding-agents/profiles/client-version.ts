@@ -5,7 +5,7 @@ import { PRODUCTS } from '../registry/product.js';
 export const MINIMUM_KEY = 'requiredMinimumVersion';
 export const MAXIMUM_KEY = 'requiredMaximumVersion';
 
-/** Both are included. */
+/** The oldest and the newest allowed version, both inclusive. */
 export interface VersionBounds {
   readonly minimum?: string | undefined;
   readonly maximum?: string | undefined;
@@ -47,7 +47,7 @@ export function exclusionOf(
   return undefined;
 }
 
-/** Installs the newest version that the bounds allow. */
+/** Returns the command that installs the newest version that the bounds allow. */
 export function installCommand(client: CodingAgent, { maximum }: VersionBounds): string {
   return PRODUCTS[client].installCommand(maximum ?? 'latest');
 }

@@ -1,8 +1,13 @@
-/** Combines two values of one key, so that the result is at least as strict as both. */
+/**
+ * Combines two values of one key of a profile, so that the result is at least as strict as both.
+ */
 import { compareVersions } from './client-version.js';
 import type { KeyRule } from './key-rule.js';
 
-/** An `earlier` value of another type, which only a user's own file can have, stays. */
+/**
+ * Applies the key's `merge` rule. An `earlier` value of another type, which only a user's own file
+ * can have, stays.
+ */
 export function combine({ merge, intersect }: KeyRule, earlier: unknown, later: unknown): unknown {
   if (typeof merge !== 'string') {
     const rankOf = (value: unknown): number => merge.indexOf(value as string);

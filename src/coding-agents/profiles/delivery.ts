@@ -1,4 +1,7 @@
-/** What a device and the server exchange about profiles, in a fleet report and its response. */
+/**
+ * What a device and the server exchange about profiles. The device sends a `ProfileReport` as a
+ * fleet report, and the response has a `ProfileOffer`.
+ */
 
 import type { PerAgent, ProfileAgent } from '../names.js';
 import type { ClientSettings } from './user-profile.js';
@@ -34,7 +37,10 @@ export interface ModelOffer {
   readonly defaults: { readonly [Client in ProfileAgent]?: string };
 }
 
-/** Empty if there is no `profiles.yaml`. A device that rejects `candidate` uses `stable`. */
+/**
+ * The profiles for a device's user, empty if there is no `profiles.yaml`. A device that rejects
+ * `candidate` uses `stable`.
+ */
 export interface ProfileOffer {
   /** Absent from a server of release 1.5 or older. */
   readonly models?: ModelOffer;

@@ -1,4 +1,7 @@
-/** Splits a client's settings into validated entries, one per key, and joins them again. */
+/**
+ * Splits a profile's nested settings for one agent into validated entries, one per key, and joins
+ * entries into settings again. Merging and consent work on entries.
+ */
 import { isRecord } from '#runtime/json.js';
 import type { ProfileAgent } from '../names.js';
 import { PROFILE_PARTS } from '../registry/profile.js';
@@ -22,6 +25,7 @@ export interface Problem {
 /** Keys come from a server or a file, and are quoted in reports. */
 const KEY_LENGTH_MAX = 100;
 
+/** Returns the rule for a key, or undefined if a profile cannot set it. */
 export function ruleAt(client: ProfileAgent, path: Path): KeyRule | undefined {
   const rules = PROFILE_PARTS[client].keys;
   const name = path.at(-1) ?? '';
@@ -31,6 +35,7 @@ export function ruleAt(client: ProfileAgent, path: Path): KeyRule | undefined {
   return Object.hasOwn(rules, ofMap) ? rules[ofMap] : undefined;
 }
 
+/** Whether the path leads to a map that contains known keys, such as `sandbox.network`. */
 export function isSection(client: ProfileAgent, path: Path): boolean {
   const prefix = `${path.join('.')}.`;
   const isPlain = !path.at(-1)?.includes('.');

@@ -1,4 +1,8 @@
-/** How Halos treats one key of a client's settings. */
+/**
+ * How Halos treats one key of a profile, the agent settings that a company distributes: its type,
+ * how two values combine, and whether a device needs *consent* to apply it. A machine's
+ * administrator gives consent for keys that run code, redirect traffic or permit something.
+ */
 import { isVersion, MAXIMUM_KEY, MINIMUM_KEY } from './client-version.js';
 import { FLAG, oneOf, type ValueType } from './value-types.js';
 
@@ -28,7 +32,7 @@ export interface KeyRule {
   readonly names?: RegExp;
   /** A value that needs consent is skipped if the machine's managed settings have one of these. */
   readonly lockedBy?: readonly string[];
-  /** The client ignores it in a user's settings, so it is not written there. */
+  /** The client ignores the key in a user's settings, so it is not written there. */
   readonly isManagedOnly?: boolean;
 }
 
@@ -40,16 +44,20 @@ export function safe(type: ValueType, merge: Merge): KeyRule {
   return { type, merge, isSafe: () => true };
 }
 
+/** A key whose every value needs consent. */
 export function withConsent(type: ValueType, merge: Merge, ...lockedBy: string[]): KeyRule {
   return { type, merge, isSafe: () => false, lockedBy };
 }
 
-/** A switch whose other position needs consent. */
+/** A switch that is safe in its `strict` position, and needs consent in the other. */
 export function restricting(strict: boolean, ...lockedBy: string[]): KeyRule {
   return { type: FLAG, merge: [strict, !strict], isSafe: (value) => value === strict, lockedBy };
 }
 
-/** Each list is ordered from the strictest to the loosest. */
+/**
+ * A choice of words, of which `others` need consent. Each list is ordered from the strictest to the
+ * loosest.
+ */
 export function ordered(safeWords: readonly string[], others: readonly string[]): KeyRule {
   const merge = [...safeWords, ...others];
   return { type: oneOf(...merge), merge, isSafe: (value) => safeWords.includes(String(value)) };

@@ -23,6 +23,7 @@ export interface Merged {
   readonly problems: readonly Problem[];
 }
 
+/** Combines the layers' entries in order, by each key's rule. A conflicting value is left out. */
 export function mergeLayers(layers: readonly Layer[]): Merged {
   const merged = new Map<string, MergedEntry>();
   const defaults = new Set<string>();
@@ -53,6 +54,7 @@ function added(earlier: MergedEntry | undefined, entry: Entry, name: string): Me
   return value === earlier.value ? earlier : { ...entry, value, from: [name] };
 }
 
+/** Returns why `next` would leave no allowed model or version, or undefined if it does not. */
 function conflictOf(
   key: string,
   next: MergedEntry,

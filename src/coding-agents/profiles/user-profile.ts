@@ -1,4 +1,7 @@
-/** The profile that one version of `profiles.yaml` gives to a user with certain teams. */
+/**
+ * Computes a user's profile: the base of one version of `profiles.yaml`, merged with the settings
+ * of the user's teams.
+ */
 import { hash } from 'node:crypto';
 import { PROFILE_AGENTS, type ProfileAgent, perAgent } from '../names.js';
 import { entriesOf, problemText, type Settings, settingsOf } from './entries.js';

@@ -65,7 +65,7 @@ export function listOf(item: ValueType, lengthMin = 0): ValueType {
 
 type Fields = Readonly<Record<string, ValueType>>;
 
-/** A map with no other keys. */
+/** A map with these keys, and no others. */
 export function mapOf(required: Fields, optional: Fields = {}): ValueType {
   const all = new Map(Object.entries({ ...required, ...optional }));
   const names = [...all].map(

@@ -1,13 +1,15 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** The directory and all above it, the nearest first. */
+/** Returns the directory and all directories above it, the nearest first. */
 export function ancestorsOf(directory: string): string[] {
   const parent = dirname(directory);
   return parent === directory ? [directory] : [directory, ...ancestorsOf(parent)];
 }
 
-/** The root of its repository, if it is in one, and the directory. Agents read settings in both. */
+/**
+ * Returns where agents read a project's settings: the repository's root, if any, and the directory.
+ */
 export function projectDirectories(directory: string): string[] {
   const root = ancestorsOf(directory).find((one) => existsSync(join(one, '.git')));
   return [...new Set([root ?? directory, directory])];

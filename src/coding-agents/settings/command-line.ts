@@ -3,10 +3,10 @@ import { shellWord } from '#command-line/program/shell-word.js';
 import { cmdWord, windowsLine } from '#command-line/program/windows-word.js';
 import type { Target } from '../parts/setup.js';
 
-/** What a client shows on a machine to which only its settings have traveled. */
+/** What a client shows on a machine that has a copy of its settings, but no `halod`. */
 export const NOT_SET_UP = 'Halos is not set up here.';
 
-/** Never `PATH`, which a project's tools routinely change. */
+/** The start of a portable path. Commands never rely on `PATH`, which a project's tools change. */
 const HOME = '"$HOME"';
 const STATE_DIRECTORY =
   /halod\S* (?:hook|prompt|token) .*--state-dir ((?:'[^']*'|"[^"]*"|\\'|[^\s'"\\])+)/s;
@@ -26,9 +26,9 @@ const REPORTS = {
 };
 
 /**
- * `words` begin with the program. A portable command is the same on every machine, and reports a
- * missing launcher as `ifMissing`. It is still one simple command, so arguments can be appended.
- * On Windows, it runs in whichever shell the client chooses.
+ * Quotes a command for the shell. `words` begin with the program. A portable command is the same on
+ * every machine, and reports a missing launcher as `ifMissing`. It is still one simple command, so
+ * arguments can be appended. On Windows, it runs in whichever shell the client chooses.
  */
 export function commandLine(
   words: readonly string[],
@@ -56,7 +56,10 @@ export function tokenLine(
   return machine.isWindows ? words.map(cmdWord).join(' ') : commandLine(words, machine, ifMissing);
 }
 
-/** Undefined unless the command runs `halod` as some version of `halod setup` has written it. */
+/**
+ * Returns the `--state-dir` of a command. Undefined unless the command runs `halod` as some version
+ * of `halod setup` has written it.
+ */
 export function stateDirectoryOf(command: string): NamedDirectory | undefined {
   const word = STATE_DIRECTORY.exec(command)?.[1];
   if (word === undefined) return undefined;

@@ -14,6 +14,7 @@ import { type Setting, type Table, valueAt } from './table.js';
 
 export const MODEL_AUDIENCE = 'halo:gateway';
 
+/** Returns the command that prints a token for `audience`. */
 export function tokenCommand(target: Target, audience: string, ...more: string[]): string[] {
   const { halod, agent, workload = ['--agent', agent] } = target;
   const hasJobHook = target.workload !== undefined && target.hookMode !== undefined;
@@ -21,11 +22,15 @@ export function tokenCommand(target: Target, audience: string, ...more: string[]
   return halod('token', ...workload, '--audience', audience, ...guard, ...more);
 }
 
-/** A job has no prompt hook, because no user reads its notices. */
+/**
+ * Returns the command of a job's tool hook. A job has no prompt hook, because no user reads its
+ * notices.
+ */
 function jobHook({ halod, agent, workload = [], wait }: Target): string[] {
   return halod('hook', agent, ...workload, ...(wait === undefined ? [] : ['--wait', wait]));
 }
 
+/** Returns the settings for the tool hook and the prompt hook, as far as the target needs them. */
 export function hookSettings(target: Target, file: string): Setting[] {
   const { halod, agent, mcp, hookMode, workload, serverUrl } = target;
   if (workload !== undefined) {
@@ -51,7 +56,7 @@ export function directHookSettings(target: Target, file: string, ...options: str
   return [directHookSetting(file, DIRECT_HOOKS, halod('hook', agent, ...options)), prompt];
 }
 
-/** Those of an earlier setup. `isOwn` recognizes its commands. */
+/** Returns the direct hooks of an earlier setup. `isOwn` recognizes that setup's commands. */
 export function directHooksIn(
   file: string,
   table: Table,
@@ -65,7 +70,7 @@ export function directHooksIn(
   );
 }
 
-/** Neither client accepts a dot in the name of an MCP server. */
+/** Returns an MCP server's name in the settings. Neither Claude Code nor Codex accepts a dot. */
 export function clientName(name: string): string {
   return name.replaceAll('.', '-');
 }

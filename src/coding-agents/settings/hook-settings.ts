@@ -1,10 +1,16 @@
-/** The settings that make a client run `halod hook` before every tool call, and `halod prompt`. */
+/**
+ * Writes and recognizes the settings that make a client run `halod hook` before every tool call,
+ * and `halod prompt` for every prompt. There are two formats. Claude Code and Codex have groups of
+ * shell commands. Copilot CLI and the plugin for OpenCode have *direct* hooks, which name a program
+ * and its arguments.
+ */
 import { WAITING_PATH } from '../hooks/links.js';
 import { CODING_AGENTS } from '../names.js';
 import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
 
+/** The path of the tool hooks in a client's settings. */
 export const HOOKS = ['hooks', 'PreToolUse'];
-/** The same for handlers that name a program and its arguments, and are not in groups. */
+/** The path of direct tool hooks. */
 export const DIRECT_HOOKS = ['hooks', 'preToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
 export const IGNORE_FAILURE = ' || exit 0';
@@ -21,8 +27,8 @@ export interface Handler {
 }
 
 /**
- * Claude Code and Codex use this format. Without `onFailure`, every tool call is allowed if the
- * hook cannot start.
+ * Returns the tool hook for Claude Code or Codex. Without `onFailure`, every tool call is allowed
+ * if the hook cannot start.
  */
 export function hookSetting(file: string, command: string, serverUrl?: string): Setting {
   const handler = {
@@ -36,8 +42,9 @@ export function hookSetting(file: string, command: string, serverUrl?: string): 
 }
 
 /**
- * Exit code 2, as from a missing Node or an older `halod`, would block every prompt. Windows has no
- * launcher that exits with it, and PowerShell 5.1 cannot parse `||`.
+ * Returns the prompt hook, with its exit code ignored. Exit code 2, as from a missing Node or an
+ * older `halod`, would block every prompt. Windows has no launcher that exits with it, and
+ * PowerShell 5.1 cannot parse `||`.
  */
 export function promptHookSetting(file: string, line: string, isWindows = false): Setting {
   const command = isWindows ? line : line + IGNORE_FAILURE;
@@ -45,7 +52,7 @@ export function promptHookSetting(file: string, line: string, isWindows = false)
   return { file, path: PROMPT_HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
-/** Runs no shell, whose startup files could print something that spoils the hook's output. */
+/** Returns a direct hook. It runs no shell, whose startup files could spoil the hook's output. */
 export function directHookSetting(
   file: string,
   path: readonly string[],
@@ -96,8 +103,8 @@ export function limitingKeyOf(group: unknown): string | undefined {
 }
 
 /**
- * The only text that clients show while a hook runs, so it links to the details. Codex cuts it off
- * at the terminal's width, and Claude Code appends an ellipsis, which must not join the URL.
+ * Returns the only text that clients show while a hook runs, so it links to the details. Codex cuts
+ * it off at the terminal's width, and Claude Code appends an ellipsis, which must not join the URL.
  */
 function statusMessage(serverUrl: string | undefined): string {
   const link = serverUrl === undefined ? '' : ` (${serverUrl}${WAITING_PATH})`;

@@ -7,7 +7,10 @@ import { decodeText } from '#runtime/text/decode-text.js';
 /** As much as Claude Code accepts from its policy helper. */
 export const SETTINGS_BYTES_MAX = 1_048_576;
 
-/** Throws unless it is a regular file with a JSON object, because a named pipe would block. */
+/**
+ * Returns the file's JSON object. Throws for other content, and for anything but a regular file,
+ * because a named pipe would block.
+ */
 export function readJsonFile(path: string): Readonly<Record<string, unknown>> {
   const file = statSync(path);
   if (!file.isFile()) throw new Error(`${path} is not a regular file`);

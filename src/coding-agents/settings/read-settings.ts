@@ -9,7 +9,7 @@ import { scriptFormatOf } from './scripts.js';
 import { isTable, type Table } from './table.js';
 import { parseToml } from './toml-statements.js';
 
-/** `text` has LF line endings, whatever the file's `newline` is. */
+/** Reads and parses a file. `text` has LF line endings, whatever the file's `newline` is. */
 export async function readSettings(
   file: string,
 ): Promise<{ text: string; table: Table; newline: string }> {
@@ -27,7 +27,10 @@ export async function readSettings(
   }
 }
 
-/** The error omits the parser's message, which can quote a secret from the file. */
+/**
+ * Parses a file's text by its extension. The error omits the parser's message, which can quote a
+ * secret from the file.
+ */
 export function parseSettings(file: string, text: string): Table {
   const script = scriptFormatOf(file);
   if (script !== undefined) return script.parse(text);
@@ -50,6 +53,7 @@ export function tableOrEmpty(file: string): Promise<Table> {
   return readTable(file).catch(() => ({}));
 }
 
+/** Lists a directory in sorted order. Empty if it cannot be read. */
 export function namesIn(directory: string): string[] {
   try {
     return readdirSync(directory).sort();

@@ -1,4 +1,6 @@
-/** Parsed JSON objects and TOML tables. */
+/**
+ * A settings file as parsed data, whether it is JSON or TOML, and one setting within such a file.
+ */
 
 export type Table = Record<string, unknown>;
 
@@ -23,7 +25,7 @@ export function valueAt(table: Table, path: readonly string[]): unknown {
   );
 }
 
-/** Ignores the order of keys. An empty table equals an absent one. */
+/** Compares two values deeply. Ignores the order of keys. An empty table equals an absent one. */
 export function isSame(one: unknown, other: unknown): boolean {
   if (Array.isArray(one) && Array.isArray(other)) {
     return one.length === other.length && one.every((item, at) => isSame(item, other[at]));

@@ -25,6 +25,7 @@ export function patchToml(text: string, wanted: Table, paths: readonly Path[]): 
   }
 }
 
+/** Rewrites the statements at one path to have their value in `wanted`. */
 function patch(text: string, wanted: Table, path: Path): string {
   const current = valueAt(parseToml(text), path);
   const value = valueAt(wanted, path);
@@ -49,7 +50,9 @@ function startsWith(path: Path | undefined, prefix: Path): boolean {
   return path !== undefined && prefix.every((key, at) => path[at] === key);
 }
 
-/** A comment inside a value that spans lines moves above it. */
+/**
+ * Returns a statement with a new value. A comment inside a value that spans lines moves above it.
+ */
 function rewritten(statement: Statement, value: unknown): string {
   if (value === undefined) return commentLines(statement);
   const comments = commentsOf(statement);
@@ -66,7 +69,10 @@ function commentLines(statement: Statement): string {
     .join('');
 }
 
-/** Also removes the blank line before a removed header, which `added` puts there. */
+/**
+ * Joins the statements that remain, and keeps the comments of the others. Also removes the blank
+ * line before a removed header, which `added` puts there.
+ */
 function without(all: readonly Statement[], isRemoved: (one: Statement) => boolean): string {
   const texts = all.map((one, at) => {
     const next = all[at + 1];
@@ -99,6 +105,7 @@ function patchList(
   return kept === wanted.length ? rest : added(rest, path, wanted.slice(kept));
 }
 
+/** Adds a new table at the end of the file, or a new key to its table. */
 function added(text: string, path: Path, value: unknown): string {
   if (isTable(value) || (Array.isArray(value) && value.length > 0 && value.every(isTable))) {
     const nested = path.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value);

@@ -1,4 +1,7 @@
-/** Splits valid TOML into statements, and writes values on one line. */
+/**
+ * Splits valid TOML into statements, and writes values on one line, so that `toml-patch.ts` can
+ * change single statements of a file.
+ */
 import { parse, stringify } from 'smol-toml';
 import { isTable, type Table } from './table.js';
 
@@ -23,7 +26,9 @@ export function parseToml(text: string): Table {
   return parse(text, { integersAsBigInt: 'asNeeded' });
 }
 
-/** `text` must end with a line break. */
+/**
+ * Splits the text so that the statements together reproduce it. `text` must end with a line break.
+ */
 export function statementsOf(text: string): Statement[] {
   const all: Statement[] = [];
   let start: number = 0;

@@ -1,4 +1,8 @@
-/** Finds the commands and files in a line of `cmd`, and runs their POSIX equivalents. */
+/**
+ * Finds the commands and files in a line of Windows `cmd`. Each command is translated into its
+ * POSIX equivalent, such as `rm -r` for `rd /s`, and passed to a `Runner`, so that one policy
+ * covers both. Nothing is executed.
+ */
 import { PATH_LENGTH_MAX } from '../hooks/actions.js';
 import type { Text } from '../hooks/files.js';
 import { concat, either, flat, mapped, opaque, type Value } from './powershell/values.js';
@@ -35,7 +39,10 @@ interface Step {
   operator: string;
 }
 
-/** If `isComputed`, the source has placeholders such as `$NAME` from the calling shell. */
+/**
+ * Passes each command to `runner`. If `isComputed`, the source has placeholders such as `$NAME`
+ * from the calling shell.
+ */
 export function readCmd(source: string, runner: Runner, isComputed: boolean): void {
   const steps = stepsIn(source);
   const reader = new Reader(runner, isComputed);
@@ -51,7 +58,10 @@ export function readCmd(source: string, runner: Runner, isComputed: boolean): vo
   pipe.isPrinted = isPrinted;
 }
 
-/** Parentheses only separate commands, except around the items of `for`. */
+/**
+ * Splits the source into commands. Parentheses only separate commands, except around the items of
+ * `for`.
+ */
 function stepsIn(source: string): Step[] {
   let step: Step = { words: [], redirects: [], operator: '&' };
   const steps = [step];
@@ -134,6 +144,7 @@ class Reader {
     return test.slice(length);
   }
 
+  /** Assigns the variable of a `for` loop, and returns the loop's command. */
   private loop(words: readonly string[]): readonly string[] {
     const open = words.indexOf('(');
     const close = words.indexOf(')');
@@ -192,7 +203,10 @@ class Reader {
     }
   }
 
-  /** `cmd` expands a whole line before it runs, so the variable may have its earlier value. */
+  /**
+   * Applies `set`. `cmd` expands a whole line before it runs, so the variable may have its earlier
+   * value.
+   */
   private set(words: readonly string[]): Text[] {
     const [, name, value] = /^"?(\w+)=(.*)$/s.exec(words.join(' ')) ?? [];
     if (name === undefined)
@@ -208,6 +222,7 @@ class Reader {
     return [known('export'), known(key)];
   }
 
+  /** Removes a word's quotes and escapes, and expands its variables. */
   private value(word: string): Value {
     const plain = word.replace(/"([^"]*)"?|\^(.)/gs, '$1$2');
     const parts = plain.split(VARIABLE).map((part, at): Value => {
@@ -225,7 +240,10 @@ function allFiles(path: string): string {
   return path.replace(/(?<=^|\/)\*\.\*$/, '*');
 }
 
-/** `del /s` looks for a pattern in every directory below, as `find` does. */
+/**
+ * Marks a pattern as a selection of files. `del /s` looks for a pattern in every directory below,
+ * as `find` does.
+ */
 function searched(path: string): string {
   return allFiles(path).replace(/(?<=^|\/)(?!\*$)[^/*]*\*[^/]*$/, '{}');
 }

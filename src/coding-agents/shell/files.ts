@@ -1,4 +1,8 @@
-/** Which arguments of a command are files, and whether it reads or writes them. */
+/**
+ * Decides which arguments of a command are files, and whether it reads, writes or deletes them. The
+ * tables cover common programs. For any other program, an argument that looks like a path or exists
+ * counts as a read.
+ */
 import { basename } from 'node:path';
 import { PATH_LENGTH_MAX } from '../hooks/actions.js';
 import type { Files, Text } from '../hooks/files.js';
@@ -52,6 +56,7 @@ const KEEPS_CONTENT = new Map([
   ['tee', /^(?:-[a-z]*a|--append)/],
   ['truncate', /^(?:-s)?\+/],
 ]);
+/** Marks a path on another machine, which can be anywhere. */
 const REMOTE = { computed: true, guesses: ['$(remote)'] };
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
 /**
@@ -73,7 +78,7 @@ export function deletionOf(program: string, args: readonly Text[]): 'file' | 'tr
   return isRecursive ? 'tree' : 'file';
 }
 
-/** What `{}` stands for in the commands of `find`. */
+/** Returns what `{}` stands for in the commands of `find`. */
 export function foundPaths(args: readonly Text[]): string[] {
   const start = args.findIndex(({ value }) => !/^-[HLPEdsx]$/.test(value));
   const end = args.findIndex(({ value }, at) => at >= start && /^[-(!]/.test(value));
@@ -85,6 +90,7 @@ export function foundPaths(args: readonly Text[]): string[] {
   return (roots.length === 0 ? ['.'] : roots).map((root) => `${root}/${name}`);
 }
 
+/** Whether `find` has no test that narrows its selection. */
 function selectsAll(args: readonly Text[]): boolean {
   const isNegated = (at: number): boolean => ['!', '-not'].includes(args[at - 1]?.value ?? '');
   return !args.some(({ value }, at) => FIND_FILTER.test(value) && !isNegated(at));
@@ -96,6 +102,7 @@ interface Output {
   readonly isOnlyShown: boolean;
 }
 
+/** Adds the file actions of one simple command to `files`. */
 export function addFilesOf(
   program: string,
   args: readonly Text[],
@@ -157,6 +164,7 @@ export function addFilesOf(
     );
 }
 
+/** Whether the command uploads its files to a gist, a snippet or a release. */
 function publishes(program: string, [group, verb]: readonly Text[]): boolean {
   const command = `${program} ${group?.value} ${verb?.value}`;
   return /^(?:gh gist create|(?:gh|glab) release (?:create|upload)|glab snippet create)$/.test(
@@ -164,6 +172,7 @@ function publishes(program: string, [group, verb]: readonly Text[]): boolean {
   );
 }
 
+/** Adds the files that `curl` sends, as reads whose content is exposed. */
 function addUploads(args: readonly Text[], files: Files): void {
   for (const [at, { value, computed }] of args.entries()) {
     const option = args[at - 1]?.value ?? '';

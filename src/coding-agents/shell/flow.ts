@@ -1,6 +1,8 @@
 /**
  * Follows a script's control flow, to know the variables and working directories of each command.
- * After a branch, both what was true before it and what it changed are possible.
+ * `Script` visits the syntax tree through `Flow`, which holds the current state. A subshell's
+ * changes are discarded. After a branch, both what was true before it and what it changed are
+ * possible.
  */
 
 import type { AndOr, Command, SyntaxNode } from 'unbash';
@@ -37,7 +39,7 @@ const NAME = /^[A-Za-z_]\w*$/;
 
 export class Flow implements Scope {
   variables: Variables = new Map();
-  /** What programs get. It has no effect on how words are expanded. */
+  /** The variables that programs get. They have no effect on how words are expanded. */
   environment: Environment = new Map();
   exitsOnError = false;
   /** Where each `cd` leads if it succeeds. */
@@ -98,7 +100,7 @@ export class Flow implements Scope {
     }
   }
 
-  /** For a subshell, whose changes do not last. */
+  /** Runs `work` as a subshell, whose changes do not last. */
   isolated(work: () => void): void {
     const before = this.state;
     const { exitsOnError } = this;
@@ -107,7 +109,10 @@ export class Flow implements Scope {
     this.exitsOnError = exitsOnError;
   }
 
-  /** Another shell gets only the exported variables, so the others may be empty there. */
+  /**
+   * Runs `work` as another shell. That gets only the exported variables, so the others may be
+   * empty.
+   */
   inOtherShell(work: () => void): void {
     this.isolated(() => {
       this.variables = mergedVariables(this.variables, new Map());
@@ -148,7 +153,7 @@ export class Flow implements Scope {
     return all;
   }
 
-  /** Without `texts`, the value is unknown. */
+  /** Exports a variable. Without `texts`, its value is unknown. */
   export(name: string, texts: readonly Text[]): void {
     this.environment = withValues(this.environment, name, texts.flatMap(possibleValues));
   }
@@ -172,6 +177,7 @@ export class Flow implements Scope {
     }
   }
 
+  /** Whether the current command runs only if the earlier command `node` has succeeded. */
   hasSucceeded(node: object): boolean {
     return this.succeeded.has(node);
   }
@@ -244,7 +250,7 @@ export class Flow implements Scope {
     });
   }
 
-  /** The body runs when it is called, with the variables of that time. */
+  /** Visits a function's body, which runs when it is called, with the variables of that time. */
   private definition(visitAll: () => void): void {
     this.branch(() => {
       const before = this.variables;
@@ -256,7 +262,7 @@ export class Flow implements Scope {
     });
   }
 
-  /** For work that may not run. */
+  /** Runs `work` for code that may not run, and merges the states before and after it. */
   branch(work: () => void): void {
     const before = this.state;
     work();

@@ -1,6 +1,11 @@
 /**
- * What a POSIX shell would do with source that is valid PowerShell. It runs the lines before its
- * first syntax error, and takes PowerShell's syntax in them for operands and commands.
+ * Models what a POSIX shell would do with a command that is valid PowerShell.
+ *
+ * Some clients, such as Codex and OpenCode, do not tell which shell runs a command. A command that
+ * looks like PowerShell may therefore still reach Bash, so `shell.ts` reads it in both languages. A
+ * POSIX shell runs the lines before its first syntax error, and takes PowerShell's syntax in them
+ * for operands and commands. A `Misreading` adjusts the POSIX reading (`script.ts`) to that, and
+ * keeps parameters and the content of here-strings from being reported as files and programs.
  */
 import type { Command, ParsedScript, SyntaxNode } from 'unbash';
 import { CMDLET, ENVIRONMENT, isCmdletCall, PARAMETER } from './powershell/signs.js';
@@ -10,6 +15,7 @@ import { type Argument, ELIDED } from './words.js';
 const LINE_END = /[ \t;&]*(?:#.*)?\r?\n/y;
 /** A substitution as a program's name, unless it starts as a PowerShell expression does. */
 const RUNS_OUTPUT = /^(?:`|\$\((?![A-Z$[(]))/;
+/** The values of PowerShell's `-ErrorAction`, which are not file names. */
 const ERROR_ACTION = /^(?:silentlycontinue|continue|ignore|stop|0)$/i;
 
 export class Misreading {
@@ -27,6 +33,7 @@ export class Misreading {
     this.end = runnableEnd(source, tree);
   }
 
+  /** Whether the node is in a line that the shell would run before its first syntax error. */
   isRun({ pos }: SyntaxNode): boolean {
     return pos < this.end;
   }
@@ -37,7 +44,7 @@ export class Misreading {
     return !/^[a-z$./~]\S*$/.test(name.value);
   }
 
-  /** Keeps a file's content on the device where the shell takes it for one quoted word. */
+  /** Elides a word that is a here-string's content, so that the content stays on the device. */
   shown(word: Argument): Argument {
     const isContent = this.hasHereStrings && word.value.includes('\n');
     return isContent ? { ...known(ELIDED), pos: word.pos, end: word.end } : word;
@@ -48,7 +55,10 @@ export class Misreading {
     this.runsUnknown ||= this.isRun(node) && RUNS_OUTPUT.test(node.name?.text ?? '');
   }
 
-  /** In a line that is not run, the brace that ends a script block also ends the arguments. */
+  /**
+   * Returns a command's arguments. In a line that is not run, the brace that ends a script block
+   * also ends the arguments.
+   */
   argumentsOf(node: Command): Command['args'] {
     const { args } = node;
     const end = args.findIndex(({ text }) => text.endsWith('}') && !text.includes('{'));
@@ -56,8 +66,9 @@ export class Misreading {
   }
 
   /**
-   * The arguments that may name files, if the command is a cmdlet or has its parameters. An alias
-   * such as `rm` is also a program, which rejects such a parameter unless an operand precedes it.
+   * Returns the arguments that may name files, or undefined if the shell would touch none. A cmdlet
+   * is not a program. An alias such as `rm` is one, which rejects a cmdlet's parameter unless an
+   * operand precedes it.
    */
   operandsOf(node: Command, args: readonly Argument[]): readonly Argument[] | undefined {
     if (!isCmdletCall(node)) return args;
@@ -71,6 +82,7 @@ export class Misreading {
   }
 }
 
+/** Returns the end of the last complete line before the first syntax error. */
 function runnableEnd(source: string, { commands, errors = [] }: ParsedScript): number {
   if (errors.length === 0) return source.length;
   const error = errors.reduce((first, { pos }) => Math.min(first, pos), source.length);

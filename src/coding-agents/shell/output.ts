@@ -1,4 +1,7 @@
-/** Whether what a command outputs or reads reaches the model. */
+/**
+ * Tells whether what a POSIX command outputs or reads reaches the model, for the facts `printed`
+ * and `environment`. `cat .env` shows a file to the model, but `grep -q KEY .env` does not.
+ */
 import type { Command, CommandNode } from 'unbash';
 import type { Text } from '../hooks/files.js';
 
@@ -14,7 +17,10 @@ const SECRET_NAME =
   /(?:^|_)(?:APIKEY|TOKEN|SECRET|PASS(?:WORD|WD)?|PAT|CREDENTIALS|DATABASE_URL|KEY)$|PGPASSWORD/;
 const HARMLESS_NAME =
   /(?:PATH|HOME|DIR|ROOT|SHELL|TERM|TTY|COLOR|LANG|EDITOR|VERSION|ENV)$|^(?:LC|GO|GIT|XDG|CI)_?$/i;
-/** Not `${NAME:+set}` or `${#NAME}`, which show no value, nor a part such as `${NAME:0:4}`. */
+/**
+ * Matches an expansion that shows a whole value. Not `${NAME:+set}` or `${#NAME}`, which show no
+ * value, nor a part such as `${NAME:0:4}`.
+ */
 const SHOWN_VARIABLE = /\$(?:(\w+)|\{(\w+)(?:\}|:?[-=?]))/g;
 
 /** Whether the program shows the content of its files and input. */
@@ -41,7 +47,7 @@ export function passesOn(node: CommandNode): boolean {
   return printsInput(node.name?.value ?? '', wordsOf(node.args)) && !isRedirected(node);
 }
 
-/** Whether it is a search that selects only variables such as `PATH`, which hold no secret. */
+/** Whether the command is a search only for variables such as `PATH`, which hold no secret. */
 export function selectsNoSecrets(node: CommandNode): boolean {
   if (node.type !== 'Command' || !SEARCHERS.has(node.name?.value ?? '')) return false;
   const words = wordsOf(node.args).map(({ value }) => value);
@@ -54,7 +60,7 @@ export function areHarmlessNames(names: readonly string[]): boolean {
   return names.length > 0 && names.every((name) => HARMLESS_NAME.test(name));
 }
 
-/** Whether its standard output goes to a file. */
+/** Whether the command's standard output goes to a file. */
 export function isRedirected(node: CommandNode): boolean {
   if (node.type !== 'Command' && node.type !== 'Redirected') return false;
   return node.redirects.some((one) => {
@@ -64,7 +70,7 @@ export function isRedirected(node: CommandNode): boolean {
   });
 }
 
-/** Whether it outputs all environment variables, or one whose name suggests a secret. */
+/** Whether the command outputs all environment variables, or one whose name suggests a secret. */
 export function outputsEnvironment(program: string, args: readonly Text[]): boolean {
   if (ECHOES.has(program)) {
     const shown = args.flatMap((arg) =>

@@ -1,4 +1,7 @@
-/** Tracks where the current command's input comes from, and where its output goes. */
+/**
+ * Tracks where the current command's input comes from, and whether its output reaches the model.
+ * Each `in…` method sets that state while a part of the script is visited, and then restores it.
+ */
 import type { Command, CommandNode, Pipeline, Redirected } from 'unbash';
 import type { Text } from '../hooks/files.js';
 import { foundPaths } from './files.js';
@@ -28,7 +31,9 @@ export class Pipe {
     this.wordDepth -= 1;
   }
 
-  /** `visitParts` visits the command's substitutions and redirections. */
+  /**
+   * Calls `run` for the command itself, and `visitParts` for its substitutions and redirections.
+   */
   inCommand(node: Command, run: () => void, visitParts: () => void): void {
     const outer = this.isPrinted;
     this.isPrinted &&= !isRedirected(node);

@@ -1,4 +1,4 @@
-/** The action that runs a program. */
+/** Builds the `shell:run` action of one simple command, and enforces the limits on its size. */
 import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../hooks/actions.js';
 import type { Text } from '../hooks/files.js';
 import { windowsProgram } from './windows.js';
@@ -11,7 +11,7 @@ export const DOWNLOADED_SCRIPT = 'downloaded script';
 /** The start of a pipeline that only downloads. */
 export const DOWNLOAD = /^(?:curl|wget)\s[^|]*\|[\s\\]*$/;
 
-/** The file name, without `.exe` or the version that `npx` accepts. */
+/** Returns a command's program: its file name, without `.exe` or the version that `npx` accepts. */
 export function programOf({ value, computed }: Text): string {
   const path = /\.(?:exe|cmd)$/i.test(value) ? windowsProgram(value) : value;
   const name = path.slice(path.lastIndexOf('/') + 1);

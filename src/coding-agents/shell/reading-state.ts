@@ -1,3 +1,4 @@
+/** The state that the readers of a shell command share while they visit it. */
 import type { ActionList } from '../hooks/actions.js';
 import { Files, type Workspace } from '../hooks/files.js';
 import { assumedRepositories, GitCommands } from '../hooks/git.js';
@@ -6,7 +7,7 @@ import { Flow } from './flow.js';
 import type { Misreading } from './misread.js';
 import { Pipe } from './pipe.js';
 
-/** The state of one reading of a call, on one machine. */
+/** A reading is one pass over a call in one language. A command behind `ssh` gets its own state. */
 export interface ReadingState {
   readonly actions: ActionList;
   readonly files: Files;
@@ -16,6 +17,7 @@ export interface ReadingState {
   readonly pipe: Pipe;
   /** Set for the POSIX reading of a call that PowerShell parses completely. */
   readonly misreading: Misreading | undefined;
+  // The total length of the nested scripts so far, which is limited.
   readonly nested: { length: number };
 }
 

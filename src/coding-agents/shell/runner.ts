@@ -1,4 +1,7 @@
-/** What the readers of other shells share with the POSIX reader, to yield the same facts. */
+/**
+ * The interface through which the readers of PowerShell and `cmd` report POSIX equivalents of their
+ * commands. The POSIX reader (`script.ts`) implements it, so all languages yield the same facts.
+ */
 
 import type { Files, Text } from '../hooks/files.js';
 import type { Flow } from './flow.js';

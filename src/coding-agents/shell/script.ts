@@ -1,6 +1,11 @@
 /**
- * Finds the commands and files in POSIX source. It guards against mistakes: script files and
- * interpreters are not inspected.
+ * Finds the commands and files in POSIX shell source, without running anything. It guards against
+ * mistakes: script files and interpreters are not inspected.
+ *
+ * `Script` visits the syntax tree. For each simple command, it expands the words, unwraps wrappers
+ * such as `sudo` and `sh -c`, and adds a `shell:run` action with its facts and file actions. Source
+ * inside a command gets a nested `Script`. Along the way, it collects edits that replace file
+ * contents in the source with summaries, because those contents never leave the device.
  */
 
 import {
@@ -36,6 +41,7 @@ const NESTED_LENGTH_MAX = 16 * 1024 * 1024;
 /** What starting to read a nested script counts as. */
 const NESTED_LENGTH_MIN = 4 * 1024;
 
+/** A replacement for a range of the source. */
 interface Edit {
   readonly pos: number;
   readonly end: number;
@@ -128,6 +134,7 @@ export class Script {
     } else flow.follow(node, this.source, visit, visitAll);
   }
 
+  /** Expands a simple command's words, adds its actions, and applies its assignments. */
   private command(node: Command): void {
     const { flow } = this.found;
     if (node.name?.text === ELIDED) return;
@@ -158,6 +165,7 @@ export class Script {
     return valuesOf(word, flow).map((one) => misreading?.shown(one) ?? one);
   }
 
+  /** Adds the actions of a command whose words are expanded, and those of any command inside it. */
   private run([name, ...args]: readonly Argument[], outer: Outer): void {
     if (name === undefined) return;
     requireDepth(outer.depth);
@@ -198,7 +206,10 @@ export class Script {
     if (program === UNKNOWN_PROGRAM && operands) this.runGuesses(name, args, within);
   }
 
-  /** As in `$SUDO terraform destroy`: an unknown program must not hide what may run instead. */
+  /**
+   * Adds what a computed program can be. As in `$SUDO terraform destroy`, an unknown program must
+   * not hide what may run instead.
+   */
   private runGuesses(name: Argument, args: readonly Argument[], outer: Outer): void {
     for (const guess of name.guesses ?? []) {
       if (/[$`{}(]/.test(guess)) continue;
@@ -228,12 +239,16 @@ export class Script {
     else this.runArguments(command, there);
   }
 
+  /** Whether the command only loads a tool's environment, as `eval "$(pyenv init -)"` does. */
   private isSetup(program: string, [only, ...others]: readonly Argument[]): boolean {
     if (!['eval', 'source', '.'].includes(program) || !only || others.length > 0) return false;
     return isEnvironmentSetup(this.source.slice(only.pos, only.end));
   }
 
-  /** Several only for a push of several branches, or if several targets are possible. */
+  /**
+   * Returns a command's facts. There are several sets for a push of several branches, or if several
+   * targets are possible.
+   */
   private factsOf(name: Argument, args: readonly Argument[], outer: Outer): Facts[] {
     const program = programOf(name);
     const { flow, git, pipe, targets } = this.found;
@@ -262,6 +277,7 @@ export class Script {
     );
   }
 
+  /** Adds a command's file actions, and applies its change of directory. */
   private addEffects(program: string, args: readonly Argument[], outer: Outer): void {
     const { key, isOpen } = outer;
     const { files, flow, pipe } = this.found;
@@ -279,6 +295,7 @@ export class Script {
     }
   }
 
+  /** Reads arguments as a nested script, as for `sh -c` and `eval`. */
   private runArguments(words: readonly Argument[], outer: Outer, language?: Language): void {
     const first = words[0];
     const last = words.at(-1);
@@ -291,6 +308,7 @@ export class Script {
     this.edits.push({ pos: first.pos, end: last.end, text: `'${whole.replaceAll("'", "'\\''")}'` });
   }
 
+  /** Reads standard input as a nested script. Unknown input yields the unknown program. */
   private runInput(outer: Outer, language?: Language): void {
     const inputs = this.inputsOf(outer);
     if (inputs.length === 0) this.unknown(this.isDownloadInJob());
@@ -315,6 +333,7 @@ export class Script {
     });
   }
 
+  /** Reads a nested script, and returns its summarized source. */
   private nested(
     { value, computed }: Text,
     { depth, remote }: Pick<Outer, 'depth' | 'remote'>,
@@ -349,6 +368,7 @@ export class Script {
     }
   }
 
+  /** Replaces a here-document's data with its summary. */
   private hide({ pos, body }: HereDoc): void {
     if (this.scripts.has(pos) || body.text === '') return;
     // Command substitutions in a here-document are executed, so they stay visible to an approver.
@@ -364,7 +384,7 @@ export class Script {
     for (const text of valuesOf(word, this.found.flow)) addIfPath(text, this.found.files);
   }
 
-  /** As in `curl URL | sh`, with which jobs install their tools. */
+  /** Whether a job pipes a download into this shell, as in `curl URL | sh`, to install a tool. */
   private isDownloadInJob(): boolean {
     const { flow, pipe } = this.found;
     return flow.workspace.job !== undefined && DOWNLOAD.test(pipe.upstream);
@@ -384,7 +404,10 @@ function bound(text: string, source: Text, written: string): string {
   return source.computed ? `${text}\n# ${summaryOf(written)}\n` : text;
 }
 
-/** `cmd /c` or `pwsh -Command` tells a rule that the commands inside are decided too. */
+/**
+ * Returns a wrapper's subcommands. `cmd /c` or `pwsh -Command` tells a rule that the commands
+ * inside are decided too.
+ */
 function wrapperSubcommands(program: string, args: readonly Text[], inner: Inner): string[] {
   if (!('language' in inner)) return [program];
   const own = subcommandsOf(

@@ -1,4 +1,11 @@
-/** Reads a shell call in its language, or in both if the client does not name its shell. */
+/**
+ * The entry point for analyzing a shell command: `shellCall` returns the programs that it runs and
+ * the files that it uses, as actions. Nothing is executed.
+ *
+ * Some clients do not tell which shell runs a command. Its language is then `either`. It is read as
+ * POSIX, and if it shows signs of PowerShell also as that. The call gets the actions of both
+ * *readings*, so that rules apply whichever shell runs it.
+ */
 
 import { type ParsedScript, parse } from 'unbash';
 import {
@@ -20,7 +27,7 @@ import { Script } from './script.js';
 /** Large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
 
-/** Far beyond real commands, and the files in their here-documents. */
+/** The most substitutions open at once, far beyond real commands and their here-documents. */
 const OPEN_MAX = 500;
 
 export type ShellLanguage = 'posix' | 'powershell' | 'either';
@@ -31,7 +38,7 @@ interface Reading {
   readonly command: string;
 }
 
-/** Throws `UnusableCall` beyond a limit. */
+/** Returns the actions of a command. Throws `UnusableCall` beyond a limit. */
 export function shellCall(
   source: string,
   workspace: Workspace,
@@ -74,7 +81,10 @@ function readingOf(source: string, workspace: Workspace, language: ShellLanguage
   return { actions: combined(powerShell.actions, posix.actions, escaped), command: posix.command };
 }
 
-/** The POSIX parser rereads the rest of the source for each substitution that is still open. */
+/**
+ * Bounds the parser's work. The POSIX parser rereads the rest of the source for each substitution
+ * that is still open.
+ */
 function requireFewOpen(source: string): void {
   let open = 0;
   for (const [symbol] of source.matchAll(/\$\(|\)/g)) {
@@ -83,6 +93,7 @@ function requireFewOpen(source: string): void {
   }
 }
 
+/** Reads valid PowerShell as a POSIX shell would: see `misread.ts`. */
 function misread(source: string, parsed: ParsedScript | undefined, workspace: Workspace): Reading {
   const tree = parsed ?? parse(source);
   const misreading = new Misreading(source, tree, false);
@@ -90,6 +101,7 @@ function misread(source: string, parsed: ParsedScript | undefined, workspace: Wo
   return misreading.runsUnknown ? reading : { ...reading, actions: withoutUnknown(reading) };
 }
 
+/** Returns the actions of the lines that a POSIX shell would run, with here-strings left in. */
 function runnablePartOf(source: string, tree: ParsedScript, workspace: Workspace): LocalAction[] {
   const misreading = new Misreading(source, tree, true);
   const commands = tree.commands.filter((one) => misreading.isRun(one));
@@ -108,7 +120,7 @@ function read(
   return { actions: actions.all, command };
 }
 
-/** The less likely reading has this program for each piece of the other language's syntax. */
+/** Drops the unknown program, which a reading has for each piece of the other language's syntax. */
 function withoutUnknown({ actions }: Reading): LocalAction[] {
   return actions.filter(({ resource }) => resource !== UNKNOWN_PROGRAM);
 }

@@ -1,4 +1,7 @@
-/** The command that `ssh` runs on another machine, about whose files nothing is known. */
+/**
+ * Finds the command that `ssh` runs on another machine. That command is analyzed like a local one,
+ * but nothing is known about the files there, and its actions are marked `remote`.
+ */
 import { ActionList, type LocalAction } from '../hooks/actions.js';
 import type { Text, Workspace } from '../hooks/files.js';
 import { assumedRepositories } from '../hooks/git.js';

@@ -1,4 +1,7 @@
-/** The variables that a command assigns itself, as far as its control flow lets us know them. */
+/**
+ * The variables that a POSIX command line assigns itself. A value is either `known`, or `unknown`
+ * with guesses of the forms that it can take at run time.
+ */
 import type { Text } from '../hooks/files.js';
 
 /** Variables beyond these limits are unknown, which bounds the cost of `A=$A$A` and of branches. */
@@ -15,7 +18,10 @@ export function known(value: string): Text {
   return { value, computed: false };
 }
 
-/** Without `guesses`, it may be anything, including empty. */
+/**
+ * Returns a text that is computed at run time. Without `guesses`, it may be anything, including
+ * empty.
+ */
 export function unknown(value: string, guesses: readonly string[] = [value, '']): Text {
   const distinct = value.length > COMPARED_LENGTH_MAX ? guesses : [...new Set(guesses)];
   return { value, computed: true, guesses: distinct.length > GUESSES_MAX ? [value] : distinct };

@@ -34,7 +34,10 @@ const VALUED =
   'configurationname configurationfile settingsfile custompipename psconsolefile ' +
   'encodedarguments ea';
 
-/** An unknown variable is written as in POSIX, in uppercase. */
+/**
+ * Returns the value of a well-known variable. An unknown variable is written as in POSIX, in
+ * uppercase.
+ */
 export function environmentVariable(written: string, workspace: Workspace): Text {
   const name = written.toUpperCase();
   const { home, temporary, settingsVariables } = workspace;
@@ -51,7 +54,10 @@ export function withSlashes(path: string): string {
   return path.replaceAll('\\', '/');
 }
 
-/** Windows ignores the case of a program's name, and finds `npm.cmd` for `npm`. */
+/**
+ * Normalizes a program's name. Windows ignores the case of a program's name, and finds `npm.cmd`
+ * for `npm`.
+ */
 export function windowsProgram(path: string): string {
   return withSlashes(path)
     .toLowerCase()
@@ -79,6 +85,7 @@ export function innerOfWindowsShell(program: string, args: readonly Argument[]):
   return /^(?:powershell|pwsh(?:-preview)?)$/.test(name) ? ofPowerShell(name, args) : undefined;
 }
 
+/** Returns the script after `/c`, `/k` or `/r`. Without those, `cmd` reads standard input. */
 function ofCmd(args: readonly Argument[]): Inner | undefined {
   // Git Bash needs `//c`, because it takes `/c` for a drive.
   const option = /^(?:\/{1,2}[a-z](?::\w+)?)*?\/{1,2}[ckr]/i;
@@ -100,6 +107,7 @@ function ofCmd(args: readonly Argument[]): Inner | undefined {
   return { script, language: 'cmd' };
 }
 
+/** Finds the script among PowerShell's options, which can be abbreviated. */
 function ofPowerShell(program: string, args: readonly Argument[]): Inner | undefined {
   const language = 'powershell';
   let directory: Argument | undefined;
@@ -127,7 +135,9 @@ function ofPowerShell(program: string, args: readonly Argument[]): Inner | undef
   return { readsScript: true, language };
 }
 
-/** What is not base64 yields a script that cannot be parsed. */
+/**
+ * Decodes the value of `-EncodedCommand`. What is not base64 yields a script that cannot be parsed.
+ */
 function decoded(argument: Argument): Argument {
   const isBase64 = !argument.computed && /^[\w+/\s]+=*$/.test(argument.value);
   const script = Buffer.from(isBase64 ? argument.value : '', 'base64').toString('utf16le');

@@ -1,4 +1,7 @@
-/** The values of shell words, as far as they are known before the command runs. */
+/**
+ * Expands POSIX shell words, as far as their values are known before the command runs. The part
+ * that is not known, such as a command's output, makes the result `computed`.
+ */
 import type { Assignment, CommandArgument, ParameterExpansionPart, Word, WordPart } from 'unbash';
 import { ARGS_MAX, PATH_LENGTH_MAX, UnusableCall } from '../hooks/actions.js';
 import type { Text, Workspace } from '../hooks/files.js';
@@ -12,7 +15,7 @@ export interface Scope {
   readonly variables: Variables;
 }
 
-/** `pos` and `end` locate its word in the source. */
+/** An expanded word. `pos` and `end` locate its word in the source. */
 export interface Argument extends Text {
   readonly pos: number;
   readonly end: number;
@@ -29,7 +32,10 @@ const SPLIT = '\0';
 const MKTEMP =
   /^(?:\$\(|`)mktemp(?: -[dqu]+)*(?: -t [\w.-]+| "?(?:\/tmp|\$\{TMPDIR:-\/tmp\})\/[^\s;|&]+)?[)`]$/;
 
-/** A word has several values if it has braces, such as `src/{a,b}`, or an unquoted variable. */
+/**
+ * Expands a word. It has several values if it has braces, as in `src/{a,b}`, or an unquoted
+ * variable.
+ */
 export function valuesOf(word: CommandArgument, scope: Scope): Argument[] {
   const { pos, end } = word;
   if (word.type === 'Word') return fieldsOf(word, scope).map((text) => ({ ...text, pos, end }));
@@ -39,7 +45,7 @@ export function valuesOf(word: CommandArgument, scope: Scope): Argument[] {
   });
 }
 
-/** Empty if the value is unknown. */
+/** Returns the possible values of an assignment. Empty if the value is unknown. */
 export function assignedText({ value, append, index }: Assignment, scope: Scope): Text[] {
   return value.type === 'Word' && !append && !index ? textsOf(value, scope) : [];
 }
@@ -57,6 +63,7 @@ function fieldsOf({ parts, value }: Word, scope: Scope): Text[] {
   });
 }
 
+/** Expands the parts of a word, and returns every combination of their values. */
 export function joined(parts: readonly WordPart[], scope: Scope, splits = false): Text[] {
   let texts = [known('')];
   for (const part of parts) {
@@ -110,7 +117,7 @@ function outputsOf(source: string, { workspace }: Scope): string[] | undefined {
   return [workspace.projects?.at(-1) ?? workspace.directory];
 }
 
-/** `source` is how the command writes it. */
+/** Returns a variable's value. `source` is how the command writes the variable. */
 function variable(name: string, source: string, scope: Scope, splits: boolean): Text {
   const { home, temporary, settingsVariables } = scope.workspace;
   const own = scope.variables.get(name);

@@ -1,4 +1,8 @@
-/** The programs that run another command, and where that command starts in their arguments. */
+/**
+ * Finds the command inside a *wrapper*: a program that runs another command, such as `sudo`,
+ * `xargs` or `sh -c`. The inner command is decided too, so that a wrapper cannot hide it from
+ * rules.
+ */
 import { wordSet } from '../targets/options.js';
 import { foundPaths } from './files.js';
 import type { Inner } from './inner.js';
@@ -17,7 +21,7 @@ interface Wrapper {
 const NPX = { valued: '-p --package -w --workspace' };
 const NIX = { after: '-c --command' };
 const TIMEOUT = { valued: '-k -s --kill-after --signal', operands: 1 };
-/** A name with a space includes a subcommand. */
+/** The wrappers, by name. A name with a space includes a subcommand. */
 const WRAPPERS = new Map<string, Wrapper>([
   ...['builtin', 'busybox', 'chronic', 'command', 'nohup', 'setsid', 'unbuffer'].map(plain),
   ...['bundle exec', 'pipenv run', 'poetry run', 'pnpm exec', 'pnpm dlx', 'yarn exec'].map(plain),
@@ -54,7 +58,7 @@ const WRAPPERS = new Map<string, Wrapper>([
   ['direnv exec', { operands: 1 }],
   ['aws-vault exec', { valued: '-d --duration --region', operands: 1 }],
 ]);
-/** On macOS, the GNU versions of these have a `g` before their names. */
+/** On macOS, the GNU versions of these programs have a `g` before their names. */
 const GNU_PROGRAMS = wordSet(`rm rmdir unlink shred cp mv ln install dd tee truncate touch mkdir
   chmod chown cat tac head tail base64 grep sort ls stat find xargs env nice nohup`);
 const SHELLS = new Set(['sh', 'bash', 'zsh', 'dash', 'ksh', 'ash', 'fish']);
@@ -75,7 +79,7 @@ const ENVIRONMENT_SETUP = new RegExp(
     String.raw`(?: [\w =./-]*)?(?:2>/dev/null)? ?[)\x60]"?$`,
 );
 
-/** `source` is the text of the only argument of `eval` or `source`. */
+/** Whether the only argument of `eval` or `source` just sets up a tool's environment. */
 export function isEnvironmentSetup(source: string): boolean {
   return source.length <= 256 && ENVIRONMENT_SETUP.test(source);
 }
@@ -88,6 +92,7 @@ function afterDashes(name: string): [string, Wrapper] {
   return [name, { after: '--' }];
 }
 
+/** Returns the command or script that the program runs, or undefined if it is not a wrapper. */
 export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
   if (SHELLS.has(program)) return ofShell(args);
   const plainName = program.slice(1);
@@ -148,6 +153,7 @@ export function embeddedCommands(program: string, args: readonly Argument[]): Ar
   return commands;
 }
 
+/** Returns the index at which the inner command starts, after the wrapper's own arguments. */
 function commandStart(wrapper: Wrapper, args: readonly Argument[], from: number): number {
   const marker = args.findIndex(({ value }) => wrapper.after?.split(' ').includes(value));
   if (marker >= 0) return marker + 1;
@@ -189,7 +195,7 @@ function ofShell(args: readonly Argument[]): Inner | undefined {
   return { readsScript: true };
 }
 
-/** An ordinary script file is not inspected. */
+/** Returns a script on standard input if `file` is a stream. An ordinary file is not inspected. */
 function ofScriptFile(file: Argument | undefined): Inner | undefined {
   return /^(?:<\(|\/dev\/stdin$)/.test(file?.value ?? '') ? { readsScript: true } : undefined;
 }

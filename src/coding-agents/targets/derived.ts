@@ -1,6 +1,6 @@
 /**
- * Derives `readOnly` and `targets` on the server. A current `halod` sends them only for a command
- * that has a target, and releases up to 1.3 never do.
+ * Derives the facts `readOnly` and `targets` on the server, from a command's text. A current
+ * `halod` sends them only for a command that has a target, and releases up to 1.3 never do.
  */
 import { ARGS_MAX, type LocalAction } from '../hooks/actions.js';
 import { UNKNOWN } from '../hooks/facts.js';
@@ -12,7 +12,10 @@ import { flag } from './options.js';
 import { isReadOnly } from './read-only.js';
 import { invocationOf } from './tools.js';
 
-/** Each takes a pass over the command. Further ones are split at their spaces. */
+/**
+ * The most quoted arguments to restore. Each takes a pass over the command, and further ones are
+ * split at their spaces.
+ */
 const QUOTED_MAX = 16;
 const OPTIONS = {
   kubeContext: ['--context', '--kube-context'],
@@ -52,7 +55,10 @@ function selectionOf(action: LocalAction): Selection {
   };
 }
 
-/** `command` has lost its quotes, but `args` shows which spaces were inside them. */
+/**
+ * Recovers the arguments. `command` has lost its quotes, but `args` shows which spaces were inside
+ * them.
+ */
 function argumentsOf({ resource, command = '', args = [], computed }: LocalAction): Argument[] {
   const quoted = args.filter((arg) => arg.includes(' ')).slice(0, QUOTED_MAX);
   const joined = quoted.reduce(

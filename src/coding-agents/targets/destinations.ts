@@ -36,18 +36,22 @@ const PLAIN_WORD = /^[A-Za-z][\w:-]*$/;
 /** A relative path, but not that of an installed package's program. */
 const SCRIPT_PATH = /^(?![/~$]|.*(?:node_modules|venv|vendor)\/).*\//;
 const LOOPBACK = /^host=(?:localhost|127\.|0\.0\.0\.0)/;
-/** Their operands and options name the resources that they change. */
+/** Tools whose operands and options name the resources that they change. */
 const CLOUD_TOOLS = wordSet('aws gcloud az gsutil bq eb argocd cdk aws-cdk sam eksctl');
 const RESOURCE_OPTION = /^--(?:[\w-]+-)?(?:name|id|identifier|cluster|service|instance|bucket)$/;
-/** A task needs one of these words, because `npm run prod` and `make prod` only build. */
+/**
+ * Words that show a task to change a destination. A task needs one, because `npm run prod` and
+ * `make prod` only build.
+ */
 const CHANGES = wordSet(`restart reload stop scale reset seed drop delete purge flush clear restore
   import push publish upload sync ship rotate update upgrade backfill db console ssh`);
-/** As in `./bin/server --prod`. */
+/** Words that show a script to run on the device, as in `./bin/server --prod`. */
 const RUNS_LOCALLY = wordSet(`start serve server dev watch preview configure bundle package
   esbuild webpack rollup vite`);
-/** Further words are data. */
+/** The most words of a command that count as names. Further ones are data. */
 const WORDS_MAX = 8;
 
+/** Returns entries such as `host=db.example.com`, `app=shop` or a plain name. */
 export function destinationsOf(written: Invocation, context: CommandContext): string[] {
   const invocation = platformBehindRunner(written);
   const { program } = invocation;
@@ -65,14 +69,19 @@ export function destinationsOf(written: Invocation, context: CommandContext): st
   return fitting([...new Set(all)].filter(isUsable), TARGET_NAMES_MAX);
 }
 
-/** As in `pnpm wrangler deploy`. */
+/**
+ * Returns the hosting platform's CLI that a package runner starts, as in `pnpm wrangler deploy`.
+ */
 export function platformBehindRunner({ program, args }: Invocation): Invocation {
   const [first] = PACKAGE_RUNNERS.has(program) ? runnerOperands(args) : [];
   if (first === undefined || !isPlatform(first.value)) return { program, args };
   return { program: first.value, args: args.slice(args.indexOf(first) + 1) };
 }
 
-/** As in `DATABASE_URL=… prisma db push`. A build only embeds an address, but a test can use it. */
+/**
+ * Returns the addresses in variables, as in `DATABASE_URL=… prisma db push`. A build only embeds an
+ * address, but a test can use it.
+ */
 function ofVariables(invocation: Invocation, { variables }: CommandContext): string[] {
   const addresses = entriesOf(variables).filter(([name]) => isAddressVariable(name));
   if (addresses.length === 0) return [];
@@ -82,10 +91,11 @@ function ofVariables(invocation: Invocation, { variables }: CommandContext): str
     .flatMap(([, value]) => ofAddress(value));
 }
 
+/** Returns the operands that may name a destination, by the conventions of the program. */
 function namesOf(invocation: Invocation, { path }: CommandContext): string[] {
   const { program, args } = invocation;
   const words = args.map(({ value }) => value);
-  // A push to such a remote deploys.
+  // A push to another remote than `origin` may deploy.
   if (program === 'git') {
     const [verb, remote] = operandsOf(args, (option) => /^-[Cco]$/.test(option));
     return verb?.value === 'push' && remote && remote.value !== 'origin' ? [remote.value] : [];

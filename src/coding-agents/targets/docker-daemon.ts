@@ -11,10 +11,12 @@ import { wordSet } from './options.js';
 import type { Invocation } from './tools.js';
 
 const CLIENTS = wordSet('docker docker-compose podman podman-compose sail');
-/** These select a daemon if they precede the subcommand. */
+/** Options that select a daemon if they precede the subcommand. */
 const DAEMON_OPTION = /^(?:-[Hcr]|--(?:host|context|config|connection|url|remote)(?:=|$))/;
 const ADDRESS_VARIABLES = ['DOCKER_HOST', 'CONTAINER_HOST'];
-/** GitLab's Docker service has the host name `docker`. */
+/**
+ * Matches the address of the job's own daemon. GitLab's Docker service has the host name `docker`.
+ */
 export const OWN_ADDRESS = /^(?:$|unix:|npipe:|tcp:\/\/(?:docker|localhost|127\.0\.0\.1)(?::|$))/;
 const SWITCH = /^(?:context use|system connection (?:add|default)) /;
 
@@ -48,7 +50,10 @@ export class DockerDaemons {
   }
 }
 
-/** For a command whose daemon may be remote. The rules take `host=docker` for the job's own. */
+/**
+ * Returns the destinations of a command whose daemon may be remote. The rules take `host=docker`
+ * for the job's own.
+ */
 export function withUnknownHost(destinations: readonly string[] = []): readonly string[] {
   const others = destinations.filter((one) => one !== 'host=docker');
   return others.length > 0 ? others : [`host=${UNKNOWN}`];
@@ -61,7 +66,10 @@ function leadingOptions(words: readonly string[]): readonly string[] {
   return end < 0 ? words : words.slice(0, end);
 }
 
-/** Docker stores a context in a folder that is named after the digest of the context's name. */
+/**
+ * Returns a context's daemon. Docker stores a context in a folder that is named after the digest of
+ * the context's name.
+ */
 function addressOfContext(name: string, fileText: DaemonSettings['fileText']): string | undefined {
   if (name === '' || name === 'default') return '';
   const stored = parseObject(fileText(`contexts/meta/${hash('sha256', name)}/meta.json`) ?? '');

@@ -1,4 +1,7 @@
-/** The environment variables that a command line sets, with every value that each can have. */
+/**
+ * Tracks the environment variables that a command line sets, with every value that each can have.
+ * They yield the fact `variables`, and can select a command's target, as `AWS_PROFILE` does.
+ */
 import { UNKNOWN, VARIABLE_LENGTH_MAX, VARIABLES_MAX } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
 
@@ -8,7 +11,7 @@ export const INHERITED = Symbol('inherited');
 export const LOADED = Symbol('loaded');
 
 type Value = string | typeof INHERITED | typeof LOADED;
-/** Never changed in place. An empty value means that the variable is unset. */
+/** The possible values by name. The map is never changed in place. An empty value means unset. */
 export type Environment = ReadonlyMap<string, readonly Value[]>;
 
 /** Bounds the cost of branches. Each value of a target becomes an action. */
@@ -28,7 +31,7 @@ export function possibleValues({ value, computed, guesses }: Text): string[] {
   return bounded((guesses ?? ['']).map((one) => (/^$|[$`*{]/.test(one) ? UNKNOWN : one)));
 }
 
-/** Without duplicates. Those beyond the limit are unknown. */
+/** Removes duplicates, and replaces the values beyond the limit with the unknown one. */
 export function bounded<One extends Value>(values: readonly One[]): (One | string)[] {
   const distinct = [...new Set(values)];
   return distinct.length > VALUES_MAX ? [...distinct.slice(0, VALUES_MAX - 1), UNKNOWN] : distinct;
@@ -60,7 +63,10 @@ export function mergedEnvironments(one: Environment, other: Environment): Enviro
   );
 }
 
-/** After `source`, or an `eval` or `export` of what is known only at run time. */
+/**
+ * Marks the selectors as possibly changed, after `source`, or after an `eval` or `export` of what
+ * is known only at run time.
+ */
 export function afterLoading(environment: Environment, command = ''): Environment {
   if (TOOLCHAIN.test(command.slice(0, VARIABLE_LENGTH_MAX))) return environment;
   return SELECTORS.reduce(

@@ -1,4 +1,8 @@
-/** The hosts, databases and applications that a command connects to. */
+/**
+ * Finds the hosts, databases and applications that a command connects to, for the fact
+ * `destinations`. It reads addresses in arguments and variables, and never reports their
+ * credentials.
+ */
 import type { Text } from '../hooks/files.js';
 import { isDatabaseClient } from '../hooks/sql.js';
 import { remoteCallOf } from '../shell/ssh.js';
@@ -6,7 +10,7 @@ import { possibleValues } from './environment.js';
 import { optionArguments, wordSet } from './options.js';
 import type { Invocation } from './tools.js';
 
-/** Returns every possible value. */
+/** Returns every possible value of an environment variable. */
 export type VariableLookup = (name: string) => readonly string[];
 
 export const COPIERS = wordSet('scp rsync');
@@ -36,9 +40,12 @@ const HOST_OPTIONS = [
   --database-url --bootstrap-server --address -address`),
 ];
 const DOCKER = wordSet('docker docker-compose podman');
-/** As in `deploy@web:/srv`. A single letter is a drive. */
+/** Captures the host of a path such as `deploy@web:/srv`. A single letter is a drive. */
 export const REMOTE_PATH = /^(?!-)(?:[^\s/:@]+@)?([^\s/:@]{2,}):/;
-/** The last `@` ends the credentials, which can contain any character. */
+/**
+ * Captures a host and a database. The last `@` ends the credentials, which can contain any
+ * character.
+ */
 const ADDRESS = /^(?:[\w+:]+:\/\/)?(?:.*@)?([\w.-]+)(?::\d+)?(?:\/([\w-]*)|,|$)/s;
 const VARIABLE = /^(?:\w+:\/\/)?(?:[\w.-]+@)?\$\{?(\w+)/;
 /** Longer than any connection string. */
@@ -70,6 +77,7 @@ export function connectionsOf(invocation: Invocation, variable: VariableLookup):
   return [...hosts, ...selected.map((name) => `app=${name}`)];
 }
 
+/** Returns the arguments that hold an address, by the conventions of the program. */
 function addressesOf({ program, args }: Invocation): Text[] {
   if (program === 'ssh' || program === 'sftp') {
     const { address } = remoteCallOf('ssh', args) ?? {};
@@ -109,7 +117,10 @@ function withoutPath({ value, computed, guesses }: Text): Text {
   return { value: hostOf(value), computed, guesses: guesses?.map(hostOf) };
 }
 
-/** A variable's own name can show where it leads, as `$PROD_DATABASE_URL` does. */
+/**
+ * Returns an argument's destinations. A variable's own name can show where it leads, as
+ * `$PROD_DATABASE_URL` does.
+ */
 function ofArgument(text: Text, variable: VariableLookup): string[] {
   const name = text.computed ? VARIABLE.exec(text.value)?.[1] : undefined;
   const own = [text.value, ...(text.guesses ?? [])].flatMap(ofAddress);
@@ -117,7 +128,10 @@ function ofArgument(text: Text, variable: VariableLookup): string[] {
   return [name, ...(isAddressVariable(name) ? variable(name).flatMap(ofAddress) : [])];
 }
 
-/** No other variable's value may leave the device. */
+/**
+ * Whether a variable's name shows that it holds an address. No other variable's value may leave the
+ * device.
+ */
 export function isAddressVariable(name: string): boolean {
   return /(?:^|_)(?:URL|URI|DSN|ADDR|(?:PG)?HOST)$/.test(name);
 }

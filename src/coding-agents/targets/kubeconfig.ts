@@ -1,12 +1,13 @@
+/**
+ * Reads the current context and its namespace from a kubeconfig file. It recognizes the forms that
+ * tools write, because a YAML parser would slow down the start of every hook.
+ */
 import { parseObject } from '#runtime/json.js';
 import { UNKNOWN } from '../hooks/facts.js';
 
 const ENTRY = /^["']?current-context["']? ?:[ \t]+(?:"([^"\\]*)"|'([^']*)'|(\w.*))/m;
 
-/**
- * Empty if the file sets none. It reads the forms that tools write, because a YAML parser would
- * slow down the start of every hook. Any other form is unknown.
- */
+/** Returns the current context: empty if the file sets none, and unknown for an unusual form. */
 export function currentContextIn(text: string): string {
   if (!text.includes('current-context')) return '';
   const fromJson = parseObject(text.trim())?.['current-context'];

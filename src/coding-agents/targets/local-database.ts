@@ -36,7 +36,9 @@ const LOOPBACK = /^(?:localhost|127(?:\.\d+){3}|0\.0\.0\.0|\[?::1\]?|host\.docke
 const SERVICES = wordSet(
   'postgres postgresql postgis mysql mariadb mongo mongodb redis db database',
 );
-/** These reach a hosted database, or load variables that the hook cannot see. */
+/**
+ * Programs and options that reach a hosted database, or load variables that the hook cannot see.
+ */
 const ELSEWHERE = wordSet(`ssh turso pscale neonctl snowsql bq wp cockroach doppler infisical op
   dotenv dotenvx env-cmd direnv chamber aws-vault --linked --remote --project-ref --defaults-file
   --defaults-extra-file --login-path`);
@@ -53,7 +55,10 @@ export interface DatabaseSettings {
   readonly dotenv: readonly (string | undefined)[];
 }
 
-/** The commands of a call usually share their settings, so those are examined once. */
+/**
+ * Evaluates commands under one set of variables and `.env` files. The commands of a call usually
+ * share those, so they are examined once.
+ */
 export class LocalDatabases {
   private readonly hasServices: boolean;
   /** The hosts that the variables name. */
@@ -110,7 +115,10 @@ function isDeployment(value: string): boolean {
   return value === UNKNOWN || DEPLOYED.test(value);
 }
 
-/** The command line overrides the agent's environment, which overrides a file. */
+/**
+ * Returns the variables in effect. The command line overrides the agent's environment, which
+ * overrides a file.
+ */
 function variablesIn({ job, environment, dotenv }: DatabaseSettings): Entry[] {
   const inFiles = dotenv.flatMap((text = '') =>
     [...text.matchAll(/^(?:export +)?(\w+) *= *["']?([^\s"'#]*)/gm)].map(
@@ -151,7 +159,10 @@ function hostsOfArgument({ value, computed }: Text): string[] {
   return isUnknown && variable !== 'DATABASE_URL' ? [UNKNOWN] : [];
 }
 
-/** `address` follows the scheme. The last `@` ends the credentials, and `host=` overrides. */
+/**
+ * Returns the hosts of a URL. `address` follows the scheme. The last `@` ends the credentials, and
+ * `host=` overrides.
+ */
 function hostsOfUrl(address: string): string[] {
   const [authority = ''] = address.slice(address.lastIndexOf('@') + 1).split(/[/?;]/, 1);
   const parameters = [...address.matchAll(/[?&]host(?:addr)?=([^&]*)/g)].map(

@@ -1,4 +1,9 @@
-/** The fact `targets`: the names of everything that a command is aimed at, whatever their kind. */
+/**
+ * Derives the fact `targets`: the names of everything that a command is aimed at, such as a
+ * cluster, a cloud profile or a stage. With it, one rule about `prod` covers every tool. A known
+ * tool (`tools.ts`) has its own sources of names. For a script, they come from its arguments and
+ * variables.
+ */
 import { TARGET_NAMES_MAX, UNKNOWN, VARIABLE_LENGTH_MAX } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
 import { known } from '../shell/variables.js';
@@ -13,7 +18,7 @@ export interface Selection {
   readonly variables: readonly string[];
   /** The value that the agent passes on, unless the command line replaces it. */
   inherited(name: string): string;
-  /** `?` if it is unknown. */
+  /** The names that are selected for a source, such as the Kubernetes context. `?` is unknown. */
   selected(source: Source, invocation: Invocation): readonly string[];
   /** The cluster and the project that a deployment would use by default. */
   defaults(): readonly string[];
@@ -34,14 +39,14 @@ const SELECTORS = wordSet(`AWS_PROFILE AWS_DEFAULT_PROFILE AWS_VAULT TF_WORKSPAC
 const STAGE = /(?:^|_)(?:ENV|ENVIRONMENT|STAGE)$/i;
 const PLACE =
   /(?:^|_)(?:PROFILE|(?:KUBE)?CONTEXT|CLUSTER|NAMESPACE|NS|PROJECT(?:_ID)?|WORKSPACE)$/i;
-/** These usually select an optimized build. */
+/** Variables that usually select an optimized build, and not a target. */
 const BUILD_MODES = wordSet('NODE_ENV BABEL_ENV MIX_ENV');
 const OPTIONS = `--env --environment --stage --profile --aws-profile --context --kube-context
   --cluster --namespace --project`.split(/\s+/);
 /** Excludes paths, and placeholders such as the `{}` of `xargs`. */
 const NAME = /^[\p{L}\p{N}_][^\p{Cc}{}]*$/u;
 
-/** Undefined if the command has no target, whatever is selected on the device. */
+/** Returns a command's targets. Undefined if it has none, whatever is selected on the device. */
 export function targetNames(invocation: Invocation, selection: Selection): string[] | undefined {
   const found = toolOf(invocation.program)
     ? ofTool(invocation, selection)
@@ -60,6 +65,7 @@ export function namesAndWords(names: readonly string[], countMax: number): strin
   return fitting([...new Set(all)], countMax);
 }
 
+/** Cuts a list to `countMax` names, with the unknown name in place of the rest. */
 export function fitting(names: string[], countMax: number): string[] {
   return names.length <= countMax ? names : [UNKNOWN, ...names.slice(0, countMax - 1)];
 }
@@ -77,7 +83,10 @@ function ofTool({ program, args: all }: Invocation, selection: Selection): strin
   ];
 }
 
-/** Variable files add up, and their folder often has the name, as in `envs/prod/main.tfvars`. */
+/**
+ * Returns the names in an option's values. Variable files add up, and their folder often has the
+ * name, as in `envs/prod/main.tfvars`.
+ */
 function namesInOption(args: readonly Text[], option: string): string[] {
   if (!option.endsWith('var-file')) {
     return optionValues(args, [option]).map((value) => value.slice(value.lastIndexOf('/') + 1));

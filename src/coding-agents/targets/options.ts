@@ -9,13 +9,13 @@ export function wordSet(text: string): ReadonlySet<string> {
   return new Set(text.trim().split(/\s+/));
 }
 
-/** The possible values of an option. The last occurrence wins. */
+/** Returns the possible values of an option, or undefined without it. The last occurrence wins. */
 export function flag(args: readonly Text[], ...names: readonly string[]): string[] | undefined {
   const last = optionArguments([...args, known(UNKNOWN)], names).at(-1);
   return last && possibleValues(last);
 }
 
-/** What follows `--` belongs to another program. */
+/** Returns the arguments before `--`. What follows belongs to another program. */
 export function ownArguments(args: readonly Text[]): readonly Text[] {
   const end = args.findIndex(({ value }) => value === '--');
   return end < 0 ? args : args.slice(0, end);

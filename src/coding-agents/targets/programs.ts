@@ -1,4 +1,7 @@
-/** Which programs have which targets, and what counts as unknown if a device reports none. */
+/**
+ * Lists the kinds of targets that each program has, such as a Kubernetes context for `kubectl`. If
+ * an older device does not report them, the server marks them as unknown.
+ */
 import type { LocalAction } from '../hooks/actions.js';
 import { type Target, UNKNOWN, VARIABLES_MAX } from '../hooks/facts.js';
 
@@ -26,7 +29,7 @@ export function unreportedVariables(actions: readonly LocalAction[], source: str
   return [...all];
 }
 
-/** Releases of `halod` up to 1.2 report neither targets nor variables. */
+/** Marks unreported targets and variables as unknown. `halod` up to 1.2 reports neither. */
 export function withUnknownTargets(actions: readonly LocalAction[], source: string): LocalAction[] {
   const variables = unreportedVariables(actions, source);
   return actions.map((action) => {

@@ -1,4 +1,7 @@
-/** Whether a database client only reads. Script files are not read, so they count as changes. */
+/**
+ * Tells whether a database client only reads, for the fact `inspects`. Script files are not read,
+ * so they count as changes.
+ */
 import type { Text } from '../hooks/files.js';
 import { operandsOf, optionArguments, wordSet } from './options.js';
 

@@ -1,4 +1,7 @@
-/** The facts about where a command is aimed, and whether it can change anything there. */
+/**
+ * Collects the facts about where a command is aimed, and whether it can change anything there:
+ * `targets`, `destinations`, `readOnly` and `inspects`.
+ */
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
 import { destinationsOf } from './destinations.js';
 import type { VariableLookup } from './hosts.js';
@@ -18,7 +21,7 @@ export interface SimpleCommand extends Invocation {
   readonly inputs: () => string[];
 }
 
-/** For a command without `targets`, the server derives `readOnly`. */
+/** Returns those facts. For a command without `targets`, the server derives `readOnly`. */
 export function reachOf(
   command: SimpleCommand,
   selection: Selection,
@@ -36,7 +39,10 @@ export function reachOf(
   return { ...(targets && { targets, readOnly }), ...withoutDefaults({ destinations, inspects }) };
 }
 
-/** `targets` mixes these with operands, which the audit log must not keep. */
+/**
+ * Returns the targets that the device selects, as `KIND=NAME`. `targets` mixes them with operands,
+ * which the audit log must not keep.
+ */
 function selectedAmong(
   targets: readonly string[],
   writtenProgram: string,

@@ -24,20 +24,20 @@ const PLAIN_UNLESS = new Map([
 ]);
 const GIT_READS = wordSet('status log diff show blame grep describe rev-parse ls-files shortlog');
 
-/** These mean the same in every tool that has them. */
+/** Verbs that change nothing in any tool that has them. */
 const USUAL_READS = wordSet(`ls log logs status history info version help completion search inspect
   view tree diff plan preview validate lint template render init login logout whoami`);
 const READ_PREFIX = /^(?:get|list|describe|show)(?:-|$)/;
-/** AWS names each operation after its verb. */
+/** The verbs that read in AWS, whose operations each start with their verb. */
 const AWS_READS = wordSet(`get list describe head lookup search scan query filter select check
   validate estimate simulate preview download decode decrypt wait tail ls presign help assume`);
-/** Logs in, selects a cluster, or queries logs. */
+/** The AWS commands that log in, select a cluster, or query logs. */
 const AWS_SESSIONS = wordSet(`configure sso login logout eks:update-kubeconfig codeartifact:login
   logs:start-query logs:stop-query logs:start-live-tail`);
-/** For `gcloud` and `az`, whose verb follows any number of groups. */
+/** The verbs that read in `gcloud` and `az`, whose verb follows any number of groups. */
 const NESTED_READS = wordSet(`ls read tail cat du access check-health query exists wait download
   what-if`);
-/** What follows one of these is a resource's name, even if it looks like a verb. */
+/** Their verbs that change. What follows one is a resource's name, even if it looks like a verb. */
 const NESTED_CHANGES = wordSet(`create delete update set add remove deploy start stop restart reset
   resize resume pause suspend run execute call invoke ssh scp connect import export restore promote
   failover upgrade rollback patch replace move enable disable cancel submit publish pull purge
@@ -47,7 +47,7 @@ const SWITCH = /^-[AmqD]$|^--(?:no-|insecure|all\b|debug|quiet|verbose|grpc-web$
 const BUCKET = /^(?:s3|gs):\/\//;
 const POD_PATH = /^[\w$][^:]+:/;
 
-/** `dryRun` is the fact of that name. */
+/** Whether the command changes nothing at its target. A dry run never does. */
 export function isReadOnly({ program, args }: Invocation, dryRun: boolean): boolean {
   if (dryRun || PLAIN.has(program)) return true;
   const text = (): string => args.map(({ value }) => value).join(' ');
@@ -76,7 +76,7 @@ export function isReadOnly({ program, args }: Invocation, dryRun: boolean): bool
   );
 }
 
-/** As in `kubectl --unknown delete logs`, where `delete` seems to be the option's value. */
+/** Whether a changing verb seems to be an option's value, as in `kubectl --unknown delete logs`. */
 function hidesVerb(args: readonly Text[], words: readonly string[]): boolean {
   const first = args.findIndex(({ value }) => value === words[0]);
   const before = args.slice(0, Math.max(first, 0));

@@ -1,4 +1,8 @@
-/** What the command line of a script, a task or an unknown program shows of its purpose. */
+/**
+ * Guesses from its command line what a script, a task or an unknown program is for: a deployment, a
+ * migration, development work or something else. That decides whether its arguments count as
+ * targets, as `prod` does in `./deploy.sh prod`.
+ */
 import type { Text } from '../hooks/files.js';
 import { operandsOf, wordSet } from './options.js';
 import { type Invocation, PACKAGE_RUNNERS, runnerOperands } from './tools.js';
@@ -20,7 +24,7 @@ const INTERPRETER = /^(?:python[\d.]*|node|tsx|ts-node|deno|ruby|php|(?:ba|z)?sh
 const FRAMEWORKS = wordSet('rails mix artisan manage.py django-admin cap kamal cross-env');
 export const SCRIPT_FILE = /\.(?:sh|bash|py|rb|[cm]?[jt]s|php|ps1)$/;
 const VALUED = wordSet('-C -f -d -c -e -r -k --directory --file --import --require');
-/** These have no value for a shell or for `make`, as in `bash -e deploy.sh`. */
+/** Options that have no value for a shell or for `make`, as in `bash -e deploy.sh`. */
 const SWITCHES = wordSet('-d -e -r -k');
 const HAS_SWITCHES = /^(?:g?make|(?:ba|z)?sh)$/;
 const PLAIN_WORD = /^[A-Za-z][\w:-]{0,63}$/;
@@ -32,9 +36,11 @@ const MIGRATES = /^(?:migrate|migrations?|rollback)$/;
 const DEVELOPS = wordSet(`test tests spec pytest jest vitest rspec lint eslint prettier check
   typecheck format fmt build compile generate g new make assemble spotless cmake xcodebuild tsc
   mypy gofmt yamllint`);
-/** Alone, these manage packages or files. In a name such as `create-user`, they can do anything. */
+/**
+ * Verbs that alone manage packages or files. In a name such as `create-user`, they can do anything.
+ */
 const MANAGES = wordSet('install add remove update create');
-/** As in `db:migrate:status` and `release-notes`. */
+/** Words that turn a change into a report, as in `db:migrate:status` and `release-notes`. */
 const REPORTS = wordSet('status notes');
 
 /** The words of a name in lower case, such as `acme` and `prod` for `AcmeProd2`. */
@@ -74,7 +80,10 @@ export function scriptOf({ program, args }: Invocation): Script {
   return { purpose, isOfProject, words: wordsFor(purpose, names, name.endsWith('.sh')) };
 }
 
-/** Scripts choose their own options, as in `-e prod`, `--target=prod` and `--prod`. */
+/**
+ * Returns the names in options. Scripts choose their own options, as in `-e prod`, `--target=prod`
+ * and `--prod`.
+ */
 function optionWords(args: readonly Text[]): string[] {
   const words = args.flatMap(({ value }, at) => {
     if (/^-[de]$/.test(args[at - 1]?.value ?? '')) return value;
@@ -83,7 +92,10 @@ function optionWords(args: readonly Text[]): string[] {
   return words.filter((one) => PLAIN_WORD.test(one)).slice(0, OPERANDS_MAX);
 }
 
-/** The first telling word decides, so `test:migrations` is a test, and `deploy:test` is not. */
+/**
+ * Classifies names by their first telling word, so `test:migrations` is a test, and `deploy:test`
+ * is not.
+ */
 function purposeOf(names: readonly string[]): Script['purpose'] {
   const words = names.flatMap((name) => wordsIn(name.slice(0, 256)));
   const last = words.slice(words.lastIndexOf('and') + 1);

@@ -1,6 +1,10 @@
 /**
  * Finds the targets of a command, such as its Kubernetes context, as its tool does: from flags,
- * then variables, then files. Each lookup returns every possible value.
+ * then variables, then files.
+ *
+ * Each lookup returns every possible value, in which an empty string means unset and `?` unknown. A
+ * *switch*, such as `kubectl config use-context`, changes the target of the call's later commands.
+ * It can fail, so the earlier target stays possible unless `&&` joins the commands.
  */
 import { type Facts, UNKNOWN } from '../hooks/facts.js';
 import type { Files, Text } from '../hooks/files.js';
@@ -28,7 +32,9 @@ import type { Invocation, Source } from './tools.js';
 
 /** Bounds the reads of one call. People list a file for each cluster in `KUBECONFIG`. */
 const FILES_MAX = 64;
-/** Each is a pass over a file, which has a current context and the namespaces of a few others. */
+/**
+ * Bounds the passes over files. A file has a current context and the namespaces of a few others.
+ */
 const SELECTIONS_MAX = 4 * FILES_MAX;
 /** Bounds the work for each later command. Beyond it, what the files select is unknown. */
 const SWITCHES_MAX = 64;
@@ -54,7 +60,7 @@ const SHORT_PROFILE_FLAGS: Readonly<Record<string, readonly string[]>> = {
   serverless: ['--aws-profile'],
   sls: ['--aws-profile'],
 };
-/** These have Helm's options. Their `--context` means something else. */
+/** Programs with Helm's options, whose `--context` means something else. */
 const LIKE_HELM = /^(?:helm|helmfile|skaffold)$/;
 const HAS_FLAG = /--(?:(?:kube-)?context|kubeconfig|profile)\b/;
 /** Such as `$@` and `${options[@]}`. */
@@ -85,7 +91,9 @@ export class Targets {
     private readonly flow: Flow,
   ) {}
 
-  /** One entry for each possible combination of targets. */
+  /**
+   * Returns the facts `variables` and the targets, once for each possible combination of targets.
+   */
   factsOf(program: string, all: readonly Text[]): Facts[] {
     const args = ownArguments(all);
     let combinations: Facts[] = [{ variables: variablesOf(this.flow.environment) }];
@@ -99,6 +107,9 @@ export class Targets {
     return combinations;
   }
 
+  /**
+   * Returns the facts of `reach.ts`, and in a job also whether its daemon and database are local.
+   */
   reachOf(command: SimpleCommand): Facts {
     const variable = (name: string): string[] => this.variable(name);
     const reach = reachOf(command, this.selection(), variable);
@@ -244,7 +255,7 @@ export class Targets {
     return folders.flatMap((folder) => this.paths(folder, name));
   }
 
-  /** For the switches that apply whichever file is in use. */
+  /** Applies the earlier switches of a source that do not depend on which file is in use. */
   private afterSwitches(source: Source, before: string[]): string[] {
     if (this.switches.length > SWITCHES_MAX) return [UNKNOWN];
     return this.switches
@@ -255,7 +266,7 @@ export class Targets {
       );
   }
 
-  /** Each possible list of files. */
+  /** Returns each list of kubeconfig files that the command may use. */
   private kubeconfigs(args: readonly Text[]): string[][] {
     const separator = isWindowsPath(this.flow.workspace.directory) ? ';' : ':';
     const usual = (): string[] =>
@@ -268,7 +279,7 @@ export class Targets {
     );
   }
 
-  /** The first file that has a current context wins. */
+  /** Returns the current context of the first file that has one. */
   private firstContext([first, ...others]: readonly string[]): string[] {
     if (first === undefined) return [UNKNOWN];
     const names = this.paths(first).flatMap((path) => this.selected('kubeContext', path));
@@ -329,7 +340,7 @@ export class Targets {
     return names;
   }
 
-  /** `subject` identifies what `parse` finds. */
+  /** Parses a file, and caches the result. `subject` identifies what `parse` finds. */
   private read(subject: string, path: string, parse: (text: string) => string): string {
     const text = this.textOf(path);
     if (text === undefined) return UNKNOWN;
@@ -358,7 +369,10 @@ export class Targets {
   }
 }
 
-/** Anything but a name stays on the device, because the command chooses the file. */
+/**
+ * Returns a file's text if it is only a name. Anything else stays on the device, because the
+ * command chooses the file.
+ */
 function plainNameIn(text: string): string {
   return /^[\w.-]*$/.test(text.trim()) ? text.trim() : UNKNOWN;
 }
@@ -368,7 +382,10 @@ function orElse(values: readonly string[], fallback: () => readonly string[]): s
   return bounded([...values.filter(Boolean), ...(values.includes('') ? fallback() : [])]);
 }
 
-/** As in `kubectl $FLAGS apply` and `kubectl apply "$@"`, but not in `kubectl logs $POD`. */
+/**
+ * Whether a variable may hold a flag that selects the target, as in `kubectl $FLAGS apply` and
+ * `kubectl apply "$@"`, but not in `kubectl logs $POD`.
+ */
 function mayHideFlag(program: string, args: readonly Text[]): boolean {
   if (args[0]?.computed && args[0].value.startsWith('$')) return true;
   // Terraform's only such flag, `-chdir`, comes first.

@@ -1,14 +1,20 @@
-/** The cmdlets that Halos knows, and how PowerShell binds their arguments. */
+/**
+ * The cmdlets that Halos knows, with their aliases and parameters. `bind` assigns a call's
+ * arguments to those parameters as PowerShell does, for `equivalents.ts` to translate.
+ */
 import { known } from '../variables.js';
 import type { Value } from './values.js';
 
-/** `values` is absent for a parameter without a colon, and `name` for any other argument. */
+/**
+ * One argument of a call. `values` is absent for a parameter without a colon, and `name` for any
+ * other argument.
+ */
 export interface Argument {
   readonly name?: string;
   readonly values?: readonly Value[];
 }
 
-/** By parameter. A switch has `true`, and is absent if it is `$false`. */
+/** A call's values by parameter. A switch has `true`, and is absent if it is `$false`. */
 export type Bound = ReadonlyMap<string, readonly Value[]>;
 
 const PATH = 'path/literalpath/pspath/lp';
@@ -142,7 +148,7 @@ out-host oh
 /** These aliases are programs on Linux and macOS, and `sc` is one on Windows. */
 const PROGRAMS = /^(?:rm|rmdir|ls|cat|tee|mkdir|cp|mv|ps|kill|curl|wget|sc)$/;
 
-/** `name` is in lowercase. Returns it unchanged unless it is an alias. */
+/** Returns the cmdlet for a lowercase alias, and any other name unchanged. */
 export function cmdletOf(name: string): string {
   const plain = name.replace(/^microsoft\.powershell\.\w+\\/, '');
   if (/\s/.test(plain)) return plain;
@@ -158,8 +164,9 @@ export function isKnownName(name: string): boolean {
 }
 
 /**
- * Undefined if Halos does not know the cmdlet, or if `name` must mean the program of that name, as
- * in `rm -rf`. An ambiguous abbreviation, which PowerShell rejects, counts as a switch if it can.
+ * Binds arguments to the cmdlet's parameters. Undefined if Halos does not know the cmdlet, or if
+ * `name` must mean the program of that name, as in `rm -rf`. An ambiguous abbreviation, which
+ * PowerShell rejects, counts as a switch if it can.
  */
 export function bind(name: string, args: readonly Argument[]): Bound | undefined {
   const cmdlet = cmdletOf(name);
@@ -203,7 +210,7 @@ export function bind(name: string, args: readonly Argument[]): Bound | undefined
   return bound;
 }
 
-/** A computed switch has the value that does more. */
+/** Whether a switch is set. A computed switch has the value that does more. */
 function isOn(parameter: string, values: readonly Value[] | undefined): boolean {
   if (values === undefined) return true;
   if (values.some(({ computed }) => computed)) return parameter !== 'whatif';

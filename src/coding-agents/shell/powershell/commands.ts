@@ -1,4 +1,8 @@
-/** Runs PowerShell's commands, once the values of their arguments are known. */
+/**
+ * Reports one PowerShell command to the `Runner`, once `reader.ts` knows the values of its
+ * arguments. A known cmdlet becomes its POSIX equivalent, and anything else counts as a program.
+ * "Run" here means adding actions: nothing is executed.
+ */
 import type { Text } from '../../hooks/files.js';
 import { addIfPath } from '../files.js';
 import type { Runner } from '../runner.js';
@@ -42,7 +46,7 @@ export class Commands {
     private readonly evaluate: (script: Text) => void,
   ) {}
 
-  /** Returns the command's output. */
+  /** Adds a command's actions, and returns its output as far as that is known. */
   run(program: Value, args: readonly Argument[], position: Position): readonly Value[] {
     const written = program.value.toLowerCase();
     const name = this.aliases.get(written) ?? written;
@@ -67,6 +71,7 @@ export class Commands {
     return /^(?:get-(?:date|random)|new-guid)$/.test(cmdlet) ? [generated()] : output;
   }
 
+  /** Adds the actions of a POSIX equivalent, and returns its output. */
   apply({ words, output }: Equivalent, { key }: Position = {}): readonly Value[] {
     const { pipe } = this.runner;
     const { isPrinted } = pipe;
@@ -78,14 +83,16 @@ export class Commands {
     return output ?? [opaque()];
   }
 
-  /** For `Invoke-Expression` and the like. */
+  /** Reads texts as scripts, for `Invoke-Expression` and the like. */
   runScripts(scripts: readonly Value[]): void {
     for (const script of flat(scripts)) {
       if (!isEnvironmentSetup(`$(${script.origin})`)) this.evaluate(asScript(script));
     }
   }
 
-  /** As Windows starts a process: `args` are joined into one line, which the program splits. */
+  /**
+   * Adds a process as Windows starts it: `args` are joined into one line, which the program splits.
+   */
   start(programs: readonly Value[], args: readonly Value[]): void {
     const line = joinedBy(' ', args.map(asScript));
     const words = wordsIn(line.value).map((value) => {

@@ -1,4 +1,8 @@
-/** The POSIX command that does what a cmdlet does, so that one policy covers both. */
+/**
+ * Translates a cmdlet into the POSIX command that does the same, so that one policy covers both.
+ * For example, `Remove-Item -Recurse dist` becomes `rm -r dist`. The cmdlet's output is modeled
+ * too, because the next command of a pipeline may act on it.
+ */
 import type { Files, Text } from '../../hooks/files.js';
 import { areHarmlessNames } from '../output.js';
 import { known, unknown } from '../variables.js';
@@ -8,7 +12,7 @@ import { concat, either, flat, joinedBy, mapped, narrowed, opaque, type Value } 
 
 export interface Equivalent {
   readonly words: readonly (string | Text)[];
-  /** Default: unknown. */
+  /** What the cmdlet passes down the pipeline. Default: unknown. */
   readonly output?: readonly Value[];
 }
 
@@ -40,7 +44,7 @@ export function equivalentOf(cmdlet: string, call: Call): Equivalent {
   );
 }
 
-/** Cmdlets accept both kinds of slashes on every platform. */
+/** Normalizes values as paths. Cmdlets accept both kinds of slashes on every platform. */
 export function pathsOf(values: readonly Value[] = []): Value[] {
   const plain = (path: string): string =>
     withSlashes(path.replace(/^(?:[\w.]+\\)?filesystem::/i, '')).replace(/^-(?=.)/, './-');
@@ -51,13 +55,16 @@ export function readOf(paths: readonly Text[]): Equivalent {
   return { words: ['cat', ...paths], output: [{ ...opaque(), sources: paths }] };
 }
 
-/** Replacing a file that the call has read is an edit, as with `sed -i`. */
+/**
+ * Returns the equivalent of replacing files. Replacing a file that the call has read is an edit, as
+ * with `sed -i`.
+ */
 export function overwriteOf(paths: readonly Text[], files: Files): Equivalent {
   const isEdit = paths.length > 0 && paths.every((path) => files.wasRead(path));
   return { words: [isEdit ? 'sponge' : 'tee', ...paths], output: [] };
 }
 
-/** For paths that are not files. Undefined if there is a file among them. */
+/** Translates a cmdlet on the registry, `env:` or another drive. Undefined if a path is a file. */
 function onDrive(cmdlet: string, paths: readonly Value[]): Equivalent | undefined {
   const all = (drive: RegExp): boolean => paths.every(({ value }) => drive.test(value));
   if (all(REGISTRY))

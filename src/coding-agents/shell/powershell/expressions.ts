@@ -1,4 +1,7 @@
-/** Parses expressions. Precedence is ignored, since it does not change which commands run. */
+/**
+ * Parses PowerShell's expressions, as one layer of the parser (`parser.ts`). Precedence is ignored,
+ * since it does not change which commands run.
+ */
 import { literal, literalOf, type Node } from './syntax.js';
 import { TextParser } from './texts.js';
 
@@ -19,7 +22,10 @@ const CAST_OPERAND = /[^\S\r\n]*(?:[$(['"@{\d]|-\d)/y;
 export abstract class ExpressionParser extends TextParser {
   protected abstract statement(): Node;
 
-  /** `hasCommas` is false where commas separate arguments or parameters. */
+  /**
+   * Parses operands and operators. `hasCommas` is false where commas separate arguments or
+   * parameters.
+   */
   protected expression(hasCommas = true): Node {
     const operand = (): Node => (hasCommas ? this.list(() => this.unary()) : this.unary());
     const first = operand();
@@ -72,6 +78,7 @@ export abstract class ExpressionParser extends TextParser {
     return this.variable() ?? this.quoted();
   }
 
+  /** Parses the indexes, properties and method calls that follow a value. */
   protected members(first: Node): Node {
     let target = first;
     for (let count = 0; ; count += 1) {
@@ -84,7 +91,7 @@ export abstract class ExpressionParser extends TextParser {
     }
   }
 
-  /** After `(`. Unlike `$(…)`, it holds exactly one statement. */
+  /** Parses the rest after `(`. Unlike `$(…)`, it holds exactly one statement. */
   protected parenthesized(): Node {
     const group = this.group(')');
     this.hasErrors ||= group.statements.length !== 1;

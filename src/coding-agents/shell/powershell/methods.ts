@@ -1,4 +1,7 @@
-/** The POSIX equivalents and the results of well-known .NET methods and properties. */
+/**
+ * The POSIX equivalents and the results of well-known .NET methods and properties, so that rules
+ * see `[IO.File]::Delete(path)` as `rm path`.
+ */
 import type { Files, Workspace } from '../../hooks/files.js';
 import { known, unknown } from '../variables.js';
 import { environmentVariable } from '../windows.js';
@@ -18,7 +21,7 @@ const FOLDERS: Readonly<Record<string, string>> = {
 /** Without `words`, the member only has a result. */
 export type Effect = Partial<Equivalent>;
 
-/** `name` is such as `io.file::delete`. */
+/** Returns the effect of a static method, whose `name` is such as `io.file::delete`. */
 export function staticEffect(
   name: string,
   args: readonly Value[],
@@ -79,7 +82,9 @@ export function temporaryFile(): Value {
   return unknown('$(mktemp)', ['/tmp/$(mktemp)']);
 }
 
-/** `args` is undefined for a property. */
+/**
+ * Returns the effect of an object's method, property or index. `args` is undefined for a property.
+ */
 export function memberEffect(
   name: string,
   targets: readonly Value[],

@@ -1,4 +1,7 @@
-/** The operators with which commands build their paths and arguments. */
+/**
+ * Evaluates the PowerShell operators with which commands build their paths and arguments. The
+ * result of any other operator is unknown.
+ */
 import { known } from '../variables.js';
 import { requireFewArguments } from '../words.js';
 import { asItems, concat, either, joinedBy, opaque, type Value } from './values.js';

@@ -1,4 +1,7 @@
-/** Whether the output of a PowerShell pipeline's commands reaches the model. */
+/**
+ * Tells whether the output of a PowerShell pipeline's commands reaches the model, for the facts
+ * `printed` and `environment`. `../output.ts` does the same for POSIX shells.
+ */
 import { areHarmlessNames, printsInput } from '../output.js';
 import { cmdletOf } from './cmdlets.js';
 import { literalOf, type Operation, type Stage } from './syntax.js';
@@ -13,7 +16,7 @@ const HIDES_VALUES = /SetEnvironmentVariable|env:|\[0\]|=\)?\.[*+]|\$_\.(?:Name|
 const TESTS = /^(?:!|-(?:not|and|or|is\w*|[ci]?(?:eq|[gl][te]|(?:not)?(?:contains|in))))$/;
 const ONLY_NAMES = /^\S+\s+(?:-\w+\s+)?(?:Name|Key)\s*$/i;
 
-/** Empty for an expression or a computed name. */
+/** Returns the cmdlet that a stage calls. Empty for an expression or a computed name. */
 export function cmdletIn({ node }: Stage): string {
   return node.type === 'command' ? cmdletOf(literalOf(node.name)?.toLowerCase() ?? '') : '';
 }
@@ -56,7 +59,10 @@ export function isNegated(text: string): boolean {
   return /[\s{(](?:-[ci]?(?:not|ne\b)|!)/i.test(text);
 }
 
-/** False for a test, and for `-replace '=.*'`, which leaves only the names of a `.env` file. */
+/**
+ * Whether an operation's result shows its operands. False for a test, and for `-replace '=.*'`,
+ * which leaves only the names of a `.env` file.
+ */
 export function showsOperands({ operators, operands }: Operation): boolean {
   const texts = operands.flatMap((one) => (one.type === 'list' ? one.items : one)).map(literalOf);
   return !operators.some((one) => TESTS.test(one)) && !texts.some((one) => one?.includes('=.*'));

@@ -1,4 +1,10 @@
-/** Parses PowerShell's statements. Source with errors yields all that can still be recognized. */
+/**
+ * Parses PowerShell's statements. Source with errors yields all that can still be recognized.
+ *
+ * The parser descends recursively, and is a chain of classes that each add a layer: `Scanner`,
+ * `TextParser`, `ExpressionParser`, `PipelineParser`, and `Parser` in this file. Its tree
+ * (`syntax.ts`) keeps only what decides which commands run.
+ */
 import { PipelineParser } from './pipelines.js';
 import { type Control, type Group, literal, type Node } from './syntax.js';
 
@@ -16,7 +22,7 @@ export interface Parsed {
   readonly hasErrors: boolean;
 }
 
-/** Throws `UnusableCall` if the source is nested too deeply. */
+/** Returns the syntax tree. Throws `UnusableCall` if the source is nested too deeply. */
 export function parsePowerShell(source: string): Parsed {
   const parser = new Parser(source);
   const tree = parser.group('');
@@ -24,7 +30,7 @@ export function parsePowerShell(source: string): Parsed {
 }
 
 class Parser extends PipelineParser {
-  /** `closer` is empty for the end of the source. */
+  /** Parses statements up to `closer`, which is empty for the end of the source. */
   group(closer: string): Group {
     const statements: Node[] = [];
     for (this.skipSeparators(); this.next !== closer && this.next !== ''; this.skipSeparators()) {
@@ -193,7 +199,10 @@ class Parser extends PipelineParser {
     return { type: 'block', body: { type: 'group', statements: [parameters, this.body()] } };
   }
 
-  /** After `(`. A parameter's value is unknown, so each is an assignment that only changes it. */
+  /**
+   * Parses a parameter list after its `(`. A parameter's value is unknown, so each becomes an
+   * assignment that only changes it.
+   */
   private parameters(): Node {
     const statements: Node[] = [];
     while (!this.takeAhead(')')) {

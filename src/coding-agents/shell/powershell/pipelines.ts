@@ -1,4 +1,7 @@
-/** Parses pipelines, and the arguments and redirections of their commands. */
+/**
+ * Parses PowerShell's pipelines, and the arguments and redirections of their commands, as one layer
+ * of the parser (`parser.ts`).
+ */
 import { ExpressionParser, NUMBER, PREFIX } from './expressions.js';
 import {
   type Command,
@@ -71,7 +74,7 @@ export abstract class PipelineParser extends ExpressionParser {
     return { type: 'command', name, args };
   }
 
-  /** Without `&`, a name expands no variable. */
+  /** Parses a command's name. Without `&`, it expands no variable. */
   private name(): Node {
     const start = this.at;
     this.hasErrors ||= this.sees(/--/y);
@@ -106,7 +109,7 @@ export abstract class PipelineParser extends ExpressionParser {
     return this.word();
   }
 
-  /** After `--%`, only `%NAME%` is expanded. */
+  /** Parses the arguments after `--%`, in which only `%NAME%` is expanded. */
   private verbatim(): Node[] {
     const words = this.take(/[^\r\n|]*/y)?.match(/(?:"[^"]*"?|[^\s"])+/g) ?? [];
     return words.map((word) => ({

@@ -1,4 +1,10 @@
-/** Finds the commands and files in PowerShell source, and runs their POSIX equivalents. */
+/**
+ * Finds the commands and files in PowerShell source, without running anything.
+ *
+ * The reader walks the syntax tree and computes the value of each node, as far as that is known
+ * beforehand (`values.ts`). It passes each command to `Commands`, which reports a POSIX equivalent.
+ * All branches and script blocks are read, because any of them may run.
+ */
 import { summaryOf } from '../../hooks/actions.js';
 import type { Text } from '../../hooks/files.js';
 import { type Runner, requireDepth } from '../runner.js';
@@ -118,6 +124,7 @@ class Reader {
     return node.type === 'variable' && !this.variables.isOwn(node.name);
   }
 
+  /** Adds the actions of a node, and returns its values. */
   private values(node: Node): Values {
     switch (node.type) {
       case 'text':
@@ -163,7 +170,7 @@ class Reader {
     }
   }
 
-  /** Unless `isShown`, the output of `work` does not reach the model. */
+  /** Runs `work`. Unless `isShown`, its output does not reach the model. */
   private shown<Result>(isShown: boolean, work: () => Result): Result {
     const { pipe } = this.runner;
     const { isPrinted } = pipe;
@@ -177,7 +184,7 @@ class Reader {
     this.runner.flow.branch(() => this.variables.branch(work));
   }
 
-  /** Showing a variable prints the files that it was read from. */
+  /** Returns a variable's values. Showing a variable prints the files that it was read from. */
   private variable(name: string): Values {
     const { files, pipe } = this.runner;
     const values = this.variables.get(name);
@@ -260,7 +267,7 @@ class Reader {
     return [];
   }
 
-  /** As in `$options.Path = 'dist'`. */
+  /** Assigns an entry of a hash table, as in `$options.Path = 'dist'`. */
   private setMember(node: Node, values: Values): void {
     if (node.type !== 'member') return;
     const [owner] = this.shown(false, () => this.values(node.target));

@@ -1,4 +1,7 @@
-/** A position in PowerShell source. An error is only noted, so that the rest is still read. */
+/**
+ * The lowest layer of the PowerShell parser: a position in the source, with methods to consume
+ * text. A syntax error is only noted, so that the rest is still read.
+ */
 import { COMMAND_BYTES_MAX } from '../../hooks/actions.js';
 import { tooDeep, tooLarge } from '../programs.js';
 
@@ -15,12 +18,12 @@ export class Scanner {
 
   constructor(readonly source: string) {}
 
-  /** Empty at the end. */
+  /** The next character, or an empty string at the end. */
   get next(): string {
     return this.source.charAt(this.at);
   }
 
-  /** `pattern` must be sticky. */
+  /** Whether the sticky `pattern` matches here. Consumes nothing. */
   sees(pattern: RegExp): boolean {
     pattern.lastIndex = this.at;
     return pattern.test(this.source);
@@ -74,7 +77,10 @@ export class Scanner {
     return this.source.slice(start, end < 0 ? undefined : end);
   }
 
-  /** Only here-strings may exceed a command's size, so the rest need not be read to the end. */
+  /**
+   * Counts a node toward the limit. Only here-strings may exceed a command's size, so the rest need
+   * not be read to the end.
+   */
   count(): void {
     this.nodeCount += 1;
     if (this.nodeCount > COMMAND_BYTES_MAX) throw tooLarge(COMMAND_BYTES_MAX);

@@ -1,12 +1,13 @@
 /**
- * Tells from the POSIX syntax tree whether a command may be PowerShell. Only then is it read again,
- * so POSIX commands cost no more, and text that only mentions PowerShell changes nothing.
+ * Tells from the POSIX syntax tree whether a command may be PowerShell, for clients that do not
+ * name their shell. Only then is it read again, so POSIX commands cost no more, and text that only
+ * mentions PowerShell changes nothing.
  */
 import { type Command, forEachChild, type SyntaxNode } from 'unbash';
 import { isKnownName } from './cmdlets.js';
 
 export const CMDLET = /^[A-Z][A-Za-z]+-[A-Z]\w+$/;
-/** Such as `$a=1`, `$a.b`, `[IO.File]::…` and `.\build.ps1`. */
+/** Matches a first word of PowerShell, such as `$a=1`, `$a.b`, `[IO.File]::…` and `.\build.ps1`. */
 const NAME = /^(?:\$[\w:]+(?:=|\.\w+$)|\[[A-Za-z][\w.]*\]|[\w.:]+\\)/;
 const AUTOMATIC = /^\$(?:ps\w+|lastexitcode|home|pwd|profile|is(?:windows|linux))$/i;
 /** The aliases that are also POSIX commands, and take paths. */
@@ -23,6 +24,7 @@ const PATHS = /^[^\s\\]*\\[\w.*]|^[^{]*,|^[–—]|\$(?!HOME)[hH][oO][mM][eE]\b/
 /** Windows ignores the case of a name. A string is printed or piped, and `cd..` needs no space. */
 const WINDOWS_NAME = /^(?:[A-Z]\w+$|['"][^$\s]*\s|cd\.\.|try\b)/;
 
+/** Whether the command has a clear sign of PowerShell, or a weak sign and no sign of POSIX. */
 export function mayBePowerShell(tree: SyntaxNode): boolean {
   let isLikely = false;
   let isPossible = false;
@@ -58,7 +60,7 @@ function isPowerShellCommand(node: Command): boolean {
   return words.some((word) => HERE_STRING.test(word) || ENVIRONMENT.test(word));
 }
 
-/** Such a command is valid in both languages, but is unusual in POSIX. */
+/** Whether the command, although valid in both languages, is unusual in POSIX. */
 function hasWindowsSpelling(node: Command): boolean {
   const name = node.name?.text ?? '';
   const args = node.args.map(({ text }) => text);

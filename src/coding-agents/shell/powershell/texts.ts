@@ -1,4 +1,7 @@
-/** Parses strings, bare words and variables. PowerShell also accepts typographic quotes. */
+/**
+ * Parses PowerShell's strings, here-strings, bare words and variables, as one layer of the parser
+ * (`parser.ts`). PowerShell also accepts typographic quotes.
+ */
 import { Scanner } from './scanner.js';
 import { type Group, literal, type Node, type TextNode } from './syntax.js';
 
@@ -13,7 +16,10 @@ const IN_WORD = /[^\s{}();,|&'‘-‛"“-„`$]+/y;
 const DOCUMENT_START = /@['‘-‛"“-„][^\S\r\n]*\r?\n/y;
 const SINGLE_DOCUMENT_END = /\r?\n['‘-‛]@/g;
 const DOUBLE_DOCUMENT_END = /(?<=\n)["“-„]@|\r?\n["“-„]@/y;
-/** The range has most alphabets. Unicode's class of letters would slow every hook's start. */
+/**
+ * Matches a variable. The range has most alphabets, and Unicode's class of letters would slow every
+ * hook's start.
+ */
 const VARIABLE =
   /\$(?:\{[^}\n]{1,256}\}|[$^?]|[\w\xc0-\u1fff][\w\xc0-\u1fff?]*(?::[\w\xc0-\u1fff?]+)?)/y;
 const CODE_POINT = /u\{(?:10|0?[\da-f])?[\da-f]{1,4}\}/iy;
@@ -66,7 +72,7 @@ export abstract class TextParser extends Scanner {
     return true;
   }
 
-  /** At a backtick or a dollar sign. */
+  /** Parses an escape, a variable or a subexpression, at a backtick or a dollar sign. */
   private expansion(): string | Node {
     const start = this.at;
     if (this.take('$(')) return { ...this.group(')'), source: this.source.slice(start, this.at) };

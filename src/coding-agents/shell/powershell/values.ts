@@ -5,7 +5,7 @@ import { guessesOf, known, unknown } from '../variables.js';
 import { concatenated, ELIDED } from '../words.js';
 import type { Span } from './syntax.js';
 
-/** More alternatives are unknown, which bounds the cost of `"$a$a$a"`. */
+/** A value with more alternatives is unknown, which bounds the cost of `"$a$a$a"`. */
 const OPTIONS_MAX = 64;
 /** As long as a whole command may be. */
 const LENGTH_MAX = 1024 * 1024;
@@ -17,20 +17,20 @@ export interface Document extends Span {
 }
 
 export interface Value extends Text {
-  /** It is one of these, as is the variable of a loop. */
+  /** The alternatives of which the value is one, as for the variable of a loop. */
   readonly options?: readonly Value[];
   readonly document?: Document;
   /** The entries of a hash table, by lowercase key. */
   readonly fields?: ReadonlyMap<string, readonly Value[]>;
-  /** The command whose output it is. */
+  /** The command that has output the value. */
   readonly origin?: string;
-  /** The files whose text it is. */
+  /** The files that the value was read from. */
   readonly sources?: readonly Text[];
-  /** It is the processes with this name. `{}` stands for a narrower selection. */
+  /** The name of the processes that the value stands for. `{}` is a narrower selection. */
   readonly process?: string;
-  /** It is the whole content of a directory, at any depth. */
+  /** The value is the whole content of a directory, at any depth. */
   readonly isTree?: boolean;
-  /** It is in an array, even if it is the only item. */
+  /** The value is in an array, even if it is the only item. */
   readonly isItem?: boolean;
 }
 
@@ -61,6 +61,7 @@ function single(value: Value): Value {
   return value.isItem ? { ...value, isItem: false } : value;
 }
 
+/** Replaces each value that has alternatives with those alternatives. */
 export function flat(values: readonly Value[]): Value[] {
   return values.flatMap((value) => value.options ?? value);
 }
@@ -101,7 +102,7 @@ export function asScript(value: Value): Value {
   return value.document.content;
 }
 
-/** Only some of the files or processes that a pipeline passes on. */
+/** Marks an item as only some of the files or processes that a pipeline passes on. */
 export function narrowed(item: Value): Value {
   if (item.process !== undefined) return { ...item, process: '{}' };
   return { ...mapped(item, (path) => path.replace(/(?<=^|\/)\*$/, '{}')), isTree: false };

@@ -39,7 +39,7 @@ export class Variables {
     this.set(name, [unknown(`$${name}`)]);
   }
 
-  /** For code that runs repeatedly: what `source` may assign is no longer known. */
+  /** Makes every variable that `source` may assign unknown, for code that runs repeatedly. */
   forgetAssigned(source: string): void {
     for (const [, written = ''] of source.matchAll(/\$([\w:]+)\s*=/g)) {
       const name = written.toLowerCase();
@@ -47,7 +47,9 @@ export class Variables {
     }
   }
 
-  /** After code that may not run, both the earlier and the later values are possible. */
+  /**
+   * Runs `work` for code that may not run. Afterward, the earlier and later values are possible.
+   */
   branch(work: () => void): void {
     const before = this.all;
     work();
@@ -67,6 +69,7 @@ export class Variables {
     this.set(name, earlier);
   }
 
+  /** Returns the value that a variable has before the script assigns it. */
   private given(name: string): Value[] {
     const { home } = this.workspace;
     if (name.startsWith('env:')) return [environmentVariable(name.slice(4), this.workspace)];
