@@ -15,5 +15,4 @@ export const Halos = createHooks;
 /** A machine can have the user's copy and the administrator's, whose IDs must differ. */
 const id = IS_MANAGED ? 'halos.managed' : 'halos';
 
-// biome-ignore lint/style/noDefaultExport: OpenCode loads a plugin's default export.
 export default { id, server: Halos, setup };
