@@ -1,10 +1,17 @@
-/** Applies the rules on a resource's other names. They can only make a verdict stricter. */
+/**
+ * Applies the rules on a resource's other names, its *aliases*. A model or a tool can be spelled in
+ * several ways, and a forbid on one spelling must cover them all. So the request is also evaluated
+ * under each alias, which can only make the verdict stricter.
+ */
 import { strictness, type Verdict } from './verdict.js';
 
 /** Evaluates the request for another resource ID, without the `ignored` policies. */
 type EvaluateAs = (id: string, ignored: readonly string[]) => Verdict;
 
-/** `unnamed`: IDs that no policy names. */
+/**
+ * Returns the strictest of `own` and the aliases' restrictions. `unnamed` are IDs that no policy
+ * names.
+ */
 export function withAliasRules(
   own: Verdict,
   aliases: readonly string[],
@@ -21,8 +28,9 @@ export function withAliasRules(
 }
 
 /**
- * A rule that also matches an unnamed resource, such as `forbid … unless { resource == X }`, is not
- * a rule on the alias. It is left out, or an allow list would have to contain every spelling.
+ * Returns the verdict of the rules that restrict this alias in particular. A rule that also matches
+ * an unnamed resource, such as `forbid … unless { resource == X }`, is not a rule on the alias. It
+ * is left out, or an allow list would have to contain every spelling.
  */
 function restrictionOf(
   alias: string,
@@ -40,7 +48,10 @@ function restrictionOf(
   }
 }
 
-/** An alias needs no permit, and need not be in the schema. A rule's arguments must be valid. */
+/**
+ * Whether an alias's verdict counts. An alias needs no permit, and need not be in the schema. A
+ * rule's arguments must be valid.
+ */
 function isRestriction({ result, cause }: Verdict): boolean {
   if (result === 'allow' || cause?.code === 'no_policy_permits') return false;
   return cause?.code !== 'request_invalid' || cause.detail.includes('context.arguments');

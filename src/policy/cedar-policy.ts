@@ -1,4 +1,13 @@
-/** Turns requests into queries, and caches their verdicts. */
+/**
+ * The implementation of `Policy` on the Cedar engine. A decision has these steps:
+ * 1. The request becomes a *query*, which adds what the server knows: groups, time, grants and
+ *    posture.
+ * 2. The cache is searched for the query's equivalence class (`engine/request-classes.ts`), and
+ *    then for the exact query.
+ * 3. After a miss, the engine evaluates the query (`query-evaluator.ts`).
+ * 4. The same is done for the resource's other names, which can only make the verdict stricter
+ *    (`alias-rules.ts`).
+ */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -102,7 +111,10 @@ export class CedarPolicy implements Policy {
     );
   }
 
-  /** A pattern mentions no model, so it is compared with every spelling. */
+  /**
+   * Returns the resource's other names. A pattern on `context.modelName` mentions no model, so with
+   * such a rule every spelling counts.
+   */
   aliasesOf(request: PolicyRequest): string[] {
     const mentioned = this.aliases.of(request);
     const { type, id } = request.resource;
@@ -152,7 +164,10 @@ export class CedarPolicy implements Policy {
     return verdict;
   }
 
-  /** An excepted permit stays, because it may be the only rule that permits the request. */
+  /**
+   * Marks the policies to leave out: the ignored ones, and the forbids that have an exception. An
+   * excepted permit stays, because it may be the only rule that permits the request.
+   */
   private withoutRules(
     query: PolicyQuery,
     ignored: readonly string[],
@@ -189,6 +204,9 @@ export class CedarPolicy implements Policy {
     return numbers.flatMap((number) => policies[number] ?? []);
   }
 
+  /**
+   * Finds an argument of the wrong type that a policy in scope relies on, which denies the call.
+   */
   private guardedMisfit(query: PolicyQuery, misfits: readonly Misfit[]): Misfit | undefined {
     const guards = this.inScope(query).flatMap((policy) => policy.guards);
     return misfits.find(({ path }) => guards.some((guard) => isGuarded(guard, path)));

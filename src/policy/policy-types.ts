@@ -1,4 +1,7 @@
-/** What an accepted policy offers its callers. */
+/**
+ * The interface of an accepted policy: one immutable version of the policy directory, which decides
+ * requests and provides each module's settings. `cedar-policy.ts` implements it.
+ */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { EntityUid } from './entity-uid.js';
@@ -14,7 +17,7 @@ import type { Rule } from './rules.js';
 import type { PolicyIssue } from './validation/issue.js';
 import type { Verdict } from './verdict.js';
 
-/** Policies see it as `context.caller`, if the schema declares that. */
+/** Who requested the decision. Policies see it as `context.caller`, if the schema declares that. */
 export interface PolicyCaller {
   readonly type: string;
   readonly id: string;
@@ -37,9 +40,9 @@ export interface Policy {
   readonly names: PolicyNames;
   readonly rules: readonly Rule[];
   /**
-   * `atMs`: the request time in ms since the Unix epoch. `grantsOf`: the owners' grants at that
-   * time, called only if policies can see them. `posture`: the value of `principal.posture`, used
-   * only if `hasPosture`.
+   * Decides a request. `atMs`: the request time in ms since the Unix epoch. `grantsOf`: the owners'
+   * grants at that time, called only if policies can see them. `posture`: the value of
+   * `principal.posture`, used only if `hasPosture`.
    */
   decide(
     request: PolicyRequest,

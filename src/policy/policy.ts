@@ -1,4 +1,8 @@
-/** Opens a validated policy for evaluation. Pure: the caller reads the files. */
+/**
+ * The entry point of the policy engine: opens a validated policy for evaluation. A policy is the
+ * files of one policy directory, which are accepted or rejected together. Nothing in this folder
+ * does I/O, so the caller reads the files.
+ */
 
 import { CedarPolicy } from './cedar-policy.js';
 import { type Cedar, CedarCrash, callCedar, newCedar } from './engine/cedar.js';
@@ -26,7 +30,7 @@ export function acceptPolicy(
   return openPolicy(checkPolicy(files, settingsFiles));
 }
 
-/** Takes about 15 ms and 10 MB. */
+/** Creates an engine instance, which takes about 15 ms and 10 MB. */
 export function newEngine(): Cedar {
   return newCedar();
 }

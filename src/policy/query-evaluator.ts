@@ -1,4 +1,9 @@
-/** Has the Cedar engine evaluate one query, and turns its response into a verdict. */
+/**
+ * Has the Cedar engine evaluate one query, and turns its response into a verdict.
+ *
+ * Cedar knows only allow and deny. If a matching permit has `@approval` or `@confirm`, an allow
+ * becomes `needs_approval` or `confirm`. Any error of the evaluation is a denial.
+ */
 
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Reach } from './analysis/reachability.js';
@@ -17,7 +22,7 @@ import { RequestFaults, withoutValues } from './request/request-errors.js';
 import type { ReadyPolicy } from './validation/check-policy.js';
 import { denied, invalidRequest, type Result, type Verdict } from './verdict.js';
 
-/** For a directory that has only settings files. */
+/** The verdict for a directory that has only settings files. */
 const NO_POLICY = denied({ code: 'no_policy' });
 const ENGINE_CRASHED = denied({
   code: 'engine_failed',
@@ -41,7 +46,9 @@ export class QueryEvaluator {
     this.faults = new RequestFaults(ready.schema);
   }
 
-  /** Undefined while the engine restarts. That result must not be cached. */
+  /**
+   * Returns the verdict, or undefined while the engine restarts. That result must not be cached.
+   */
   tryEvaluate(query: PolicyQuery): Verdict | undefined {
     try {
       return this.evaluate(query);
@@ -111,7 +118,10 @@ export class QueryEvaluator {
     return { result, rules, message: messages.find((text) => text !== undefined) };
   }
 
-  /** Undefined if the engine needs the schema, which also defines action groups. */
+  /**
+   * Returns the query's key in the validation cache. Undefined if the engine needs the schema,
+   * which also defines action groups.
+   */
   private shapeOf(
     { principal, action, resource, context }: PolicyQuery,
     { named }: Reach,

@@ -6,7 +6,7 @@ import { messageLine } from './validation/security-checks.js';
 const TOKEN = /@\s*(\w+)\s*\(\s*"((?:[^"\\]|\\.)*)"|"(?:[^"\\]|\\.)*"|\/\/[^\n]*|;/gs;
 const ESCAPE = /\\(?:u\{([\da-f]+)\}|x([\da-f]{2})|(.))/gis;
 
-/** By the rules' IDs. */
+/** Returns the messages by rule ID. */
 export function messagesIn(files: readonly PolicyFile[]): Map<string, string> {
   const messages = new Map<string, string>();
   for (const { text } of files.filter(({ name }) => /\.cedar$/i.test(name))) {

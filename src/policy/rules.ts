@@ -1,4 +1,4 @@
-/** What each rule of a policy does, for display. */
+/** Lists a policy's rules with their effects and messages, for display. */
 import type { ReadyPolicy } from './validation/check-policy.js';
 
 export const RULE_EFFECTS = ['forbid', 'approval', 'confirm', 'permit'] as const;

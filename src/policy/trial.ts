@@ -1,4 +1,8 @@
-/** Builds the proposed policy: the active one, with each `NAME.cedar.trial` as `NAME.cedar`. */
+/**
+ * Validates a *trial*: rules in files named `NAME.cedar.trial`, which are evaluated on real calls
+ * without affecting them. The *proposed* policy is the active one, with each such file as
+ * `NAME.cedar`.
+ */
 
 import { newCedar } from './engine/cedar.js';
 import { TRIAL_SUFFIX } from './files/file-names.js';
@@ -26,7 +30,7 @@ export interface CheckedTrial {
   readonly proposed: CheckedPolicy;
 }
 
-/** `active` must be the files of a valid policy. */
+/** Builds and validates the proposed policy. `active` must be the files of a valid policy. */
 export function checkTrial(
   active: readonly PolicyFile[],
   trials: readonly PolicyFile[],

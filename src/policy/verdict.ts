@@ -1,10 +1,10 @@
 /** The result of an evaluation, and the `decision` and `reasons` under which it is reported. */
 
-/** From the weakest to the strictest. */
+/** The possible results, from the weakest to the strictest. */
 export const RESULTS = ['allow', 'confirm', 'needs_approval', 'deny'] as const;
 export type Result = (typeof RESULTS)[number];
 
-/** In characters. */
+/** The longest reason, in characters. */
 const REASON_MAX = 512;
 
 /** Why a request is denied, if no rule says so. */
@@ -73,13 +73,16 @@ export function combined(parts: readonly Verdict[]): Verdict {
   };
 }
 
-/** Without duplicates. */
+/** Returns the exceptions that the verdicts have used, one per rule. */
 export function exceptionsOf(verdicts: readonly Verdict[]): UsedException[] {
   const all = verdicts.flatMap(({ exceptions = [] }) => exceptions);
   return [...new Map(all.map((one) => [one.rule, one])).values()];
 }
 
-/** A confirmation is reported as a denial, so a client that cannot prompt needs no special case. */
+/**
+ * Converts a verdict for responses and audit records. A confirmation is reported as a denial, so a
+ * client that cannot prompt needs no special case.
+ */
 export function reported(verdict: Verdict): ReportedVerdict {
   const { result } = verdict;
   if (result !== 'confirm') return { decision: result, reasons: reasonsOf(verdict) };

@@ -9,12 +9,14 @@ import { canonicalHostPattern, hostPatternIn } from '#policy/request/resource-gr
 const TOOL_LABEL = /^([\w.-]+): (.+)$/s;
 const CALLER_LABEL = /^(?:[a-z-]+ as )?(\S+)(?: for (.+))?$/s;
 
-/** Such as `Bash: git, npm`. `names` are a hook call's programs, hosts and targets. */
+/**
+ * Returns a label such as `Bash: git, npm`. `names` are a hook call's programs, hosts and targets.
+ */
 export function toolLabel(tool: string, names: readonly string[]): string {
   return names.length === 0 ? tool : `${tool}: ${names.join(', ')}`;
 }
 
-/** Such as `cursor as claude-code for ann`. */
+/** Returns a label such as `cursor as claude-code for ann`. */
 export function callerLabel(sender?: string, agent?: string, user?: string): string {
   return [[sender, agent].filter(Boolean).join(' as '), user].filter(Boolean).join(' for ');
 }
@@ -24,7 +26,9 @@ export function namesInLabel(text: string): string[] {
   return TOOL_LABEL.exec(text)?.[2]?.split(', ') ?? [];
 }
 
-/** The spelling that gateways and the server compare. `kind` is that of a kill. */
+/**
+ * Converts a label to the spelling that gateways and the server compare. `kind` is that of a kill.
+ */
 export function storedName(kind: string, text: string): string {
   switch (kind) {
     case 'tool': {
@@ -50,12 +54,18 @@ function onlyNameIn(text: string): string {
   return others.length === 0 ? name : text;
 }
 
-/** A network such as `10.0.0.0/8` must not turn into its first address. */
+/**
+ * Returns the host of an HTTP URL only. A network such as `10.0.0.0/8` must not turn into its first
+ * address.
+ */
 function hostOfUrl(text: string): string | undefined {
   return /^https?:\/\//i.test(text) ? hostPatternIn(text) : undefined;
 }
 
-/** Only with a coding agent, because a gateway's own agent can be called `help for sales`. */
+/**
+ * Parses a caller's label, but only with a coding agent, because a gateway's own agent can be
+ * called `help for sales`.
+ */
 function callerIn(text: string): Record<'agent' | 'user', string | undefined> | undefined {
   const [, agent, user] = CALLER_LABEL.exec(text) ?? [];
   return isCodingAgent(agent) ? { agent, user } : undefined;

@@ -1,18 +1,24 @@
-/** Describes a job's run, and what the job has checked out. */
+/**
+ * Describes the run of a CI job for a reviewer of its calls: where it came from, and whether the
+ * job has checked out other code than its token names.
+ */
 import type { Received } from '#command-line/api/read-response.js';
 import type { callSummary, jobRun } from './schemas.js';
 
 type Run = Received<typeof jobRun>;
 type Checkout = Pick<Received<typeof callSummary>, 'run' | 'checkout'>;
 
-/** GitHub's token names the default branch for these events, whatever the job checks out. */
+/** The events for which GitHub's token names the default branch, whatever the job checks out. */
 const INDIRECT_EVENTS: readonly unknown[] = [
   'issue_comment',
   'pull_request_target',
   'workflow_run',
 ];
 
-/** Such as `acme/shop, commit 4f2a9c1, run 812/1, started by ann, event push, branch main`. */
+/**
+ * Describes a run, as in `acme/shop, commit 4f2a9c1, run 812/1, started by ann, event push, branch
+ * main`.
+ */
 export function runText(run: Run): string {
   const { repository, commit, id, initiator, job, event, ref, headRef, pod } = run;
   const parts = [
@@ -33,7 +39,7 @@ export function checkoutText({ checkout }: Checkout): string | undefined {
   return checkout && `Checked out: ${checkout} (reported by the job)`;
 }
 
-/** Undefined if nothing suggests that the job runs other code than its token names. */
+/** Returns a warning if the job may be running other code than its token names. */
 export function checkoutWarning({ run, checkout }: Checkout): string | undefined {
   if (run?.commit === undefined || checkout === run.commit) return undefined;
   if (checkout !== undefined) return 'Warning: the checkout is not the commit in the job’s token.';

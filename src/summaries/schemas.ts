@@ -1,8 +1,9 @@
+/** The schemas of a call's summary, and of the CI run that the call belongs to. */
 import { array, optional, string } from 'superstruct';
 import { fields, name, word, yesOrNo } from '#http/schema/schema.js';
 import { RESULTS } from '#policy/verdict.js';
 
-/** Keeps a page of calls below a few megabytes. */
+/** The longest command in a list, which keeps a page of calls below a few megabytes. */
 export const LISTED_COMMAND_MAX = 2_000;
 
 /** What the issuer of a workload's token states about a job. */

@@ -1,4 +1,7 @@
-/** Audit records as sentences. A kind that no module declares is shown by its name. */
+/**
+ * Renders audit records as sentences. Each module declares a template for its kinds of events, with
+ * placeholders such as `{by}` or a field's dotted path. Any other kind is shown by its name.
+ */
 import { sentenceCase } from '#runtime/text/sentence-case.js';
 
 /** The `sentence` that each module declares, by kind of event. */

@@ -1,6 +1,7 @@
 /**
- * The summary of a call. It is derived from the call's audit record whenever it is read, so there
- * is no further copy of a command that must expire or be erased.
+ * Derives the summary of a call, which shows a reviewer what was called and which rules applied. It
+ * is derived from the call's audit record whenever it is read, so there is no further copy of a
+ * command that must expire or be erased.
  */
 import { exceptionsIn, rulesOf } from '#client/calls/call-rules.js';
 import { exactTargetsIn } from '#coding-agents/hooks/facts.js';
@@ -12,13 +13,18 @@ import { type callSummary, LISTED_COMMAND_MAX } from './schemas.js';
 export type CallSummary = Info<typeof callSummary>;
 type Allowance = NonNullable<CallSummary['allowedBy']>[number];
 
-/** It still lacks the rules' messages, and the names of approvers. */
+/**
+ * A summary from the record alone, which still lacks the rules' messages and the approvers' names.
+ */
 export interface RecordedSummary extends CallSummary {
   /** The digest of the policy that decided. */
   readonly policy?: string;
 }
 
-/** Earlier releases lack some fields, and a damaged record may lack any. */
+/**
+ * The data of a `decision.made` record. Earlier releases lack some fields, and a damaged record may
+ * lack any.
+ */
 export interface DecisionData {
   readonly action?: string;
   readonly resource?: { readonly type?: string; readonly id?: string };
@@ -41,7 +47,9 @@ export interface DecisionData {
   } | null;
 }
 
-/** Accepts a pending event or a chained record. Undefined for kinds other than `decision.made`. */
+/**
+ * Summarizes a pending event or a chained record. Undefined for kinds other than `decision.made`.
+ */
 export function summaryOfRecord(text: string): RecordedSummary | undefined {
   const { kind, data } = parseObject(text) ?? {};
   return kind === 'decision.made' && isRecord(data) ? summaryOf(data) : undefined;
@@ -65,7 +73,7 @@ export function summaryOf(data: DecisionData): RecordedSummary {
   };
 }
 
-/** Such as `kubeContext=prod`. */
+/** Returns a command's targets, such as `kubeContext=prod`. */
 export function commandTargetsOf({ hook, context }: DecisionData): string[] {
   return Array.isArray(hook?.targets) ? hook.targets.map(String) : exactTargetsIn(context ?? {});
 }
@@ -99,7 +107,10 @@ function inputOf(data: DecisionData): Partial<CallSummary> {
   return isRecord(all) && Object.keys(all).length > 0 ? { arguments: JSON.stringify(all) } : {};
 }
 
-/** The reasons of a call that was simply allowed are permits, which a reviewer does not need. */
+/**
+ * Returns the rules that stopped the call, or would have. The reasons of a call that was simply
+ * allowed are permits, which a reviewer does not need.
+ */
 function restrictionsOf(data: DecisionData): string[] {
   const { decision, approval, mandate, hook } = data;
   const reasons = reasonsOf(data);
@@ -122,7 +133,7 @@ function allowancesOf(data: DecisionData): Allowance[] {
   return all;
 }
 
-/** For a list. */
+/** Cuts the command and the arguments to the length for a list. */
 export function shortened<Summary extends CallSummary>(summary: Summary): Summary {
   const { command, arguments: all } = summary;
   return {

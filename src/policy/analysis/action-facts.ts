@@ -1,4 +1,7 @@
-/** The schema information that decisions need about actions and entity types. */
+/**
+ * Extracts from a schema what decisions need to know about its actions and entity types, such as
+ * which context values the server supplies. It runs once, when a policy is validated.
+ */
 
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type EntityUid, entityKey } from '../entity-uid.js';
@@ -50,7 +53,10 @@ export interface ActionFacts {
   readonly groups: ReadonlyMap<string, readonly EntityUid[]>;
 }
 
-/** `schema` must have fully qualified names. `file` is its file name, for issues. */
+/**
+ * Reads the schema, and adds its mistakes to `issues`. `schema` must have fully qualified names.
+ * `file` is its file name, for issues.
+ */
 export function actionFacts(
   schema: SchemaJson<string>,
   file: string,

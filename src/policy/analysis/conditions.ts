@@ -1,12 +1,16 @@
 /**
  * Statically evaluates a policy's conditions where possible, so that `principal == principal` is
- * treated as `true`.
+ * treated as `true`. Validation uses this to find a permit that constrains nothing, and a rule that
+ * can never apply.
  */
 
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { isRecord } from '#runtime/json.js';
 
-/** `parties`: depends on the principal or resource. `others`: depends only on other values. */
+/**
+ * When a policy's conditions hold. With `parties`, that depends on the principal or resource, and
+ * with `others` only on other values.
+ */
 export type Conditions = 'always' | 'never' | 'parties' | 'others';
 
 export function conditionsOf({ conditions }: PolicyJson): Conditions {
@@ -60,6 +64,10 @@ class Folding {
     return number;
   }
 
+  /**
+   * Returns the value number if the operator simplifies with these operands, and otherwise
+   * undefined.
+   */
   private constant(operator: string, parts: Readonly<Record<string, number>>): number | undefined {
     const { left = 0, right = 0, arg = 0, pattern = 0 } = parts;
     const { if: condition = 0, then: yes = 0, else: no = 0 } = parts;

@@ -29,7 +29,10 @@ export function isTooDeep({ conditions }: PolicyJson): boolean {
   );
 }
 
-/** Cedar's JSON form of an expression is `{ operator: operands }`. */
+/**
+ * Whether an expression nests more than `depthMax` levels. Cedar's JSON form of an expression is
+ * `{ operator: operands }`.
+ */
 function isDeeper(expression: object, depthMax: number): boolean {
   if (depthMax <= 0) return true;
   const [[operator, operands] = ['', '']] = Object.entries(expression);

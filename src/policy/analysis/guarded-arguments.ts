@@ -6,7 +6,10 @@ import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { needsApproval } from '../validation/security-checks.js';
 import { pathOf } from './observations.js';
 
-/** A path from `context`. `isTest`: the policy only tests its presence with `has`. */
+/**
+ * A value that a policy relies on, as a path from `context`. With `isTest`, the policy only tests
+ * its presence with `has`.
+ */
 export interface Guard {
   readonly path: readonly string[];
   readonly isTest: boolean;

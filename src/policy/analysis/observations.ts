@@ -22,7 +22,7 @@ export interface Observation {
 
 const ORDERS: readonly string[] = ['<', '<=', '>', '>='];
 
-/** Without duplicates. */
+/** Returns the reads in a policy's conditions, without duplicates. */
 export function observationsOf({ conditions }: PolicyJson): Observation[] {
   const found = new Map<string, Observation>();
   for (const { body } of conditions) {
@@ -44,7 +44,10 @@ export function readsArgumentsOrTime(policy: PolicyJson): boolean {
   return readsWholeContext || /"attr":\[?"(?:arguments|now|hour)"/.test(text);
 }
 
-/** Cedar's JSON form of an expression is `{ operator: operands }`. */
+/**
+ * Yields the reads in an expression. Cedar's JSON form of an expression is
+ * `{ operator: operands }`.
+ */
 function* observedBy(expression: unknown): Generator<Observation> {
   if (typeof expression !== 'object' || expression === null) return;
   const path = pathOf(expression);
@@ -66,7 +69,9 @@ interface Operands {
   readonly pattern?: readonly ('Wildcard' | { readonly Literal: string })[];
 }
 
-/** Undefined unless the expression is one of the simple forms. */
+/**
+ * Returns the partial reads of an expression, or undefined unless it is one of the simple forms.
+ */
 function plainlyObservedBy(operator: string, operands: Operands): Observation[] | undefined {
   const { left, right, pattern = [] } = operands;
   if (operator === 'has') return pathOf(left) === undefined ? undefined : [];
@@ -104,7 +109,7 @@ function matchedWith(
   return [{ path: JSON.stringify(path), pattern }];
 }
 
-/** Undefined unless all are string or number literals. */
+/** Returns the expressions' values, or undefined unless all are string or number literals. */
 function literalsIn(expressions: unknown): (string | number)[] | undefined {
   const { Set: members = expressions } = expressions as { readonly Set?: unknown };
   if (!Array.isArray(members)) return undefined;

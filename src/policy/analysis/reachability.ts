@@ -22,7 +22,10 @@ export interface Reach {
 
 const DEREFERENCING: readonly string[] = ['.', 'has', 'in', 'is', 'hasTag', 'getTag'];
 
-/** Only conditions count: a scope does not dereference the entities that it names. */
+/**
+ * Returns a policy's reach. Only conditions count: a scope does not dereference the entities that
+ * it names.
+ */
 export function reachOf({ conditions }: PolicyJson): Reach {
   const collector = new ReachCollector();
   for (const { body } of conditions) collector.add(body);
@@ -53,8 +56,8 @@ class ReachCollector {
   }
 
   /**
-   * An expression is `{ operator: operands }`. `steps`: the number of attributes between its value
-   * and a dereferenced entity; undefined if it leads to none.
+   * Collects from an expression, which is `{ operator: operands }`. `steps` is the number of
+   * attributes between its value and a dereferenced entity, and undefined if it leads to none.
    */
   add(expression: unknown, steps?: number): void {
     if (typeof expression !== 'object' || expression === null) return;

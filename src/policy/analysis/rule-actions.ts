@@ -1,4 +1,7 @@
-/** The actions that a rule applies to, with the types of their principals and resources. */
+/**
+ * Finds the schema's actions that a rule applies to, with the types of their principals and
+ * resources. The validation's warnings use this.
+ */
 import type { PolicyJson, SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import type { ActionFacts } from './action-facts.js';
@@ -33,7 +36,7 @@ export class RuleActions {
     }
   }
 
-  /** Each has only the types that the rule's scope admits. */
+  /** Returns the actions in a rule's scope, each with only the types that the scope admits. */
   of(rule: PolicyJson): RuleAction[] {
     const named = [...entitiesIn(rule.action)].map(entityKey);
     return this.all

@@ -54,7 +54,7 @@ export class SchemaTypes {
     return type !== undefined && this.resolve(type).type?.replace(BUILT_IN, '') === name;
   }
 
-  /** Undefined if the type contains no entities. */
+  /** Returns where a value of this type has entities, or undefined if it has none. */
   entityPaths(type: SchemaType): EntityPaths | undefined {
     const { type: name, element } = this.resolve(type);
     if (name === 'Entity') return 'here';

@@ -18,7 +18,7 @@ type Constraint = PolicyJson[Party];
 /** The mark that every request has. */
 export const ANY = 'any';
 
-/** An unrecognized constraint counts as no constraint. */
+/** Encodes a policy's scope. An unrecognized constraint counts as no constraint. */
 export function scopeOf({ principal, action, resource }: PolicyJson): Scope {
   const scope = [
     ...marksOf('principal', principal),
@@ -28,7 +28,7 @@ export function scopeOf({ principal, action, resource }: PolicyJson): Scope {
   return scope.length === 0 ? [[ANY]] : scope;
 }
 
-/** `==` is treated as `in`, because an entity is `in` itself. */
+/** Encodes one constraint. `==` is treated as `in`, because an entity is `in` itself. */
 function marksOf(party: Party, constraint: Constraint): string[][] {
   if (constraint.op === 'is') {
     const { entity_type: type, in: within } = constraint;
@@ -47,7 +47,10 @@ function within(party: Party, entity: EntityUid | { readonly __entity: EntityUid
   return `${party} in ${entityKey('__entity' in entity ? entity.__entity : entity)}`;
 }
 
-/** `parentsOf` looks up an entity's parents by its `entityKey`. */
+/**
+ * Returns the types and groups of a request's parties as marks. `parentsOf` looks up an entity's
+ * parents by its `entityKey`.
+ */
 export function marksOfRequest(
   request: Readonly<Record<Party, EntityUid>>,
   parentsOf: (key: string) => readonly EntityUid[],

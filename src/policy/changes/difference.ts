@@ -1,4 +1,8 @@
-/** The difference between two versions of a configuration. */
+/**
+ * Computes the changes between two versions of a configuration, for a `config.changed` audit
+ * record. Both are flat lists of settings (`settings.ts`). The result is bounded to fit a record:
+ * it keeps only the changed lines of long values, and only the first changes.
+ */
 
 import { isMemberList, type SettingChange } from './setting-changes.js';
 import type { Setting } from './settings.js';
@@ -10,7 +14,7 @@ export interface Difference {
   readonly total: number;
 }
 
-/** More than anyone reads in one record. */
+/** The most changes that are listed, which is more than anyone reads in one record. */
 const CHANGES_MAX = 200;
 /** Of a longer rule or schema, only the lines that changed are kept. */
 const WHOLE_CHARACTERS_MAX = 600;
@@ -21,7 +25,9 @@ const VALUE_CHARACTERS_MAX = 8_192;
 const PART_CHARACTERS_MAX = 1_900;
 const WHOLE_LINES = new RegExp(`[^]{1,${PART_CHARACTERS_MAX}}(?:\\n|$)`, 'g');
 
-/** Its lines are code. Those of any other setting are the items of a list. */
+/**
+ * Matches the name of a setting whose lines are code. Those of any other are the items of a list.
+ */
 const CODE = /^[^:]*\.cedar/i;
 
 /** Describes how the hidden parts of a setting differ; undefined if they do not. */
@@ -53,7 +59,7 @@ export function differenceOf(
   return { changes: inTurns(all).slice(0, CHANGES_MAX).map(shortened), total: all.length };
 }
 
-/** A record cuts long values, so a long list of members becomes several changes. */
+/** Splits the change of a long list of members into several, because a record cuts long values. */
 function inParts(change: SettingChange): SettingChange[] {
   const { setting, before, after } = change;
   const isLong = Math.max(before?.length ?? 0, after?.length ?? 0) > PART_CHARACTERS_MAX;
@@ -114,7 +120,7 @@ function ownItems(items: readonly string[], others: readonly string[]): string {
     .join('\n');
 }
 
-/** Each file gets its turn, so that many changes to one do not push out another's. */
+/** Interleaves the files' changes, so that many changes to one do not push out another's. */
 function inTurns(changes: readonly SettingChange[]): SettingChange[] {
   const counts = new Map<string, number>();
   const ranked = changes.map((change) => {

@@ -1,10 +1,13 @@
-/** Compares two versions of a policy directory. A server runs it on a CPU pool. */
+/**
+ * Compares two versions of a policy directory, for the audit record of a change. Each YAML value
+ * and each Cedar rule counts as one setting. A server runs this on a CPU pool.
+ */
 import { unpackPolicy } from '../files/policy-archive.js';
 import type { PolicyFile } from '../validation/issue.js';
 import { type Difference, differenceOf } from './difference.js';
 import { type Setting, textSetting, yamlSettings } from './settings.js';
 
-/** Both are packed. `before` is undefined if that version is no longer stored. */
+/** Two policies from `packPolicy`. `before` is undefined if that version is no longer stored. */
 export interface PolicyVersions {
   readonly before: string | undefined;
   readonly after: string;

@@ -2,7 +2,7 @@
 
 export const CONFIG_CHANGED = 'config.changed';
 
-/** Null means that the setting is absent. A list has one line per item. */
+/** One changed setting. Null means that the setting is absent. A list has one line per item. */
 export type SettingChange = {
   readonly setting: string;
   readonly before: string | null;
@@ -25,11 +25,11 @@ const NAMES_IN_SETTING = [
   /^profiles\.yaml: teams\.([^.]*)/,
 ];
 const NAME_IN_RULE = /\b(?:User|Team|Group|Agent)::"([^"\\]*)"/g;
-/** These fit into a row of the log. */
+/** The most changes, and names per change, to describe. That many fit into a row of the log. */
 const DESCRIBED_MAX = 3;
 const VALUE_CHARACTERS_MAX = 60;
 
-/** Empty for a record of another kind. */
+/** Returns a record's changes. Empty for a record of another kind. */
 export function changesOf({ kind, data }: AuditRecord): readonly SettingChange[] {
   const changes = kind === CONFIG_CHANGED ? data?.['changes'] : undefined;
   return Array.isArray(changes) ? changes.filter((one) => typeof one?.setting === 'string') : [];
@@ -82,7 +82,9 @@ function wantedFirst<Item>(items: readonly Item[], isWanted: (item: Item) => boo
   return [...items.filter(isWanted), ...items.filter((item) => !isWanted(item))];
 }
 
-/** A long list of members is recorded in several parts, which are one change to a reader. */
+/**
+ * Joins the parts in which a long list of members is recorded, which are one change to a reader.
+ */
 function joined(changes: readonly SettingChange[]): SettingChange[] {
   const bySetting = new Map<string, SettingChange>();
   const both = (...values: (string | null)[]): string => values.flatMap(itemsOf).join('\n');

@@ -1,4 +1,8 @@
-/** Any configuration as a flat list of settings, so that two versions can be compared by name. */
+/**
+ * Flattens any configuration into a list of named settings, so that two versions can be compared
+ * for the audit log. Secrets and the private parts of URLs are replaced with fingerprints, so a
+ * change to them is noticed but not shown.
+ */
 import { hash } from 'node:crypto';
 import { parse } from 'yaml';
 import { isRecord } from '#runtime/json.js';
@@ -18,7 +22,9 @@ const SECRET_NAME = /(password|secret|token|apikey)$/i;
 /** YAML reads a header's value as a number if it has only digits. */
 const HEADER = /\bheaders\./i;
 const URL_IN_TEXT = /\b([a-z][a-z\d+]{1,15}:\/\/)(?:[^\s/?#"]*@)?([^\s/?#"]*)([^\s"]*)/gi;
-/** Any other path or query can hold a secret, as a webhook's does. */
+/**
+ * The URL paths that may be shown. Any other path or query can hold a secret, as a webhook's does.
+ */
 const PLAIN_PATH = /^(\/(v\d+|api|mcp|\*))*\/?$/;
 const ITEM_NAMES = ['name', 'id'];
 
@@ -75,7 +81,7 @@ function listSettings(file: string, items: readonly unknown[], path: string): Se
   return [...lines(records.map((item) => item[key])), ...details];
 }
 
-/** Within `SETTINGS_LIMITS`. A change to whatever is cut off is still noticed. */
+/** Cuts the settings to `SETTINGS_LIMITS`. A change to whatever is cut off is still noticed. */
 export function boundedSettings(settings: readonly Setting[]): Setting[] {
   const kept: Setting[] = [];
   let bytes = 0;

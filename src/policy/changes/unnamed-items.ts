@@ -4,7 +4,7 @@
  */
 import type { Setting } from './settings.js';
 
-/** Its settings are named relative to the item, such as `.seconds`. */
+/** One item of a list. Its settings are named relative to the item, such as `.seconds`. */
 interface Item {
   readonly position: number;
   readonly settings: Setting[];
@@ -97,7 +97,7 @@ function wholeItem(name: string, { settings }: Item): Setting {
   return { name, value: lines.join('\n') };
 }
 
-/** The earlier version of each item: first the equal ones, then the most similar. */
+/** Pairs each item with its earlier version: first the equal ones, then the most similar. */
 function pairsOf(before: readonly Item[], after: readonly Item[]): Map<Item, Item> {
   const pairs = new Map<Item, Item>();
   const left = new Set(before);
@@ -123,7 +123,7 @@ function pairsOf(before: readonly Item[], after: readonly Item[]): Map<Item, Ite
   return pairs;
 }
 
-/** Among those that have at least half of the item's settings. */
+/** Returns the most similar candidate, if it has at least half of the item's settings. */
 function mostSimilar(item: Item, candidates: Iterable<Item>): Item | undefined {
   const facts = new Set(factsOf(item, false));
   let best: { readonly item: Item; readonly shared: number } | undefined;

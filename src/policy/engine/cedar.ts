@@ -1,3 +1,7 @@
+/**
+ * Creates instances of the Cedar engine, which is a WebAssembly module, and turns its crashes on
+ * deeply nested text into validation issues.
+ */
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
 import { moduleCopy } from '#runtime/module-copy.js';
 import { setWasmFlags } from '#runtime/wasm-flags.js';

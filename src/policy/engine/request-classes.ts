@@ -2,6 +2,10 @@
  * Equivalence classes of requests that no policy can distinguish. Agents call different tools with
  * different amounts, but policies depend on little of that, so the engine is queried once per
  * class.
+ *
+ * A class is identified by the request's action and parties, and by how each value compares with
+ * the literals and patterns of the applicable policies. For example, if they only test
+ * `amount < 100`, all amounts below 100 share a class.
  */
 import type { Json } from '#audit/format/canonical-json.js';
 import { applicablePolicies } from '../analysis/scopes.js';
@@ -48,8 +52,9 @@ export class RequestClasses {
   }
 
   /**
-   * The same JSON for requests that policies cannot distinguish; undefined if that is not certain.
-   * Two requests of one class may still get different schema errors.
+   * Returns the query's class: the same JSON for requests that policies cannot distinguish, or
+   * undefined if that is not certain. Two requests of one class may still get different schema
+   * errors.
    */
   of(query: PolicyQuery): Json | undefined {
     const { principal, action, resource, attrs, context, grants, posture = null, groups } = query;
@@ -99,9 +104,9 @@ export class RequestClasses {
   }
 
   /**
-   * Null for an entity that neither policies nor `halos.yaml` name, which is equivalent to any
-   * other of its type. Undefined for enumerated types, where the ID matters, and for types outside
-   * the schema, of which callers can invent any number.
+   * Returns the ID of an entity that policies or `halos.yaml` name. Null for any other, which is
+   * equivalent to every unnamed entity of its type. Undefined for enumerated types, where the ID
+   * matters, and for types outside the schema, of which callers can invent any number.
    */
   private idIfNamed(uid: EntityUid): string | null | undefined {
     const { actions, mentioned } = this.ready;
@@ -109,6 +114,7 @@ export class RequestClasses {
     return actions.requiredAttributes.has(uid.type) ? null : undefined;
   }
 
+  /** Returns what the policies for this kind of request read, or null if that is too much. */
   private readsFor(kind: string, query: PolicyQuery): readonly ValueRead[] | null {
     const known = this.reads.get(this.policySets.get(kind) ?? '');
     if (known !== undefined) return known;

@@ -5,7 +5,9 @@
 import { hash } from 'node:crypto';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 
-/** Per generation. Sized for the repeated requests of a large fleet. */
+/**
+ * The entries in each generation of the cache, sized for the repeated requests of a large fleet.
+ */
 const ENTRIES_MAX = 5_000;
 
 /** Caches a pure function. Decisions are keyed by `nameOf`, as requests may contain secrets. */
@@ -22,7 +24,7 @@ export class ResultCache<Result> extends RecentMap<string, Result> {
   }
 }
 
-/** `query` must be plain JSON that contains every input of the result. */
+/** Returns a cache key. `query` must be plain JSON that contains every input of the result. */
 export function nameOf(query: unknown): string {
   return hash('sha256', JSON.stringify(query), 'base64');
 }

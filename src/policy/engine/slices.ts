@@ -36,7 +36,7 @@ export const CACHED_POLICIES_MAX = 10_000;
 /** Parsing a policy (40 µs) takes as long as evaluating this many. */
 const EVALUATIONS_PER_PARSE = 9;
 
-/** The engine parses one combined text four times as fast as separate ones. */
+/** Joins the policies. The engine parses one combined text four times as fast as separate ones. */
 export function textOf(policies: readonly ScopedPolicy[]): string {
   return policies.map(({ text }) => text).join('\n');
 }

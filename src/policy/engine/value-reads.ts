@@ -1,4 +1,8 @@
-/** What policies can tell about one value of a request. */
+/**
+ * Reduces a value of a request to what policies can tell about it, for the equivalence classes of
+ * `request-classes.ts`. A number becomes its position among the literals that it is compared with,
+ * and a text becomes the patterns that it matches.
+ */
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import { fromJson } from '#runtime/json.js';
 import type { Observation } from '../analysis/observations.js';
@@ -14,6 +18,7 @@ export interface ValueRead {
   readonly patterns: readonly (readonly string[])[];
 }
 
+/** Combines the policies' observations into one read per path. */
 export function mergeObservations(observations: readonly Observation[]): ValueRead[] {
   const byPath = new Map<string, Observation[]>();
   for (const one of observations) {
@@ -66,7 +71,10 @@ function classifyText({ texts, patterns }: ValueRead, text: string): Json {
   return matched;
 }
 
-/** As Cedar's `like`. The earliest match of each part leaves the most room for the others. */
+/**
+ * Matches as Cedar's `like` does. The earliest match of each part leaves the most room for the
+ * others.
+ */
 function isLike(text: string, parts: readonly string[]): boolean {
   const first = parts[0] ?? '';
   const last = parts.at(-1) ?? '';

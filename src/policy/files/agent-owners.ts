@@ -1,4 +1,7 @@
-/** The agents that `halos.yaml` declares, shared with all threads like a settings file. */
+/**
+ * The owners of the agents that `halos.yaml` declares. They are shared with all threads in the same
+ * way as a settings file.
+ */
 import { isAgentType } from '../request/agent-context.js';
 import { type DeclaredEntity, HALOS_FILE } from './halos-file.js';
 import type { SettingsFile } from './settings-file.js';
@@ -16,7 +19,7 @@ export const agentOwnersFile: SettingsFile<AgentOwners> = {
   read: () => undefined,
 };
 
-/** A name that several namespaces declare with different owners has none. */
+/** Collects the owners. A name that several namespaces declare with different owners has none. */
 export function agentOwnersOf(entities: readonly DeclaredEntity[]): AgentOwners {
   const owners = new Map<string, DeclaredEntity['owner']>();
   for (const { uid, owner } of entities) {

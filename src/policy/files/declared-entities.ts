@@ -8,7 +8,7 @@ import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyIssue } from '../validation/issue.js';
 import { type DeclaredEntity, HALOS_FILE } from './halos-file.js';
 
-/** Locating each error takes several milliseconds. */
+/** The most errors to report, because locating each takes several milliseconds. */
 const FAULTS_MAX = 20;
 
 /**
@@ -85,7 +85,7 @@ export function declaredTexts(entities: readonly DeclaredEntity[]): Map<string, 
   );
 }
 
-/** Parses each entity on first use. */
+/** Looks up the declared entities, and parses each on first use. */
 export class DeclaredTexts {
   private readonly read = new Map<string, DeclaredFacts>();
 

@@ -17,7 +17,7 @@ export function trialFileName(path: string): string | undefined {
   return resembles(suffix.toLowerCase(), 'trial') ? `${stem}.cedar${TRIAL_SUFFIX}` : undefined;
 }
 
-/** `settings` are the names of the settings files. */
+/** Whether the file is part of the policy. `settings` are the names of the settings files. */
 export function isPolicyFile(name: string, settings: readonly string[]): boolean {
   return [SCHEMA_FILE, HALOS_FILE, ...settings].includes(name) || POLICY_FILE.test(name);
 }

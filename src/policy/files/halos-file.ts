@@ -54,7 +54,9 @@ const APPROVAL_TTL_DEFAULT_MS = HOUR_MS;
 const APPROVAL_TTL_MIN_MS = 1_000;
 const APPROVAL_TTL_MAX_MS = 7 * DAY_MS;
 const ENTITIES_MAX = 10_000;
-/** Per entity, direct and indirect. Each decision passes all of them to the engine. */
+/**
+ * The most direct and indirect ancestors of an entity. Each decision passes them all to the engine.
+ */
 const ANCESTORS_MAX = 64;
 
 export const NO_HALOS_FILE: HalosFile = {

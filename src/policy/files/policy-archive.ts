@@ -6,7 +6,10 @@ import type { PolicyFile } from '../validation/issue.js';
 
 const unpacked = promisify(gunzip);
 
-/** Takes milliseconds for a large policy, so it runs on the thread that validates the policy. */
+/**
+ * Compresses the files. Takes milliseconds for a large policy, so it runs on the thread that
+ * validates the policy.
+ */
 export function packPolicy(files: readonly PolicyFile[]): string {
   return gzipSync(JSON.stringify(files)).toString('base64');
 }

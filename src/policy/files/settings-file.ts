@@ -35,7 +35,10 @@ export interface CollectedNames {
 
 export type SettingsByFile = Readonly<Record<string, unknown>>;
 
-/** Adds errors to `issues`, and the files' names to `names`. Any error invalidates the result. */
+/**
+ * Parses the settings files that exist. Adds errors to `issues`, and the files' names to `names`.
+ * Any error invalidates the result.
+ */
 export function readSettings(
   files: readonly PolicyFile[],
   known: readonly SettingsFile<unknown>[],

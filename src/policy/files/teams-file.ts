@@ -1,3 +1,7 @@
+/**
+ * `teams.yaml`: each team's members, leads and allowed models. Policies, kills and budgets all
+ * refer to these teams.
+ */
 import { array, defaulted, define, object, optional } from 'superstruct';
 import { DAY_MS } from '#runtime/time/units.js';
 import { flag, name } from '#runtime/yaml/yaml-values.js';
@@ -6,7 +10,7 @@ import { canonicalUser } from '../request/user-name.js';
 import type { SettingsFile } from './settings-file.js';
 
 const TEAMS_MAX = 1_000;
-/** Every admission carries its caller's lists. */
+/** The most models in one list, because every admission carries its caller's lists. */
 export const LISTED_MODELS_MAX = 100;
 /** An entry of a list of models. Spaces and commas mean that several were written as one. */
 export const MODEL_PATTERN = /^[!-+\--~]{1,256}$/;
@@ -26,7 +30,9 @@ export type Members = { readonly [Kind in (typeof MEMBER_KINDS)[number]]: readon
 
 export interface Team extends Members {
   readonly name: string;
-  /** They see the team's spend and decide its members' budget requests. Not members as such. */
+  /**
+   * The users who see the team's spend and decide its budget requests. A lead need not be a member.
+   */
   readonly leads?: readonly string[];
   /** Patterns of the only models that its members may call. */
   readonly models?: readonly string[] | undefined;
@@ -41,7 +47,10 @@ export interface Teams {
   readonly signInGroups?: { readonly maxAgeMs?: number } | undefined;
 }
 
-/** Must be valid in kills and budgets, which trim names and reject control characters. */
+/**
+ * A team's name. Must be valid in kills and budgets, which trim names and reject control
+ * characters.
+ */
 const teamName = define<string>('name', (value) => {
   const isName = typeof value === 'string' && /^[^\p{Cc}\p{Cs}]{1,256}$/u.test(value);
   return (

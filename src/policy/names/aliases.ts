@@ -11,14 +11,17 @@ const ROUTER =
 /** Bedrock's optional region and its vendor, as in `us.anthropic.`. */
 const BEDROCK_VENDOR =
   /^(?:[a-z-]{2,8}\.)?(?:ai21|amazon|anthropic|cohere|google|meta|mistral|openai|qwen|writer)\./;
-/** `-v1:0`, `-1:0` or `-v1`, with any context size. Later versions count only after a date. */
+/**
+ * Bedrock's version: `-v1:0`, `-1:0` or `-v1`, with any context size. Later versions count only
+ * after a date.
+ */
 const BEDROCK_VERSION = /(?:-v1(?::\d+)?|-1:\d+|(?<=\d{8})-v\d+(?::\d+)?)(?::\d+k)?$/;
-/** `-20250929`, `-v2@20241022`, `-2024-08-06`, `-0613` or `-001`. */
+/** A snapshot's suffix: `-20250929`, `-v2@20241022`, `-2024-08-06`, `-0613` or `-001`. */
 const SNAPSHOT =
   /(?:-|(?:-v\d)?@)(20\d{6}|20\d\d-\d\d-\d\d|(?:0[1-9]|1[0-2])[0-3]\d|00\d)$|[-@]latest$|@default$/;
 /** Anthropic also serves `claude-opus-4` as `claude-4-opus`, in the word order of version 3. */
 const VERSION_FIRST = /^claude-([4-9](?:-\d)?)-(haiku|opus|sonnet)$/;
-/** Codex appends this to the names of servers or tools whose spellings collide. */
+/** The suffix that Codex appends to the names of servers or tools whose spellings collide. */
 const COLLISION_SUFFIX = /_[0-9a-f]{12}(?=__|$)/g;
 /** Codex cuts a name such as `mcp__ops__deploy` that exceeds this, and appends the same suffix. */
 const CODEX_LENGTH_MAX = 64 - 'mcp__'.length;
@@ -34,7 +37,7 @@ export interface ModelName {
   readonly snapshot: string | undefined;
 }
 
-/** In lower case, and without what a cloud, a router or a client adds. */
+/** Returns a model's name in lower case, without what a cloud, a router or a client adds. */
 export function withoutPrefix(name: string): string {
   if (name.length > NAME_LENGTH_MAX) return name;
   // Claude Code appends `[1m]` to select the long context window.
@@ -64,7 +67,10 @@ export function parseModelName(name: string): ModelName {
   return { key: key || name, snapshot: dated?.[1]?.replaceAll('-', '') };
 }
 
-/** A name without a date can stand for any snapshot, but two snapshots are different models. */
+/**
+ * Whether two names can denote one model. A name without a date can stand for any snapshot, but two
+ * snapshots are different models.
+ */
 export function isSameModel(one: string, other: string): boolean {
   const first = parseModelName(one);
   const second = parseModelName(other);
@@ -82,26 +88,29 @@ export function mostSpecific(names: readonly string[]): string[] {
   return parsed.filter(({ key, snapshot }) => snapshot || !dated.has(key)).map(({ name }) => name);
 }
 
-/** The same for each client's spelling of an MCP server's name. */
+/** Returns a key that is the same for each client's spelling of an MCP server's name. */
 export function serverKey(name: string): string {
   return name.replace(/\W/gu, '_').replace(COLLISION_SUFFIX, '');
 }
 
 /**
- * The same for each client's spelling of `SERVER/TOOL`. Clients join the two with `__`, which
- * either can also contain, so the key does not keep them apart.
+ * Returns a key that is the same for each client's spelling of `SERVER/TOOL`. Clients join the two
+ * with `__`, which either can also contain, so the key does not keep them apart.
  */
 export function toolKey(id: string): string {
   return serverKey(id.replace('/', '__'));
 }
 
-/** `ops/deploy` for a coding agent's `mcp__ops__deploy`. Undefined for any other name. */
+/** Returns `ops/deploy` for a coding agent's `mcp__ops__deploy`. Undefined for any other name. */
 export function mcpToolId(name: string): string | undefined {
   const [, server, tool] = /^mcp__(.+?)__(.+)$/s.exec(name) ?? [];
   return server === undefined ? undefined : `${server}/${tool}`;
 }
 
-/** `ops` for `mcp__ops` or `mcp__ops__*`, by which a coding agent means all tools of a server. */
+/**
+ * Returns `ops` for `mcp__ops` or `mcp__ops__*`, by which a coding agent means all tools of a
+ * server.
+ */
 export function mcpServerId(name: string): string | undefined {
   return /^mcp__((?:(?!__).)+)(?:__\*?)?$/s.exec(name)?.[1];
 }
@@ -138,7 +147,7 @@ const KEYS = new Map<string, (id: string) => string>([
   ['mcp-server', serverKey],
 ]);
 
-/** The same for all names of a target, and for all snapshots of a model. */
+/** Returns a key that is the same for all names of a target, and for all snapshots of a model. */
 export function aliasKey({ kind, id }: Target): string {
   return `${kind}/${KEYS.get(kind)?.(id) ?? id}`;
 }

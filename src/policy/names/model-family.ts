@@ -39,7 +39,7 @@ export function generationOf(name: string): Release | undefined {
   return release && { ...release, family: release.family.replace(/-.*/, '') };
 }
 
-/** For sorting. Names without a version come last. */
+/** Compares two names for sorting. Names without a version come last. */
 export function newestFirst(name: string, otherName: string): number {
   const none = { family: '', version: [] };
   return compare(releaseOf(otherName) ?? none, releaseOf(name) ?? none);

@@ -1,6 +1,7 @@
 /**
- * The one check of whether a name matches anything. If Halos cannot know all names of a kind, it
- * reports only evident misspellings. See docs/internals/adr/0030-unmatched-names.md.
+ * Checks whether a name in a kill, a limit or a policy file matches anything that Halos knows, and
+ * suggests the name that was meant. If Halos cannot know all names of a kind, it reports only
+ * evident misspellings. See docs/internals/adr/0030-unmatched-names.md.
  */
 import { isSameModel, parseModelName, serverKey, toolKey } from './aliases.js';
 import { NAME_KINDS, type Named, type NameKind, type NameReference } from './references.js';
@@ -34,7 +35,7 @@ export function nounOf(kind: NameKind): string {
   return NOUNS[kind] ?? kind;
 }
 
-/** Such as `unknown agent Claude-Code; did you mean claude-code?`. */
+/** Returns a text such as `unknown agent Claude-Code; did you mean claude-code?`. */
 export function unknownNameText({ kind, name }: Named, suggestion: string | undefined): string {
   const fact = `unknown ${nounOf(kind)} ${name}`;
   return suggestion === undefined ? fact : `${fact}; did you mean ${suggestion}?`;
@@ -139,7 +140,10 @@ export class NameCheck {
     }
   }
 
-  /** A ban on a tool that no one has called yet is normal, unless its server does not offer it. */
+  /**
+   * Like `isConclusive`, for a tool. A ban on a tool that no one has called yet is normal, unless
+   * its server does not offer it.
+   */
   private isToolConclusive(reference: NameReference): boolean {
     const server = serverOf(reference.name);
     if (server === undefined) return false;

@@ -1,4 +1,7 @@
-/** Collects the names in a policy directory. */
+/**
+ * Collects the names of agents, models, teams and the like that a policy directory defines or
+ * refers to, so that `name-check.ts` can find the references that match nothing.
+ */
 import { observationsOf } from '../analysis/observations.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 import { type DeclaredEntity, HALOS_FILE } from '../files/halos-file.js';
@@ -12,7 +15,7 @@ import type {
   PolicyNames,
 } from './references.js';
 
-/** The overview checks all of them on every run. */
+/** The most references that are kept, because the overview checks all of them on every run. */
 const REFERENCES_MAX = 5_000;
 
 const KINDS_BY_TYPE: ReadonlyMap<string, NameKind> = new Map([
@@ -62,7 +65,10 @@ export function policyNames(
   return { defined, references: [...references.values()] };
 }
 
-/** Omits what `halos.yaml` declares: that is how an operator vouches for a name. */
+/**
+ * Yields the names in a policy. Omits what `halos.yaml` declares: that is how an operator vouches
+ * for a name.
+ */
 function* namesIn({ json }: SourcePolicy, declared: ReadonlySet<string>): Generator<Named> {
   for (const uid of entitiesIn(json)) {
     const named = namedBy(uid);

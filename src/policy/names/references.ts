@@ -1,7 +1,7 @@
 /** The names that kills, policies and settings refer to, and those that the policy defines. */
 import type { YamlLocation } from '#runtime/yaml/yaml-reader.js';
 
-/** Except for `group`, each is also a kind of kill. */
+/** What a name can denote. Except for `group`, each is also a kind of kill. */
 export const NAME_KINDS = [
   'agent',
   'workload',

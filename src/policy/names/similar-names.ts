@@ -5,7 +5,7 @@ const COMPARED_LENGTH_MAX = 100;
 /** Shorter names that differ in one letter are often both intended, like `dev` and `dex`. */
 const TYPO_LENGTH_MIN = 6;
 
-/** Without letter case and punctuation. */
+/** Returns the name without letter case and punctuation. */
 export function folded(name: string): string {
   return name
     .normalize('NFKC')

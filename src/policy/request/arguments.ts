@@ -9,12 +9,15 @@ import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type Misfit, type PolicyRequest, VALUES_MAX } from './request.js';
 import { formOf } from './request-errors.js';
 
-/** As canonical JSON. Agents pass whole files as arguments. */
+/** The largest arguments, as canonical JSON. Agents pass whole files as arguments. */
 export const ARGUMENTS_BYTES_MAX = 1024 * 1024;
-/** In an audit event they are two levels down. */
+/** The deepest nesting. In an audit event, the arguments are already two levels down. */
 const ARGUMENTS_DEPTH_MAX = DEPTH_MAX - 2;
 
-/** Throws `evidence_too_large`, or `evidence_invalid` if there is no canonical form. */
+/**
+ * Returns the arguments if they are within the limits. Throws `evidence_too_large`, or
+ * `evidence_invalid` if there is no canonical form.
+ */
 export function checkedArguments(sent: JsonObject): JsonObject {
   if (Buffer.byteLength(canonicalJson(sent, ARGUMENTS_DEPTH_MAX)) <= ARGUMENTS_BYTES_MAX)
     return sent;
@@ -74,7 +77,10 @@ class ArgumentReader {
     return missing === undefined ? members : this.misfit(path, `an object with ${missing}`);
   }
 
-  /** All or nothing: a partial list could satisfy a permit that the whole list does not. */
+  /**
+   * Copies a list, all or nothing: a partial list could satisfy a permit that the whole list does
+   * not.
+   */
   private set(items: readonly Json[], type: SchemaType, path: readonly string[]): Json | undefined {
     if (items.length > this.valuesLeft) {
       return this.misfit(path, `shorter: policies see at most ${VALUES_MAX} list items per call`);
@@ -94,7 +100,10 @@ class ArgumentReader {
   }
 }
 
-/** Cedar has no floating-point numbers. One with more than four places stays invalid. */
+/**
+ * Writes a number as a Cedar decimal. Cedar has no floating-point numbers. One with more than four
+ * places stays invalid.
+ */
 function decimalText(number: number): string {
   return Number.isInteger(number) ? `${number}.0` : String(number);
 }

@@ -14,8 +14,8 @@ export function isEgress(action: string, resourceType: string): boolean {
 }
 
 /**
- * `host:port` in lowercase ASCII without a trailing dot. Undefined if the text is not a host, or if
- * it has no port and there is no default.
+ * Returns `host:port` in lowercase ASCII without a trailing dot. Undefined if the text is not a
+ * host, or if it has no port and there is no default.
  */
 export function canonicalHost(text: string, defaultPort?: number): string | undefined {
   const [, name, written = defaultPort] = HOST_AND_PORT.exec(text.trim()) ?? [];

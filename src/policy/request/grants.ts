@@ -13,8 +13,8 @@ export interface Granted {
 export const GRANTS = 'grants';
 
 /**
- * Requires `Set<{ kind: String, item: String }>`. With any other type, `grants` is an ordinary
- * attribute.
+ * Whether an entity type has `grants` as `Set<{ kind: String, item: String }>`. With any other
+ * type, it is an ordinary attribute.
  */
 export function declaresGrants(types: SchemaTypes, shape: SchemaType): boolean {
   const grants = types.resolve(shape).attributes?.[GRANTS];

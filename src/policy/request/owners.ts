@@ -10,7 +10,7 @@ export interface Owners {
   readonly devices: readonly string[];
 }
 
-/** Includes the principal itself and indirect owners. */
+/** Returns the direct and indirect owners, including the principal itself. */
 export function ownersOf(declared: DeclaredTexts, principal: EntityUid): Owners {
   const seen = new Map<string, EntityUid>();
   const look = (uid: EntityUid): void => {

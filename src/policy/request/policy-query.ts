@@ -1,3 +1,7 @@
+/**
+ * Converts a request into a *query*, the form that the engine evaluates and the cache is keyed by.
+ * The schema decides which values are canonicalized, and which ones the server supplies.
+ */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { canonicalMembers } from '../analysis/entity-paths.js';
@@ -62,7 +66,7 @@ function normalizedContext(
   return canonicalMembers(withoutServerNames(context), inContexts.get(actionKey));
 }
 
-/** `server` adds the named server-supplied values to the context. */
+/** Builds the query. `server` adds the named server-supplied values to the context. */
 export function toQuery(
   actions: ActionFacts,
   request: PolicyRequest,

@@ -1,4 +1,7 @@
-/** The attributes and groups of a request's entities, from `halos.yaml` and from the request. */
+/**
+ * Supplies the attributes and groups of a request's entities to the engine. They come from
+ * `halos.yaml`, from the caller's teams, and from the request itself.
+ */
 import type { EntityJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { type Reach, reachedFrom } from '../analysis/reachability.js';
@@ -73,6 +76,7 @@ export class RequestEntities {
     });
   }
 
+  /** Returns the query's marks, which select the policies in scope: see `../analysis/scopes.ts`. */
   marksOf(query: PolicyQuery): ReadonlySet<string> {
     const { groups } = this.ready.actions;
     return marksOfRequest(query, (key) => [
@@ -113,7 +117,10 @@ export class RequestEntities {
     };
   }
 
-  /** Temporary grants apply only to the principal. Callers cannot supply any. */
+  /**
+   * Adds `grants` to an entity's attributes. Temporary grants apply only to the principal. Callers
+   * cannot supply any.
+   */
   withGrants(
     { principal, grants = [] }: PolicyQuery,
     uid: EntityUid,

@@ -64,6 +64,7 @@ const PLAIN: Readonly<Record<string, Form>> = {
   Record: { as: 'an object', isOf: isRecord },
 };
 
+/** Finds the first value of a request that does not match the schema. */
 export class RequestFaults {
   private readonly types: SchemaTypes;
   /** Keyed by the action's `entityKey`. */
@@ -132,14 +133,17 @@ export function formOf({ type = '', name: entityType = '' }: SchemaType): Form |
   return name === 'Entity' ? entityForm(entityType) : (PLAIN[name] ?? extension(name));
 }
 
-/** `Date` rolls an invalid day over into the next month, so the result is compared. */
+/**
+ * Whether the text is a valid datetime. `Date` rolls an invalid day over into the next month, so
+ * the result is compared.
+ */
 function isDatetime(text: string): boolean {
   const day = DATETIME.exec(text)?.[1];
   const at = new Date(day ?? '');
   return !Number.isNaN(at.getTime()) && at.toISOString().startsWith(day ?? '');
 }
 
-/** Also accepts Cedar's `__entity` wrapper. */
+/** The form of an entity reference. Also accepts Cedar's `__entity` wrapper. */
 function entityForm(type: string): Form {
   const isOf = (value: Json): boolean => {
     if (!isRecord(value)) return false;

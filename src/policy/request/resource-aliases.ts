@@ -1,4 +1,7 @@
-/** The other names under which a policy's files mention a requested model or tool. */
+/**
+ * Finds the other names under which a policy's files mention a requested model or tool, for
+ * `../alias-rules.ts`.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import type { EntityUid } from '../entity-uid.js';
@@ -11,7 +14,7 @@ const KINDS = new Map([
   ['Tool', 'tool'],
   ['Mcp_Server', 'mcp-server'],
 ]);
-/** No request can have this ID, because it is a control character. */
+/** An ID that no request can have, because it is a control character. */
 const UNNAMED = '\u0001';
 
 function kindOf(type: string): string | undefined {
@@ -44,7 +47,7 @@ export class ResourceAliases {
   /** `mentioned` has the `entityKey` of each entity in the policy's files. */
   constructor(private readonly mentioned: ReadonlySet<string>) {}
 
-  /** Excludes the resource's own ID. */
+  /** Returns the aliases, without the resource's own ID. */
   of(request: PolicyRequest): string[] {
     const { type, id } = request.resource;
     if (kindOf(type) === undefined) return [];

@@ -11,7 +11,10 @@ export function serverTypeOf(type: string): string | undefined {
   return namespace === undefined ? undefined : `${namespace}Mcp_Server`;
 }
 
-/** `Tool::"ops/deploy"` is in `Mcp_Server::"ops"`. For a host, see `hostGroups`. */
+/**
+ * Returns a resource's groups. `Tool::"ops/deploy"` is in `Mcp_Server::"ops"`. For a host, see
+ * `hostGroups`.
+ */
 export function resourceGroups({ type, id }: EntityUid): EntityUid[] {
   if (isHostType(type)) return hostGroups(id).map((group) => ({ type, id: group }));
   const slash = id.indexOf('/');
@@ -20,8 +23,8 @@ export function resourceGroups({ type, id }: EntityUid): EntityUid[] {
 }
 
 /**
- * `a.example.com:443` is in `a.example.com`, `*.example.com`, `*.com` and `*`, each with and
- * without its port.
+ * Returns the patterns that cover a host. `a.example.com:443` is in `a.example.com`,
+ * `*.example.com`, `*.com` and `*`, each with and without its port.
  */
 export function hostGroups(id: string): string[] {
   const host = canonicalHost(id, 443);

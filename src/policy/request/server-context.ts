@@ -60,7 +60,7 @@ export class ServerContext {
     this.hours = new Intl.DateTimeFormat('en', { timeZone, hour: '2-digit', hourCycle: 'h23' });
   }
 
-  /** `atMs` is in ms since the Unix epoch. */
+  /** Returns the context with the named values added. `atMs` is in ms since the Unix epoch. */
   added(
     supplied: JsonObject,
     names: readonly ServerName[],

@@ -3,7 +3,10 @@
  * `alice`, and a different spelling cannot bypass a policy.
  */
 
-/** NFC is applied twice because lowercasing can decompose a character. */
+/**
+ * Trims, lowercases and normalizes a name. NFC is applied twice because lowercasing can decompose a
+ * character.
+ */
 export function canonicalUser(name: string): string {
   return name.trim().normalize('NFC').toLowerCase().normalize('NFC');
 }

@@ -163,7 +163,10 @@ export function checkAgainstSchema(
   }
 }
 
-/** An ineffective forbid is a security hole. An ineffective permit only grants nothing. */
+/**
+ * Returns the issue for a rule that can never apply. For a forbid it is an error, because that is a
+ * security hole. An ineffective permit only grants nothing.
+ */
 export function neverApplies(policy: SourcePolicy): PolicyIssue {
   return policy.json.effect === 'forbid'
     ? issueAt(policy, 'error', 'forbid_never_applies', 'this forbid can never apply')

@@ -95,7 +95,9 @@ export interface ReadyPolicy {
   readonly models: readonly string[];
 }
 
-/** Reused until it crashes. It retains nothing from earlier validations. */
+/**
+ * The engine for validations, which is reused until it crashes. It retains nothing between them.
+ */
 let checking: Cedar | undefined;
 
 /** SHA-256 over names and texts, framed by their lengths. */
@@ -108,7 +110,7 @@ export function policyDigest(files: readonly PolicyFile[]): string {
   return hash.digest('hex');
 }
 
-/** Reports as many issues as possible in one pass. */
+/** Validates the files, and reports as many issues as possible in one pass. */
 export function checkPolicy(
   files: readonly PolicyFile[],
   settingsFiles: readonly SettingsFile<unknown>[] = [],
@@ -128,14 +130,18 @@ export function checkPolicy(
   return { digest: policyDigest(files), issues: inOrder, ready };
 }
 
+/** Returns the rejection of a policy that could not be read or validated. */
 export function uncheckedPolicy(message: string): CheckedPolicy {
   return { digest: '', issues: [fileIssue('.', message)], ready: undefined };
 }
 
-/** For a directory that has only settings files. */
+/** The schema of a directory that has only settings files. */
 const NO_SCHEMA: PolicyFile = { name: SCHEMA_FILE, text: '' };
 
-/** Undefined if any issue is an error. Throws `CedarCrash`. */
+/**
+ * Runs every check, and precomputes what decisions need. Undefined if any issue is an error. Throws
+ * `CedarCrash`.
+ */
 function readyPolicy(
   cedar: Cedar,
   files: readonly PolicyFile[],
@@ -233,8 +239,8 @@ function annotationsOf(
 }
 
 /**
- * Also loads the policies as a decision would, so that any crash happens in the validating engine.
- * Throws `CedarCrash`.
+ * Analyzes each policy for slicing. Also loads the policies as a decision would, so that any crash
+ * happens in the validating engine. Throws `CedarCrash`.
  */
 function scopedPolicies(cedar: Cedar, policies: readonly SourcePolicy[]): ScopedPolicy[] {
   const scoped = policies.map(({ id, text, json }) => {
@@ -273,7 +279,10 @@ function addHostGroups(schema: SchemaJson<string>): void {
   }
 }
 
-/** A file is briefly empty while it is rewritten. Accepting it would drop its forbids. */
+/**
+ * Rejects empty files. A file is briefly empty while it is rewritten. Accepting it would drop its
+ * forbids.
+ */
 function emptyFiles(files: readonly PolicyFile[]): PolicyIssue[] {
   const empty = files.filter(({ text }) => text.trim() === '');
   return empty.map(({ name }) => fileIssue(name, 'the file is empty: delete it or add content'));

@@ -10,7 +10,9 @@ import { NeverTrue } from './never-true.js';
 import { Overrides, strictnessOf } from './overrides.js';
 import { unknownAnnotations } from './security-checks.js';
 
-/** For each code. A policy that was written for another system may cause thousands. */
+/**
+ * The most warnings of each code. A policy that was written for another system may cause thousands.
+ */
 const WARNINGS_MAX = 20;
 
 export function ineffectiveRules(
@@ -39,6 +41,7 @@ export function ineffectiveRules(
   ];
 }
 
+/** Warns about the exceptions in settings files that name no rule that stops calls. */
 export function unmatchedExceptions(
   policies: readonly SourcePolicy[],
   { exceptable = [] }: CollectedNames,

@@ -1,4 +1,7 @@
-/** Finds teams that a schema cannot express, and forbids that a user's agents escape. */
+/**
+ * Finds two mistakes about membership: teams that the schema cannot express, and forbids on users
+ * that the agents acting for those users escape.
+ */
 import type { PolicyJson, SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { observationsOf } from '../analysis/observations.js';
@@ -69,6 +72,7 @@ export function escapedForbids(
     .map((policy) => issueAt(policy, 'warning', 'forbid_misses_agents', message));
 }
 
+/** Whether a rule selects users or teams in a way that does not include their agents. */
 function missesAgents(policy: PolicyJson, actAsUser: boolean): boolean {
   if (observationsOf(policy).some(({ path }) => path === AGENT_USER)) return false;
   const { op, ...scope } = policy.principal;

@@ -1,6 +1,7 @@
 /**
- * Finds rules that keep a caller from an MCP server, but not from its tools. Such a rule hides the
- * list of tools, so it appears to work. Rules are compared by their form.
+ * Finds rules that keep a caller from an MCP server (`mcp:use`), but not from its tools
+ * (`tool:call`). Such a rule hides the list of tools, so it appears to work. Rules are compared by
+ * their form, without evaluating them.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { RuleActions } from '../analysis/rule-actions.js';
@@ -12,7 +13,7 @@ import type { PolicyIssue } from './issue.js';
 import { conjunctsOf, strictnessOf } from './overrides.js';
 import { needsConfirmation } from './security-checks.js';
 
-/** One key corrects them all, so a few examples are enough. */
+/** One setting corrects all of these warnings, so a few examples are enough. */
 const WARNINGS_MAX = 20;
 const MESSAGE =
   `this rule restricts only ${USE_ACTION}, so callers whom it stops can still call the server’s ` +
@@ -33,7 +34,7 @@ interface McpRule {
   readonly isOneTool: boolean;
 }
 
-/** For a policy without `mcp.requireUseForTools`. */
+/** Returns the warnings for a policy without `mcp.requireUseForTools`. */
 export function rulesWithOpenTools(
   policies: readonly SourcePolicy[],
   schema: RuleActions,

@@ -10,7 +10,7 @@ import { entitiesIn, entityKey } from '../entity-uid.js';
 import type { SourcePolicy } from './cedar-source.js';
 import { needsApproval, needsConfirmation } from './security-checks.js';
 
-/** By strictness. */
+/** The effects of rules, from the weakest to the strictest. */
 const EFFECTS = ['permit', 'confirmation', 'approval', 'forbid'] as const;
 /** Bounds the search for the rule that a redundant permit was meant to lift. */
 const COMPARED_MAX = 200;
@@ -26,6 +26,7 @@ interface ComparedRule {
   readonly exact: readonly (string | undefined)[];
 }
 
+/** Returns 0 for a plain permit, up to 3 for a forbid. */
 export function strictnessOf(json: PolicyJson): number {
   if (json.effect === 'forbid') return EFFECTS.indexOf('forbid');
   if (needsApproval(json)) return EFFECTS.indexOf('approval');

@@ -1,6 +1,7 @@
 /**
- * How validation asks the code that builds requests about a rule's literals. That code is in a
- * higher layer, so the caller of `checkPolicy` supplies it.
+ * The interface through which validation checks a rule's literals against the requests that hooks
+ * really send. The code that builds those requests is in a higher layer (`coding-agents/literals`),
+ * so the caller of `checkPolicy` supplies it.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { EntityUid } from '../entity-uid.js';
@@ -21,7 +22,7 @@ export interface ContextLiteral {
   readonly isPattern: boolean;
 }
 
-/** A warning has the spelling that works. It is undefined for a sound literal. */
+/** Each method returns a warning with the spelling that works, or undefined for a sound literal. */
 export interface RequestSpelling {
   /** `isGroup`: the entity is on the right of an `in`. */
   entityWarning(uid: EntityUid, isGroup: boolean, use: LiteralUse): string | undefined;

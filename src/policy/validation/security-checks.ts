@@ -1,4 +1,7 @@
-/** Security checks for mistakes that a valid policy can still contain. */
+/**
+ * Security checks for mistakes that a valid policy can still contain, such as a misspelled
+ * `@approval` or a permit for everyone. It also reads the annotations that Halos adds to Cedar.
+ */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { conditionsOf } from '../analysis/conditions.js';
 import { entitiesIn, entityKey } from '../entity-uid.js';
@@ -8,7 +11,7 @@ import type { PolicyIssue } from './issue.js';
 
 const APPROVAL = 'approval';
 const CONFIRM = 'confirm';
-/** A message appears in errors and prompts. */
+/** The longest `@message`, which appears in errors and prompts. */
 const MESSAGE_LENGTH_MAX = 500;
 /** Covers `@approved` and `@aproval`. */
 const TYPO_DISTANCE_MAX = 2;
@@ -41,7 +44,7 @@ export function securityIssues(policies: readonly SourcePolicy[]): PolicyIssue[]
   return issues;
 }
 
-/** A typo in `@approval` would allow requests without approval. */
+/** Whether a name resembles `@approval`. Such a typo would allow requests without approval. */
 function isApprovalTypo(name: string): boolean {
   return name.includes(APPROVAL) || editsBetween(name, APPROVAL) <= TYPO_DISTANCE_MAX;
 }
@@ -50,7 +53,7 @@ function resemblesConfirm(name: string): boolean {
   return name === 'confirmation' || editsBetween(name.toLowerCase(), CONFIRM) <= TYPO_DISTANCE_MAX;
 }
 
-/** Leaves out the typos that have issues of their own. */
+/** Returns the annotations that Halos ignores, except for typos that have issues of their own. */
 export function unknownAnnotations({ annotations = {} }: PolicyJson): string[] {
   return Object.keys(annotations).filter(
     (name) =>

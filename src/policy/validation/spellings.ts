@@ -62,7 +62,10 @@ export function spellingIssues(
   return issues.slice(0, WARNINGS_MAX);
 }
 
-/** By declaring an entity in `halos.yaml`, an operator vouches that some caller spells it so. */
+/**
+ * Yields warnings about a rule's entities. By declaring an entity in `halos.yaml`, an operator
+ * vouches that some caller spells it so.
+ */
 function* entityMistakes(
   { rule, actions, schema, declares }: CheckedRule,
   declared: ReadonlySet<string>,
@@ -107,7 +110,7 @@ function hostMistake(uid: EntityUid): string | undefined {
   return `${entityKey(uid)} matches no host that a gateway names: write ${advice}`;
 }
 
-/** For a host that a rule compares with `==`. */
+/** Warns if a rule compares a host with `==`, although it is a pattern or lacks a port. */
 function singleHostMistake(uid: EntityUid): string | undefined {
   if (!uid.id.startsWith('*') && /:\d+$/.test(uid.id)) return undefined;
   const condition = `resource in ${entityKey(uid)}`;
@@ -123,7 +126,7 @@ function* groupsIn(part: unknown): Generator<EntityUid> {
   for (const member of Object.values(part)) yield* groupsIn(member);
 }
 
-/** Strings that are compared with a value that the server supplies. */
+/** Yields warnings about strings that are compared with a value that the server supplies. */
 function* valueMistakes(actions: ActionFacts, policy: PolicyJson): Generator<string> {
   for (const { path, literal } of observationsOf(policy)) {
     if (typeof literal !== 'string') continue;
@@ -139,7 +142,7 @@ function* valueMistakes(actions: ActionFacts, policy: PolicyJson): Generator<str
   }
 }
 
-/** Strings that are compared with a field of the context that the caller builds. */
+/** Yields warnings about strings that are compared with a field of the caller's context. */
 function* contextMistakes(
   { rule, actions, schema, declares }: CheckedRule,
   spelling: RequestSpelling,

@@ -13,7 +13,10 @@ import type { PolicyIssue } from './issue.js';
 /** A policy that was written for other data may cause thousands. */
 const WARNINGS_MAX = 20;
 
-/** `named`: the `entityKey` of each entity in `halos.yaml` and `teams.yaml`. */
+/**
+ * Returns the warnings. `named` has the `entityKey` of each entity in `halos.yaml` and
+ * `teams.yaml`.
+ */
 export function vacuousIssues(
   schema: SchemaJson<string>,
   policies: readonly SourcePolicy[],
@@ -65,7 +68,10 @@ interface Operands {
 
 const COMPARING: readonly string[] = ['in', '==', 'contains', 'containsAny', 'containsAll'];
 
-/** Cedar's JSON form of an expression is `{ operator: operands }`. */
+/**
+ * Yields the comparisons in an expression. Cedar's JSON form of an expression is
+ * `{ operator: operands }`.
+ */
 function* comparisonsIn(expression: unknown): Generator<Comparison | 'tags'> {
   if (typeof expression !== 'object' || expression === null) return;
   for (const [operator, operands] of Object.entries(expression)) {
