@@ -33,7 +33,7 @@ import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { type ActorName, knownActor } from './contracts.js';
 
-/** Keyed by actor name, so that a missing actor is a compile error. */
+/** Each actor's constructor. Keyed by actor name, so that a missing actor is a compile error. */
 const DEFINITIONS = {
   devices: devicesActor,
   directory: directoryActor,

@@ -4,7 +4,10 @@ import { type Infer, is, number, optional, string, type } from 'superstruct';
 import { hasCode, whyUnreadable } from '#command-line/files/private-file.js';
 import { parseJson } from '#runtime/json.js';
 
-/** Relative to the setup. It is outside the server's data, so a restore leaves it unchanged. */
+/**
+ * The path relative to the setup. It is outside the server's data, so a restore leaves it
+ * unchanged.
+ */
 export const BACKUP_STATUS_FILE = 'data/daily-backup/status.json';
 
 /** What the overview knows about a setup's daily backups, besides their status. */
@@ -27,7 +30,7 @@ const status = type({
 });
 export type BackupStatus = Infer<typeof status>;
 
-/** Undefined if daily backups have never run, or were turned off. */
+/** Returns the status, or undefined if daily backups have never run or were turned off. */
 export async function readBackupStatus(path: string): Promise<BackupStatus | undefined> {
   try {
     const value = parseJson(await readFile(path, 'utf8'));

@@ -16,8 +16,8 @@ export interface BannerFacts {
 const CLI_DEFAULT_URL = 'http://127.0.0.1:8080';
 
 /**
- * The commands can be pasted as they are, so they contain no comments: not every shell accepts
- * those at its prompt.
+ * Returns the banner. The commands can be pasted as they are, so they contain no comments: not
+ * every shell accepts those at its prompt.
  */
 export function bannerText(facts: BannerFacts, environment = process.env): string {
   const adminTokenFile = resolve(facts.adminTokenFile);

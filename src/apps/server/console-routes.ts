@@ -15,6 +15,7 @@ import {
 import { fields } from '#http/schema/schema.js';
 import { programFile } from '#runtime/program-file.js';
 
+/** The Content Security Policy, which allows only the console's own files. */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
   "base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; form-action 'self'";
@@ -35,7 +36,7 @@ const HAS_CONTENT_HASH = /-[A-Z0-9]{8}\./;
 type Files = ReadonlyMap<string, { readonly bytes: Buffer; readonly tag: string }>;
 let files: Files | undefined;
 
-/** Read together on first use (under 400 KB), so that the page and its assets always match. */
+/** Reads all files on first use (under 400 KB), so that the page and its assets always match. */
 function consoleFiles(): Files {
   const folder = programFile('apps/console/');
   files ??= new Map(

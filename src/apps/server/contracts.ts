@@ -24,9 +24,10 @@ export function isActorWrite(actor: string, kind: string): boolean {
   return isWriteOf(found)(kind);
 }
 
-/** Additional threads would host no actor. */
+/** The most actor threads. Additional ones would host no actor. */
 export const ACTOR_THREADS_MAX = Math.max(...ACTORS.map(({ facts }) => facts.threadIndex)) + 1;
 
+/** Returns the actors of each thread, by the `threadIndex` in their contracts. */
 export function placeActors(threads: number): readonly (readonly string[])[] {
   const count = Math.max(1, Math.min(threads, ACTOR_THREADS_MAX));
   const placed = Array.from({ length: count }, (): string[] => []);

@@ -1,4 +1,7 @@
-/** What HTTP threads need beyond the options: a port, keys and the modules' settings. */
+/**
+ * Prepares what HTTP threads need beyond the options: a port, keys and the modules' settings. The
+ * main thread runs this once at startup.
+ */
 
 import type { Keyring } from '#audit/format/keyring.js';
 import { systemRandom } from '#runtime/random.js';

@@ -1,6 +1,8 @@
 /**
  * The HTTP server of one thread: it turns requests into actor calls, and owns only sockets and
- * caches. The thread must not exit while its server is open.
+ * caches. It serves three things on one port: the route table, forward authentication for proxies,
+ * and the WebSocket connections of gateways (`push`). The thread must not exit while its server is
+ * open.
  */
 
 import { agents } from '#actors/agents/contract.js';
@@ -186,7 +188,7 @@ export class FrontServer {
     return port !== undefined;
   }
 
-  /** Existing connections are still served. Idempotent. */
+  /** Stops listening. Existing connections are still served. Idempotent. */
   stopAccepting(): void {
     if (this.state === 'listening') this.state = 'not-accepting';
     this.connectionLimit.close();

@@ -35,6 +35,7 @@ export interface FrontUpdate extends KnownTokens {
   readonly status: StatusDocument;
 }
 
+/** What the main thread can call on an HTTP thread. */
 export interface FrontControl extends FrontThreadControl {
   update(update: FrontUpdate): void;
   snapshot(): ThreadSnapshot;
@@ -87,6 +88,7 @@ function startingStatus(): StatusDocument {
   return { replica, backend, version, epoch: '', actors: [] };
 }
 
+/** Reports the replica as unready when the main thread's updates stop arriving. */
 function watchUpdates(): void {
   repeat(systemClock, UPDATE_AGE_MAX_MS / 3, () => {
     if (systemClock.monotonicMs() - updatedAtMs <= UPDATE_AGE_MAX_MS) return;

@@ -1,4 +1,7 @@
-/** An actor thread: opens the thread's storage and hosts its actors. */
+/**
+ * Runs an actor thread: opens the thread's storage, builds the environment that actors get, hosts
+ * the thread's actors, and serves the main thread's control calls.
+ */
 
 import { type OutboundSettings, openOutbound } from '#command-line/options/outbound-settings.js';
 import type { CheckedPolicy } from '#policy/validation/check-policy.js';

@@ -1,4 +1,7 @@
-/** The options that modules declare. Threads import only the types, and so load none of them. */
+/**
+ * The command-line options that modules declare, and the settings that are loaded from them.
+ * Threads import only the types, and so load none of the modules' option code.
+ */
 
 import { agentOptions } from '#actors/agents/options.js';
 import { auditSinkOptions } from '#actors/audit-export/options.js';
@@ -11,7 +14,7 @@ import { controllerOptions, forgeOptions } from '#actors/releases/options.js';
 import { signInOptions } from '#actors/sessions/options.js';
 import { ModuleOptionsList, type ResultsOf } from '#command-line/options/module-options.js';
 
-/** In the order of the help. */
+/** The modules' options, in the order in which the help lists them. */
 export const MODULE_OPTIONS = new ModuleOptionsList([
   auditSinkOptions,
   signInOptions,

@@ -1,6 +1,7 @@
 /**
- * The server's modules, and the lists that derive from them. Their actors, routes and commands are
- * listed apart, so that each thread and program loads only its own part.
+ * The server's modules, and the lists that derive from them. A module is one feature: an actor with
+ * its settings files, audit events and stored names. Their actors, routes and commands are listed
+ * apart, so that each thread and program loads only its own part.
  */
 
 import { agentsModule } from '#actors/agents/module.js';
@@ -29,7 +30,7 @@ import { sessionsModule } from '#actors/sessions/module.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 
-/** A module's settings can refer to those of the modules before it. */
+/** The order matters: a module's settings can refer to those of the modules before it. */
 export const MODULES = [
   devicesModule,
   directoryModule,

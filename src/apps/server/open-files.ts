@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 
 const LINUX_LIMITS = '/proc/self/limits';
 
-/** Infinity if there is no limit or it is unknown. Node has already raised it to the maximum. */
+/**
+ * Returns the limit, or infinity if there is none or it is unknown. Node has already raised it to
+ * the maximum.
+ */
 export function openFilesMax(): number {
   const limit = process.platform === 'linux' ? limitFromProc() : undefined;
   return limit ?? limitFromReport() ?? Number.POSITIVE_INFINITY;

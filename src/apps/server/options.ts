@@ -53,7 +53,7 @@ export interface ServeOptions {
   readonly signingKeyFile: string;
   /** Where this replica stores the audit log checkpoints that it has published. */
   readonly checkpointFile: string;
-  /** null: every decision is `deny`. */
+  /** The policy directory. If null, every decision is `deny`. */
   readonly policyDir: string | null;
   /** Where the validated policy is saved for the next start. `halo up` sets it. */
   readonly savedPolicyFile?: string;
@@ -90,7 +90,10 @@ const THREAD_BOUNDS = { min: 1, max: 64 };
 const LISTENING = 'Network:';
 const RUNNING = 'Runtime:';
 
-/** Defines the help text, the flags and the environment variables. */
+/**
+ * The options of `serve`. This table defines the help text, the flags and the environment
+ * variables.
+ */
 export const SERVE_OPTIONS = [
   {
     name: 'dev',

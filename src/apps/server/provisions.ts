@@ -1,4 +1,7 @@
-/** Describes a replica's keys and address, so that the overview can compare replicas. */
+/**
+ * Describes a replica's *provisions*, which are its keys and its address, so that the overview can
+ * find replicas that lack one or differ. Keys appear only as short digests.
+ */
 
 import { createHash, createPublicKey } from 'node:crypto';
 import type { Provisions } from '#actors/leader/contract.js';

@@ -13,11 +13,17 @@ import type { Clock } from '#runtime/time/clock.js';
 import { RecentPolicies } from './policy/recent-policies.js';
 import type { StatusDocument } from './services.js';
 
-/** A replica that crashed stays listed this long, which outlasts two failed renewals. */
+/**
+ * How long a published status lasts, and so a crashed replica stays listed. It outlasts two failed
+ * renewals.
+ */
 const TTL_MS = 20_000;
 const RENEW_MS = 5_000;
 const ISSUES_MAX = 20;
-/** The ID is `rep_` and a UUID version 7, which begins with its creation time. */
+/**
+ * Captures a replica's start time. Its ID is `rep_` and a UUID version 7, which begins with that
+ * time.
+ */
 const ID_TIME = /^rep_([\da-f]{8})-([\da-f]{4})/;
 
 const HOST = hostname();
@@ -40,7 +46,7 @@ export function actorFiguresOf(actor: PlacedActor): ActorFigures {
   };
 }
 
-/** To one decimal; 0 without observations. */
+/** Returns a histogram's mean to one decimal, or 0 without observations. */
 function meanOf({ counts, sum }: HistogramSnapshot): number {
   const total = counts.reduce((all, count) => all + count, 0);
   return total === 0 ? 0 : Math.round((10 * sum) / total) / 10;
@@ -120,13 +126,19 @@ export class StatusPublisher {
       await this.send({ status: this.last.status, ttlMs: 0, hasCrashed });
   }
 
-  /** Readiness already reports a storage failure, and the next renewal tries again. */
+  /**
+   * Writes the status, and ignores a failure. Readiness already reports a storage failure, and the
+   * next renewal tries again.
+   */
   private async send(publish: PublishStatus): Promise<void> {
     await this.write(publish).catch(() => undefined);
   }
 }
 
-/** The backlog and the actors' figures change constantly, so only renewals publish them. */
+/**
+ * Returns the part of a status whose change is published immediately. The backlog and the actors'
+ * figures change constantly, so only renewals publish them.
+ */
 function comparisonKey(status: ReplicaStatus): string {
   return JSON.stringify({ ...status, auditBacklog: 0, actors: [] });
 }

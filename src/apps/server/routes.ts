@@ -108,7 +108,7 @@ interface ModuleApi {
   readonly created?: ListCreated;
 }
 
-/** Keyed by name, so that a missing module is a compile error. */
+/** Each module's API. Keyed by name, so that a missing module is a compile error. */
 const MODULE_APIS = {
   sessions: {
     routes: sessionRoutes,
@@ -150,7 +150,7 @@ const MODULE_APIS = {
 const APIS: readonly ModuleApi[] = Object.values(MODULE_APIS);
 const CREDENTIAL_KINDS = APIS.flatMap(({ credential }) => credential ?? []);
 
-/** The directory reports on a user from what the other modules have. */
+/** The directory's routes, which report on a user from what the other modules have stored. */
 const USER_ROUTES = [
   ...directoryRoutes({
     ended: {

@@ -1,3 +1,4 @@
+/** The entry point of `halo-server serve`. */
 import { runService } from '#startup/run-service.js';
 import type { ServeOptions } from './options.js';
 import { Server } from './server.js';

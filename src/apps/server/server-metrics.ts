@@ -1,3 +1,7 @@
+/**
+ * Collects the server's Prometheus metrics from all threads. The main thread runs it for each
+ * scrape.
+ */
 import { evidenceFamilies } from '#actors/audit-chain/metrics.js';
 import { auditExportFamilies } from '#actors/audit-export/metrics.js';
 import { policyFamilies } from '#actors/decisions/metrics.js';

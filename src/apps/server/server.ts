@@ -1,4 +1,11 @@
-/** One running server: the main thread's components, and their startup and shutdown order. */
+/**
+ * One running server, as its main thread sees it. The main thread serves no API requests. It opens
+ * keys and storage, starts and supervises the actor threads and the HTTP threads, renews the
+ * leases, and regularly sends readiness, status and tokens to the HTTP threads.
+ *
+ * `open` has the order of startup. `ThreadedService` has that of shutdown, to which
+ * `stepsBeforeDrain` adds.
+ */
 
 import { existsSync } from 'node:fs';
 import { auditChainer } from '#actors/audit-chain/contract.js';
@@ -56,13 +63,18 @@ import { TokenFiles } from './token-files.js';
 
 const clock = systemClock;
 const random = systemRandom;
-/** Longer than an actor call's deadline, so that checks which time out still leave a result. */
+/**
+ * The wait for the overview's checks. Longer than an actor call's deadline, so that checks which
+ * time out still leave a result.
+ */
 const CHECKS_WITHIN_MS = 20_000;
 
-/** A replica that fails to withdraw looks crashed, but unavailable storage must not delay exit. */
+/**
+ * The wait for removing the published status. A replica that fails to withdraw looks crashed, but
+ * unavailable storage must not delay exit.
+ */
 const WITHDRAW_WITHIN_MS = 500;
 
-/** For the main thread only. */
 export class Server extends ThreadedService<ServeOptions, FrontControl> {
   protected readonly auditsConfiguration: boolean = true;
   private configuration: ConfigurationWatch | undefined;
@@ -239,6 +251,10 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     );
   }
 
+  /**
+   * Returns the callbacks of the readiness poll, which also publishes the status and audits
+   * changes.
+   */
   private readinessHooks(
     supervisor: Supervisor<FrontControl>,
     forActors: ActorSettings,
@@ -350,7 +366,10 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   }
 }
 
-/** All HTTP threads would find the same, so only the first one runs the checks. */
+/**
+ * Runs the overview's checks for the metrics. All HTTP threads would find the same, so only the
+ * first one runs the checks.
+ */
 async function overviewProblems(
   supervisor: Supervisor<FrontControl> | undefined,
 ): Promise<readonly ProblemKind[] | undefined> {

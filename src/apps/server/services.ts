@@ -1,4 +1,7 @@
-/** The services that the host process provides to the HTTP front end, and the status it reports. */
+/**
+ * The types that connect an HTTP thread to its process: the options and services that a
+ * `FrontServer` gets, and the status document that it serves.
+ */
 
 import type { ActorFigures, Provisions, RejectedFile } from '#actors/leader/contract.js';
 import type { LeaseStatus } from '#actors/leader/metrics.js';

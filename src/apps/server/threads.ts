@@ -1,3 +1,7 @@
+/**
+ * Decides how many actor threads and HTTP threads a server runs, and describes each to the
+ * supervisor, which starts and restarts them.
+ */
 import type { OutboundSettings } from '#command-line/options/outbound-settings.js';
 import { type TermBoardData, termBoardData } from '#runtime/leases/term-board.js';
 import { programFile } from '#runtime/program-file.js';
@@ -15,7 +19,10 @@ import type { KnownTokens } from './token-files.js';
 
 type ThreadOptions = Pick<ServeOptions, 'frontThreads' | 'actorThreads' | 'policyDir'>;
 
-/** The default `--database-max-conns` supports this many threads. More would be mostly idle. */
+/**
+ * The most actor threads by default, which the default `--database-max-conns` supports. More would
+ * be mostly idle.
+ */
 const ACTOR_THREADS_DEFAULT_MAX = 6;
 
 /** With a policy, decisions and audit logging get separate threads, as both are CPU-heavy. */
@@ -98,7 +105,10 @@ export function actorThreadSpecs(
   }));
 }
 
-/** `tokens` is called at each thread start, so that a restarted thread gets the current tokens. */
+/**
+ * Describes the HTTP threads. `tokens` is called at each thread start, so that a restarted thread
+ * gets the current tokens.
+ */
 export function frontThreadSpecs(
   threads: number,
   options: Omit<FrontOptions, keyof KnownTokens>,

@@ -1,3 +1,6 @@
+/**
+ * Finds the users whose access no SCIM client can end, across the modules that issue credentials.
+ */
 import { unprovisionedWithKeys } from '#actors/api-keys/routes.js';
 import { unprovisionedWithDevices } from '#actors/devices/routes.js';
 import type { ListUsers } from '#actors/directory/required-routes.js';

@@ -1,4 +1,7 @@
-/** Verifies a usage token and its device, before the handler of any route that accepts one. */
+/**
+ * Authenticates a *usage token*, with which a device's coding agent can only report the usage of
+ * its subscription seat. It runs before the handler of any route that accepts one.
+ */
 import { calls } from '#actors/calls/contract.js';
 import { callProblems } from '#actors/calls/problems.js';
 import { devices } from '#actors/devices/contract.js';
@@ -14,7 +17,10 @@ export const USAGE_CALLER_PROBLEMS: readonly Problem[] = [
   deviceProblems.device_revoked,
 ];
 
-/** Null if the token is invalid. */
+/**
+ * Returns the token's device and user, or null if the token is invalid. Rejects for a revoked or
+ * killed device.
+ */
 export async function usageCallerOf(ask: Ask, token: string): Promise<UsageCaller | null> {
   const device = await ask(calls).admitExport(token);
   if (device === null) return null;

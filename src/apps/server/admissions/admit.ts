@@ -1,8 +1,11 @@
 /**
- * One admission: identifies the caller, checks its posture, decides, and takes the hold last, so
- * that a denial reserves no budget. The hold's commit also stores the decision. If the call would
- * consume an approval or a mandate, the hold comes before the decision, so that an exhausted budget
- * wastes neither.
+ * Runs one *admission*: everything that a gateway needs before it forwards a call. It identifies
+ * the caller, checks the device's posture, has the policy decide, and takes a *hold*, which
+ * reserves the call's cost in its budgets.
+ *
+ * The hold comes last, so that a denial reserves no budget, and its commit also stores the
+ * decision. If the call would consume an approval or a mandate, the hold comes before the decision,
+ * so that an exhausted budget wastes neither.
  */
 
 import { hash } from 'node:crypto';
@@ -45,12 +48,14 @@ import { delay } from '#runtime/time/clock.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
-import { type Found, identify, kindOf } from './identify.js';
+import { type IdentifiedCaller, identify, kindOf } from './identify.js';
 import type { admissionRequest } from './schemas.js';
 import { noteIfUnbudgeted } from './unbudgeted-calls.js';
 
 const HOLD_TTL_SECONDS = 900;
-/** Enough to store a decision if only the budgets are stuck. */
+/**
+ * The shortest wait for a decision after a failed hold. It is enough if only the budgets are stuck.
+ */
 const DECISION_WAIT_MIN_MS = 1_000;
 const MODEL_AUDIENCE = 'halo:gateway';
 
@@ -90,7 +95,7 @@ export function actorsReadBy(
   return actors;
 }
 
-/** Never rejects. */
+/** Admits or denies one call. Never rejects: an error becomes a denial with its code. */
 export async function admit(
   sent: Infer<typeof admissionRequest>,
   gateway: string,
@@ -98,7 +103,7 @@ export async function admit(
   kinds: readonly CredentialKind[],
 ): Promise<Admission> {
   const request = sent as AdmissionRequest;
-  let found: Found | undefined;
+  let found: IdentifiedCaller | undefined;
   try {
     if (request.recheck && (request.decision || request.hold || request.list)) {
       throw new Denial('validation_failed', 'A recheck takes no decision, hold or list.');
@@ -110,7 +115,7 @@ export async function admit(
     }
     found = await identify(request, context, kinds);
     if (found.rejection !== undefined) throw found.rejection;
-    return await new Steps(sent.id, request, found, gateway, context).run();
+    return await new AdmissionChecks(sent.id, request, found, gateway, context).run();
   } catch (error) {
     const report =
       error instanceof Denial
@@ -120,7 +125,8 @@ export async function admit(
   }
 }
 
-class Steps {
+/** The checks of one admission after its caller is identified, and the state that they share. */
+class AdmissionChecks {
   private posture: Decide['posture'];
   private items: readonly HoldItem[] = [];
   private isHeld = false;
@@ -131,7 +137,7 @@ class Steps {
   constructor(
     private readonly id: string,
     private readonly request: AdmissionRequest,
-    private readonly found: Found,
+    private readonly found: IdentifiedCaller,
     private readonly gateway: string,
     private readonly context: RouteContext,
   ) {}
@@ -178,7 +184,10 @@ class Steps {
     };
   }
 
-  /** Only the gateway knows which of a model's names are real, so here each must be allowed. */
+  /**
+   * Returns why the caller's lists of models exclude a model. Only the gateway knows which of a
+   * model's names are real, so here each must be allowed.
+   */
   private modelDenial({ type, id, aliases = [] }: Resource): string | undefined {
     const { modelLists } = this.found.identified;
     if (modelLists === undefined || this.request.appliesModelLists || !isModelType(type))
@@ -214,6 +223,10 @@ class Steps {
     throw new Denial(`posture_${posture}`, detail, { reasons });
   }
 
+  /**
+   * Has the policy decide, and throws `Denial` unless it allows the call. With `prepare` as `ask`,
+   * an allow can be left for the hold's commit to store.
+   */
   private async decide(intent: Intent, ask: typeof prepare): Promise<Decision> {
     const { id, gateway, context } = this;
     const { approval, mandate, round } = intent;
@@ -252,8 +265,8 @@ class Steps {
   }
 
   /**
-   * A gateway that fails open on budgets goes ahead after a failed hold, so the decision must be
-   * stored on its own. The hold may have been taken, and a denied call must not keep it.
+   * Stores the decision on its own after a failed hold, because a gateway that fails open on
+   * budgets goes ahead. The hold may have been taken, and a denied call must not keep it.
    *
    * After the hold's deadline, it resolves to false and continues in the background.
    */
@@ -270,6 +283,7 @@ class Steps {
     ]);
   }
 
+  /** Returns the indexes of the listed resources that the caller may not use. */
   private async listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {
     const [resource = { type: '', id: '' }] = resources;
     const byPolicy = await listDenied(this.context.ask, {
@@ -280,7 +294,10 @@ class Steps {
     return resources.flatMap((one, at) => (denied.has(at) || this.modelDenial(one) ? at : []));
   }
 
-  /** Passing arguments, even empty ones, lets the server find the approval of an identical call. */
+  /**
+   * Builds the policy request. Passing arguments, even empty ones, lets the server find the
+   * approval of an identical call.
+   */
   private decisionRequest(intent: Intent): Decide {
     const { identified, credential } = this.found;
     const { agent, user = '' } = identified.caller;
@@ -304,6 +321,10 @@ class Steps {
     return resourceIdOf({ ...intent, credential: this.request.credential });
   }
 
+  /**
+   * Takes the hold, unless it is already taken or no budget applies. Throws `Denial` for a full
+   * budget.
+   */
   private async hold(): Promise<void> {
     const { id, gateway, items } = this;
     if (this.isHeld || items.length === 0) return;

@@ -1,13 +1,16 @@
-/** A signed statement of who is calling, which a gateway passes to one upstream server. */
+/**
+ * Issues a *caller token*: a signed statement of who is calling, which a gateway passes to one
+ * upstream server.
+ */
 
 import { agents } from '#actors/agents/contract.js';
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 
-/** Not the type of an access token, so Halos itself accepts it nowhere. */
+/** The JWT's type. It differs from that of an access token, so Halos itself accepts it nowhere. */
 const TYPE = 'halo-caller+jwt';
-/** It is issued for one request. This leaves time for a slow connection and for clock skew. */
+/** A token serves one request. This leaves time for a slow connection and for clock skew. */
 const TTL_SECONDS = 60;
 
 export async function callerToken(

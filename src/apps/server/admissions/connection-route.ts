@@ -1,6 +1,7 @@
 /**
- * The only route that returns a user's access token. It is apart from other admissions, because a
- * refresh can take seconds and would delay their whole batch.
+ * Admits a caller to an MCP server, and returns the OAuth access token that its user has connected
+ * for that server. No other route returns such a token. It is apart from other admissions, because
+ * a refresh can take seconds and would delay their whole batch.
  */
 import { optional, string } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';

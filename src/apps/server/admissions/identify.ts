@@ -18,7 +18,8 @@ import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
 import { problemError } from '#runtime/problem.js';
 import { isSignInOn } from '../agent-sign-in/availability.js';
 
-export interface Found {
+/** The caller behind a credential, with what the later steps of an admission need. */
+export interface IdentifiedCaller {
   readonly identified: Identified;
   readonly credential: AgentCredential;
   readonly isPostureExempt?: boolean;
@@ -30,17 +31,21 @@ type Identifier = Pick<CredentialKind, 'identify' | 'reads'>;
 const AGENT_TOKEN: Identifier = { identify: identifyAgent, reads: [agents] };
 const DEVICE_CREDENTIAL: Identifier = { identify: identifyDevice, reads: [devices, agents] };
 
+/** Selects a credential's kind by its prefix. A JWT is an agent token. */
 export function kindOf(credential: string, kinds: readonly CredentialKind[]): Identifier {
   const added = kinds.find(({ prefix }) => credential.startsWith(prefix));
   return added ?? (credential.startsWith('eyJ') ? AGENT_TOKEN : DEVICE_CREDENTIAL);
 }
 
-/** Rejects with the credential's problem, or with that of a kill. */
+/**
+ * Returns the caller with its budgets and lists of models. Rejects with the credential's problem,
+ * or with that of a kill.
+ */
 export async function identify(
   request: AdmissionRequest,
   context: RouteContext,
   kinds: readonly CredentialKind[],
-): Promise<Found> {
+): Promise<IdentifiedCaller> {
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const kind = kindOf(request.credential, kinds);
   const {

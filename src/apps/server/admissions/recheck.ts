@@ -1,6 +1,7 @@
 /**
- * Confirms admissions that took longer than an authentication stays fresh. Their decisions and
- * holds are committed, so only the credentials are read again.
+ * Confirms admissions that took longer than an authentication stays fresh, so that a revocation in
+ * the meantime still stops the call. Their decisions and holds are committed, so only the
+ * credentials are read again.
  */
 import type { Infer } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';
@@ -29,7 +30,10 @@ export class LateAdmissions implements LateAnswer {
     private readonly kinds: readonly CredentialKind[],
   ) {}
 
-  /** Rejects with `stale` if a credential cannot be read. The holds then stay, for the retry. */
+  /**
+   * Returns the response, with each call denied whose caller has lost access. Rejects with `stale`
+   * if a credential cannot be read. The holds then stay, for the retry.
+   */
   async recheck(): Promise<Answer> {
     const admissions = [...this.batch.results];
     const standings = new Map<string, Promise<Admission>>();
@@ -44,7 +48,7 @@ export class LateAdmissions implements LateAnswer {
     return { status: 200, body: { admissions } };
   }
 
-  /** A gateway that has lost its access cannot release its holds itself. */
+  /** Releases every hold, for a gateway that has lost its access and cannot do so itself. */
   undo(): void {
     for (const [, request] of this.proceeding()) this.release(request);
   }
@@ -55,7 +59,7 @@ export class LateAdmissions implements LateAnswer {
     return [...requests.entries()].filter(([at]) => mayProceed(results[at] as Admission));
   }
 
-  /** Calls with the same credential share one check. */
+  /** Checks a call's credential again. Calls with the same credential share one check. */
   private standingOf(request: Request, known: Map<string, Promise<Admission>>): Promise<Admission> {
     const { id, credential, audience, clientAddress, requireAgent, requirePosture } = request;
     const checks = { credential, audience, requireAgent, requirePosture };
@@ -69,7 +73,10 @@ export class LateAdmissions implements LateAnswer {
     return standing;
   }
 
-  /** In the background, because another slow commit would make the response late again. */
+  /**
+   * Releases a hold in the background, because another slow commit would make the response late
+   * again.
+   */
   private release({ id, hold }: Request): void {
     if (hold === undefined) return;
     const { context } = this;

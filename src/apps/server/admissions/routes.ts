@@ -13,7 +13,9 @@ import { admission, admissionRequest } from './schemas.js';
 /** Escaping can double the size of arguments. */
 const BODY_BYTES_MAX = 3 * ARGUMENTS_BYTES_MAX;
 
-/** `kinds` are the credentials that modules add to those of devices and agents. */
+/**
+ * Defines the route. `kinds` are the credentials that modules add to those of devices and agents.
+ */
 export const admissionRoute = (kinds: readonly CredentialKind[]) =>
   defineRoute({
     operationId: 'admitCalls',

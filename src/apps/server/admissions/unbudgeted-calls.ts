@@ -1,4 +1,7 @@
-/** Notices admitted model calls that cost money, and that no money budget limits. */
+/**
+ * Notices admitted model calls that cost money but that no money budget limits, for the overview's
+ * problem `spend_unlimited`.
+ */
 import { catalogs } from '#actors/catalog/contract.js';
 import { unlimitedFile } from '#actors/catalog/settings.js';
 import type { AdmissionRequest, CallCost, Caller } from '#client/admissions/admission-types.js';
@@ -8,7 +11,10 @@ import type { RouteContext } from '#http/routes/route.js';
 import { MINUTE_MS } from '#runtime/time/units.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 
-/** Per thread and window. A few examples suffice, and a company without budgets has thousands. */
+/**
+ * The most calls to note per thread and window. A few examples suffice, and a company without
+ * budgets has thousands.
+ */
 const NOTED_MAX = 20;
 const WINDOW_MS = MINUTE_MS;
 
@@ -17,7 +23,7 @@ interface Window {
   readonly noted: Set<string>;
 }
 
-/** The key is the thread's settings object, because that outlasts the thread's requests. */
+/** Each thread's current window. The key is its settings object, which outlasts its requests. */
 const windows = new WeakMap<AcceptedSettings, Window>();
 
 export function hasMoneyItem(items: readonly HoldItem[]): boolean {
@@ -32,7 +38,10 @@ export function isMeantUnlimited(
   return models.some((one) => [model, ...aliases].some((name) => coversModel(one, name)));
 }
 
-/** `items` are those of the call's hold. It returns immediately, and a failed write is dropped. */
+/**
+ * Reports the call if it has no money budget. `items` are those of the call's hold. It returns
+ * immediately, and a failed write is dropped.
+ */
 export function noteIfUnbudgeted(
   { ask, clock, log, settings }: Pick<RouteContext, 'ask' | 'clock' | 'log' | 'settings'>,
   gateway: string,

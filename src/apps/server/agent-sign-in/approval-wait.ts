@@ -1,4 +1,7 @@
-/** Keeps a sign-in's hook request open until an approver has answered. */
+/**
+ * Waits for an approver on the server, for a coding agent that has signed in without `halod`. The
+ * hook's HTTP request stays open, and the approval is polled until it is settled.
+ */
 import { decisions } from '#actors/decisions/contract.js';
 import type { HookResult } from '#actors/decisions/hooks/responses.js';
 import type { HookCaller, RouteContext, RouteInput } from '#http/routes/route.js';

@@ -1,4 +1,7 @@
-/** Whether coding agents may sign in by themselves. */
+/**
+ * Whether coding agents may sign in directly, without `halod`. `portal.yaml` must turn that on, and
+ * every replica must support it.
+ */
 
 import { deviceProblems } from '#actors/devices/problems.js';
 import { portalFile } from '#actors/devices/settings.js';
@@ -20,8 +23,8 @@ export function isSignInOn(settings: AcceptedSettings): boolean {
 }
 
 /**
- * Rejects with one of `UNAVAILABLE_PROBLEMS`. An older replica has no route for the settings, and
- * after its 404 the client would start without the hook.
+ * Rejects with one of `UNAVAILABLE_PROBLEMS` unless sign-ins work. An older replica has no route
+ * for the settings, and after its 404 the client would start without the hook.
  */
 export async function requireSignInAvailable(context: {
   readonly ask: Ask;

@@ -1,4 +1,7 @@
-/** Reads a sign-in's hook event on a worker thread, because a long command is slow to analyze. */
+/**
+ * Turns the hook event of a coding agent that has signed in without `halod` into a call with its
+ * actions. It runs on a worker thread, because a long command is slow to analyze.
+ */
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import {
   fieldsOf,
@@ -20,7 +23,7 @@ export interface SentEvent {
   readonly guardTag: string;
 }
 
-/** Of a file's content, `call` has only the size and a hash. The content itself ends here. */
+/** The result of reading an event. Of a file's content, `call` has only the size and a hash. */
 export type ReadEvent =
   | { readonly kind: 'call'; readonly call: ReportedCall }
   | { readonly kind: 'placeholder' }

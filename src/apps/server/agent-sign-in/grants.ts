@@ -1,4 +1,7 @@
-/** The two grants of the token endpoint with which a coding agent signs in, and stays signed in. */
+/**
+ * The two OAuth grants with which a coding agent signs in without `halod`, and stays signed in: the
+ * device code and the refresh token. Each sign-in is stored as a device.
+ */
 
 import type { Infer } from 'superstruct';
 import type { SignInGrants } from '#actors/agents/http/oauth-routes.js';
@@ -57,7 +60,10 @@ async function redeemDeviceCode(deviceCode: string, context: RouteContext): Prom
   return { ...(await grant(device, refreshToken, context)), email: device.user };
 }
 
-/** The refresh token never changes: clients that start together would sign each other out. */
+/**
+ * Issues a new access token. The refresh token never changes: clients that start together would
+ * sign each other out.
+ */
 async function refreshSignIn(refreshToken: string, context: RouteContext): Promise<Granted> {
   if (!isWellFormedSecret(refreshToken, 'signin')) {
     throw problemError(

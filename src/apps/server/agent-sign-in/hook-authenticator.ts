@@ -1,4 +1,7 @@
-/** Authenticates the secret that a sign-in's hook sends. */
+/**
+ * Authenticates the HTTP hook of a coding agent that has signed in without `halod`. The hook sends
+ * a secret that identifies the sign-in's device.
+ */
 import { withKillReason } from '#actors/catalog/kill-reasons.js';
 import { deviceProblems } from '#actors/devices/problems.js';
 import { verifyDevice } from '#actors/devices/requester.js';

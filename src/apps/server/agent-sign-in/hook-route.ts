@@ -1,4 +1,8 @@
-/** The HTTP hook of a sign-in. It does on the server what `halod hook` does on a device. */
+/**
+ * The HTTP hook of a coding agent that has signed in without `halod`. It does on the server what
+ * `halod hook` does on a device: it splits a tool call into actions, has them decided, waits for
+ * any approver, and responds in the agent's format.
+ */
 
 import { optional } from 'superstruct';
 import { type HookResult, PLACEHOLDER, responseOf } from '#actors/decisions/hooks/responses.js';
@@ -19,7 +23,10 @@ import { denialBody, hookDialect } from './hook-dialect.js';
 import { hookSettingsOf } from './hook-settings.js';
 
 export const HOOK_PATH = '/managed/hook';
-/** The bundled proxies keep this route's requests open for a minute longer. */
+/**
+ * The longest wait for an approver. The bundled proxies keep this route's requests open for a
+ * minute longer.
+ */
 export const WAIT_SECONDS = 300;
 
 const UNREADABLE = validated('body', unreadableCall(SIGN_IN.agent, '/'), hookCall);

@@ -1,4 +1,8 @@
-/** The OAuth endpoints at which a coding agent begins and ends its own sign-in. */
+/**
+ * The OAuth endpoints at which a coding agent begins and ends its own sign-in. It is the device
+ * flow of RFC 8628: the agent gets a code here, its user confirms that in the console
+ * (`review-route.ts`), and the agent redeems it at the token endpoint (`grants.ts`).
+ */
 import { optional } from 'superstruct';
 import { TOKEN_BYTES_MAX } from '#actors/agents/claims.js';
 import { oauthDialect } from '#actors/agents/http/dialect.js';
@@ -97,7 +101,10 @@ const signOut = defineRoute({
   },
 });
 
-/** Undefined unless the token's sign-in still works, so that no other token causes a write. */
+/**
+ * Returns the digest of the token's sign-in only if that still works, so that no other token causes
+ * a write.
+ */
 async function workingDigestOf(
   token: string,
   { ask, agentTokens }: RouteContext,

@@ -57,7 +57,10 @@ export const reviewRoute = defineRoute({
   },
 });
 
-/** The browser can explain this rejection. The client would show only that the sign-in failed. */
+/**
+ * Rejects unless the user may call models with the agent. The browser can explain this rejection,
+ * while the client would show only that the sign-in failed.
+ */
 async function requireOwnAgent(user: string, ask: Ask): Promise<void> {
   const { agent } = SIGN_IN;
   const [own, audiences] = await Promise.all([

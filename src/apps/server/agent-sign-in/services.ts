@@ -1,4 +1,7 @@
-/** The services that an HTTP thread keeps for coding agents that sign in by themselves. */
+/**
+ * The services that an HTTP thread keeps for coding agents that sign in without `halod`: a pool
+ * that reads hook events, and a cached check that all replicas support sign-ins.
+ */
 import { replicaWithout } from '#actors/leader/older-replicas.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
@@ -16,14 +19,17 @@ declare module '#http/routes/route.js' {
   }
 }
 
-/** With two, one slow command does not delay the calls of everyone else. */
+/** With two workers, one slow command does not delay the calls of everyone else. */
 const WORKERS_MAX = 2;
 /** Bounds the memory of the events that wait for a worker. */
 const QUEUED_BYTES_MAX = 128 * 1024 * 1024;
 /** An event that takes this long is denied, well before its client gives up on the hook. */
 const READING_MS_MAX = 20_000;
 
-/** Each model call of a sign-in checks the replicas, and the list takes three queries. */
+/**
+ * How long the check of the replicas is cached. Each model call of a sign-in needs it, and it takes
+ * three queries.
+ */
 const REPLICAS_CACHED_MS = 2_000;
 
 export function createSignInServices(

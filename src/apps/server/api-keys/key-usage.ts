@@ -1,4 +1,7 @@
-/** What the call records and the budgets know about API keys. */
+/**
+ * Adds to API keys what other modules know about them: their recent usage from the call records,
+ * and their standing in a budget.
+ */
 
 import { type ApiKey, apiKeys, type KnownKey } from '#actors/api-keys/contract.js';
 import { standingIn } from '#actors/api-keys/key-limit.js';
@@ -11,11 +14,14 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 
-/** Every prompt and overview asks whether a key is in use, and the answer reads storage. */
+/**
+ * How long it is cached whether a key is in use. Every prompt and overview needs that, and it reads
+ * storage.
+ */
 const CACHED_MS = { used: HOUR_MS, unused: 10_000 };
 const CACHED_KEYS_MAX = 10_000;
 
-/** By key ID, on the monotonic clock. */
+/** Whether each key is in use, by key ID. `untilMs` is on the monotonic clock. */
 const knownUse = new RecentMap<string, { isUsed: boolean; untilMs: number }>(CACHED_KEYS_MAX);
 
 export async function withUsage(

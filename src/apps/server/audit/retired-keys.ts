@@ -27,7 +27,10 @@ export async function retiredKeyFiles(signingKeyFile: string): Promise<Map<strin
   return new Map(ids.map((id) => [id, retiredKeyPath(signingKeyFile, id)]));
 }
 
-/** `pem` is the text of the key file. Rejects with file system errors. */
+/**
+ * Saves the key `keyId` to its own file. `pem` is the text of the key file. Rejects with file
+ * system errors.
+ */
 export async function keepRetiredKey(
   signingKeyFile: string,
   pem: string,

@@ -6,8 +6,8 @@ import type { Random } from '#runtime/random.js';
 import { TextError } from '#runtime/text/decode-text.js';
 
 /**
- * Generates a key if the file is missing, unless `whyNoNewKey` is given. Throws `CodedError`
- * `signing_key_invalid` or `signing_key_missing`.
+ * Reads the audit log's signing keys. Generates a key if the file is missing, unless `whyNoNewKey`
+ * is given. Throws `CodedError` `signing_key_invalid` or `signing_key_missing`.
  */
 export async function openSigningKeyFile(
   path: string,

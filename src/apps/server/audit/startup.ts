@@ -32,7 +32,10 @@ export async function openServerEvidence(
   return { keyring, data: { signingKeyPem: pem, signingKeyFile, checkpointFile, shared, replica } };
 }
 
-/** A new key is of use only to a single server whose audit log is empty. */
+/**
+ * Returns why a missing key must not be generated. A new key is of use only to a single server
+ * whose audit log is empty.
+ */
 function whyNoNewKey(backend: ServeOptions['backend']): string | undefined {
   if (backend.kind !== 'file') return 'all replicas need the same file (PEM, PKCS 8, Ed25519)';
   const { dataDir } = backend;
@@ -44,7 +47,10 @@ function whyNoNewKey(backend: ServeOptions['backend']): string | undefined {
   );
 }
 
-/** Published checkpoints must be stored, so this fails at startup, not at the first checkpoint. */
+/**
+ * Throws unless checkpoints can be stored, so that a server fails at startup and not at its first
+ * checkpoint.
+ */
 async function requireWritable(path: string): Promise<void> {
   try {
     makeFolder(dirname(path));

@@ -84,8 +84,9 @@ export function threadEvidence(
 }
 
 /**
- * The log's head stays locked until the last signature. So a large batch uses all workers in
- * parallel, and a small one none, since an idle process would first have to start one.
+ * Signs a batch of record hashes. The log's head stays locked until the last signature. So a large
+ * batch uses all workers in parallel, and a small one none, since an idle process would first have
+ * to start one.
  */
 async function signBatch(pool: CpuPool, { hashes, ...key }: SignBatch): Promise<Uint8Array[]> {
   if (hashes.length < SIGNING_BATCH_MIN) return signaturesIn(signHashes({ ...key, hashes }));
@@ -109,7 +110,10 @@ function sealOf(keyring: Keyring): StoreEvidence['seal'] {
   return { keyId, mac: (place, text) => outboxMac(secret, place, text) };
 }
 
-/** Fails closed: without the audit log's current key, no audited operation may proceed. */
+/**
+ * Wraps the recorder to fail closed: without the audit log's current key, no audited operation may
+ * proceed.
+ */
 function gated(recorder: EvidenceRecorder, shared: Int32Array): EvidenceRecorder {
   return {
     ...recorder,

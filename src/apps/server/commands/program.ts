@@ -1,3 +1,7 @@
+/**
+ * The command line of `halo-server`: declares its commands, and loads each one's code only when it
+ * runs.
+ */
 import { Command } from 'commander';
 import { declareDemo } from '#apps/demo/command.js';
 import {
@@ -84,7 +88,10 @@ function buildProgram(
   return program;
 }
 
-/** On a terminal, the log lines of a development server's start would bury its banner. */
+/**
+ * Gathers the options of `serve`. With `--dev` on a terminal, the log level defaults to `warn`,
+ * because the log lines of the start would bury the banner.
+ */
 export function serveOptionsOf(
   serve: Command,
   { environment, columns }: Pick<Console, 'environment' | 'columns'>,

@@ -23,7 +23,7 @@ import { policyNamedFiles } from './policy-named-files.js';
 import { type ReloadedFile, reloadedFiles } from './reloaded-files.js';
 import { startupSettings, tokenSettings } from './server-settings.js';
 
-/** A few small reads at this interval cost nothing. */
+/** How often the secret files are read. A few small reads at this interval cost nothing. */
 const FILES_POLL_MS = 2_000;
 
 type PolicyVersion = Pick<NotePolicy, 'digest' | 'commit'>;
@@ -54,7 +54,10 @@ export class ConfigurationWatch {
     }, clock);
   }
 
-  /** Call it periodically with the active policy's digest. Never rejects. */
+  /**
+   * Notices and records changes. Call it periodically with the active policy's digest. Never
+   * rejects.
+   */
   async poll(digest: string | null, tokens: KnownTokens, isReady: boolean): Promise<void> {
     await Promise.allSettled([this.pollPolicy(digest), this.pollFiles(tokens)]);
     if (isReady) await Promise.all([this.policies.flush(), this.settings.flush()]);
@@ -106,7 +109,10 @@ export class ConfigurationWatch {
   }
 }
 
-/** A large policy takes seconds to parse, and the main thread renews the leases. */
+/**
+ * Compares two policies on a worker, because a large one takes seconds to parse, and the main
+ * thread renews the leases.
+ */
 function compare(versions: PolicyVersions): Promise<Difference> {
   const pool = openCpuPool(programFile('policy/changes/policy-difference.js'), 1);
   return pool.run<Difference>('policyDifference', versions).finally(() => pool.close());

@@ -1,4 +1,7 @@
-/** The files outside the policy directory that the active policy names, and the server rereads. */
+/**
+ * Lists the files outside the policy directory that the active policy names, such as webhook
+ * secrets. The server rereads them, so `ConfigurationWatch` reports those that become unusable.
+ */
 
 import { workloadsFile } from '#actors/agents/settings.js';
 import { readInside } from '#actors/agents/tokens/jwks-source.js';

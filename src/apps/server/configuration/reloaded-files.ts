@@ -38,7 +38,10 @@ export function reloadedFiles(
   ].flatMap(({ path, ...file }) => (path ? { path, ...file } : []));
 }
 
-/** Also checks the TLS files that the URL names, and that it still names the same database. */
+/**
+ * Returns a reader for the database URL. Also checks the TLS files that the URL names, and that it
+ * still names the same database.
+ */
 function databaseUrlReader(insecureTls: boolean): ReloadedFile['read'] {
   let first: ReturnType<typeof requireRenewable> | undefined;
   return async (path) => {

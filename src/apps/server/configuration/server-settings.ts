@@ -28,7 +28,7 @@ export function tokenSettings({ adminTokens, directoryTokens }: KnownTokens): Se
   return [...byName('admin access', adminTokens), ...byName('SCIM access', directoryTokens)];
 }
 
-/** A name has several tokens during a rotation. */
+/** Returns one setting per token name, which has several tokens during a rotation. */
 function byName(file: string, tokens: readonly AdminToken[]): Setting[] {
   return [...new Set(tokens.map(({ name }) => name))].map((name) => {
     const own = tokens.filter((token) => token.name === name);

@@ -1,4 +1,7 @@
-/** What a change of a budget does besides changing the limits of known callers. */
+/**
+ * For the preview of a policy edit: describes what a change of a budget does besides changing the
+ * limits of known callers, such as restarting its counters.
+ */
 
 import { amountsOf, isSameLength } from '#actors/budgets/amounts.js';
 import { budgets } from '#actors/budgets/contract.js';
@@ -62,6 +65,7 @@ function unconverted(old: Budget, next: Budget): Consequence[] {
   return marked('warning', listing('The period changes, but these amounts do not', names));
 }
 
+/** Returns the subjects whose usage has already reached the budget's new limit. */
 async function exhaustedBy(ask: Ask, { name, limit }: Budget): Promise<string[]> {
   // The file can be ahead of the active policy.
   if (!(await ask(budgets).list()).some((one) => one.name === name)) return [];

@@ -1,4 +1,7 @@
-/** Compares the limits of one caller before and after a change. */
+/**
+ * For the preview of a policy edit: compares the limits of one caller before and after the edit,
+ * and marks the changes that deserve attention.
+ */
 import { convertedAmount } from '#actors/budgets/amounts.js';
 import type { EffectiveLimits } from '#actors/budgets/contract.js';
 import { amountText } from '#actors/budgets/limit-text.js';
@@ -87,7 +90,10 @@ function budgetChanges(old: Limit | undefined, next: Limit | undefined): Change[
   return changes;
 }
 
-/** Another paying team is a change of its own, so the team that a row names does not count. */
+/**
+ * Whether two limits have the same `per` and models. Another paying team is a change of its own, so
+ * the team that a row names does not count.
+ */
 function hasSameScope(old: Limit, next: Limit): boolean {
   return old.per === next.per && old.models?.join() === next.models?.join();
 }
@@ -96,6 +102,7 @@ function isSameAmount(old: Limit, next: Limit): boolean {
   return old.limit === next.limit && old.period === next.period;
 }
 
+/** Describes a changed limit, and marks it if it is a large rise or a wider block. */
 function amountChange(old: Limit, next: Limit): Change {
   const text = `The limit in ${next.name} changes from ${described(old)} to ${described(next)}`;
   if (!hasSameScope(old, next)) {

@@ -1,7 +1,11 @@
 /**
- * Finds who asked for a change of the policy. The request and the change are separate audit
- * records, as the files can change by any means, so they are matched when the log is read. That
- * also covers the records of earlier releases.
+ * Finds the administrator's request behind a change of the policy, for readers of the audit log.
+ * The request and the change are separate audit records, as the files can change by any means, so
+ * they are matched when the log is read. That also covers the records of earlier releases.
+ *
+ * A match goes from the `config.changed` record to a `policy.edit-ended` near it in time, and from
+ * there to that edit's `policy.edit-requested`. It is exact if the changed file has the text that
+ * the request previewed.
  */
 
 import type { TailAudit } from '#actors/audit-chain/contract.js';
@@ -39,7 +43,7 @@ const CACHED_MAX = 1_000;
 /** The records of releases up to 1.6 have an edit's subject only in their summary. */
 const OLDER_SUBJECT = /^\w+ the (?:team|budget|role \w+ \w+ the (?:user|group)) (.*)$/;
 
-/** By the change's ref, once no later record can alter the result. */
+/** The requests by the change's ref, cached once no later record can alter the result. */
 const settled = new RecentMap<string, ChangeRequest[]>(CACHED_MAX);
 /** The digests of files' texts, by the digest of their policy and their name. */
 const fileDigests = new RecentMap<string, string>(CACHED_MAX);
@@ -73,7 +77,10 @@ function concerns(change: AuditRecord, request: AuditRecord): boolean {
   return own.flatMap(namesIn).some((name) => canonicalUser(name) === canonicalUser(subject));
 }
 
-/** Empty for a change of the mode of hooks. */
+/**
+ * Returns the team, budget, user or group that a request names. Empty for a change of the mode of
+ * hooks.
+ */
 function subjectOf(request: AuditRecord): string {
   if ('subject' in request.data) return fieldOf(request, 'subject');
   return OLDER_SUBJECT.exec(fieldOf(request, 'summary'))?.[1] ?? '';
@@ -97,7 +104,10 @@ class RequestReader {
     this.endMs = context.clock.monotonicMs() + LOOKUPS_MS_MAX;
   }
 
-  /** Rejects if a search is incomplete, as its result could then be wrong. */
+  /**
+   * Returns the requests that led to a change. Rejects if a search is incomplete, as its result
+   * could then be wrong.
+   */
   async requestsBehind(change: AuditRecord): Promise<ChangeRequest[]> {
     const files = filesOf(change);
     const found: ChangeRequest[] = [];
@@ -148,7 +158,10 @@ class RequestReader {
     return nearest && { ref: nearest.ref, exact: false };
   }
 
-  /** Empty if the policy is no longer stored, or lacks the file. */
+  /**
+   * Returns the digest of a file's text in a policy. Empty if the policy is no longer stored, or
+   * lacks the file.
+   */
   private async fileDigest(policy: string, file: string): Promise<string> {
     const key = `${policy} ${file}`;
     const known = fileDigests.get(key);
@@ -161,7 +174,10 @@ class RequestReader {
     return digest;
   }
 
-  /** Newest first. The period is rounded outward, so that neighboring records share a search. */
+  /**
+   * Returns the records of a kind around a time, newest first. The period is rounded outward, so
+   * that neighboring records share a search.
+   */
   private near({ at }: AuditRecord, kind: string): Promise<readonly AuditRecord[]> {
     const fromMs = (Math.floor(Date.parse(at) / NEAR_MS) - 1) * NEAR_MS;
     return this.newest({ kind, fromMs, untilMs: fromMs + 3 * NEAR_MS, limit: NEAR_RECORDS_MAX });

@@ -1,4 +1,7 @@
-/** Presents the changes of callers' limits: as a table, as sentences, and for a pull request. */
+/**
+ * For the preview of a policy edit: presents the changes of callers' limits as a table, as
+ * sentences, and in Markdown for a pull request.
+ */
 import type { changeRow } from '#actors/edits/schemas.js';
 import { code } from '#delivery/pull-requests/proposal.js';
 import type { Info } from '#http/schema/info.js';
@@ -89,7 +92,10 @@ export function publicTable(changes: readonly LimitChange[]): string {
   ].join('\n\n');
 }
 
-/** A bar would end the cell even within a code span, and forges differ in how it is escaped. */
+/**
+ * Formats text as a code span in a table. A bar would end the cell even within a code span, and
+ * forges differ in how it is escaped.
+ */
 function cellOf(text: string): string {
   const isLong = text.length > CELL_LENGTH_MAX;
   const short = isLong ? `${text.slice(0, CELL_LENGTH_MAX).toWellFormed()}…` : text;

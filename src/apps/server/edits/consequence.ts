@@ -1,4 +1,7 @@
-/** The sentences of a preview, and how much attention each needs. */
+/**
+ * The sentences with which the preview of a policy edit describes its consequences, and how much
+ * attention each needs.
+ */
 
 import type { nameList } from '#actors/edits/schemas.js';
 import type { Info } from '#http/schema/info.js';

@@ -1,4 +1,8 @@
-/** What a change would do to today's users, kills and counters, and what forbids it. */
+/**
+ * Builds the preview of a policy edit, which is an administrator's change of a team, role, budget
+ * or the hooks' mode. `errorsOf` finds what forbids the edit. `effectsOf` describes what it would
+ * do to today's users, kills and counters, with the help of this folder's other files.
+ */
 
 import type { BudgetSubject } from '#actors/budgets/contract.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
@@ -47,7 +51,7 @@ function versionsOf<Settings>(
   ];
 }
 
-/** Any of these blocks the change. */
+/** Returns the errors that block the change, such as removing the last administrator. */
 export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly string[]> {
   const { role, team } = plan.checked.change;
   if (team?.action === 'remove') return [...remainingLimits(plan, team.name), ...plan.errors];
@@ -65,7 +69,10 @@ export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly strin
   ];
 }
 
-/** The validator reports only that the team is missing, and not what to do about it. */
+/**
+ * Tells which budgets still limit a team that is being removed. The validator reports only that the
+ * team is missing, and not what to do about it.
+ */
 function remainingLimits(plan: EditPlan, team: string): string[] {
   const [budgets] = versionsOf(plan, budgetsFile);
   const limiting = [...budgets.values()].filter(({ teamLimits }) => teamLimits?.has(team));
@@ -75,7 +82,7 @@ function remainingLimits(plan: EditPlan, team: string): string[] {
   );
 }
 
-/** A name in the file may be misspelled. */
+/** Keeps the users that Halos knows, because a name in the file may be misspelled. */
 async function withIdentity(ask: Ask, users: readonly string[]): Promise<string[]> {
   const identities = await Promise.all(users.map((user) => ask(directory).identityOf(user)));
   return users.filter((_, at) => identities[at]?.isKnown);

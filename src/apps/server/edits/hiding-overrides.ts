@@ -1,4 +1,8 @@
-/** Finds the overrides that would hide the teams' limits which a change writes to the file. */
+/**
+ * Finds the overrides that would hide a team's new limit. An override is a limit that was set at
+ * run time, and it takes precedence over `budgets.yaml`. So an edit of a team's limit in that file
+ * also ends the team's override.
+ */
 import { convertedAmount, isSameLength } from '#actors/budgets/amounts.js';
 import { type BudgetSubject, budgets } from '#actors/budgets/contract.js';
 import { type Budget, budgetsFile } from '#actors/budgets/settings.js';
@@ -42,7 +46,10 @@ export async function hidingOverrides(
   return { ending, consequences: listing(lead, names) };
 }
 
-/** The same rate in a new period is no new limit, so the team's override is converted as well. */
+/**
+ * Whether the team's limit is the same rate in a new period. That is no new limit, so the team's
+ * override is converted as well.
+ */
 function isOnlyConverted(team: string, old: Budget, next: Budget): boolean {
   if (isSameLength(old.period, next.period)) return false;
   const limitIn = ({ teamLimits, limit }: Budget): number => teamLimits?.get(team) ?? limit;

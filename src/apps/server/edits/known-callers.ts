@@ -1,4 +1,4 @@
-/** The users, agents and API keys whose limits a preview compares. */
+/** Lists the users, agents and API keys whose limits the preview of a policy edit compares. */
 import { agents } from '#actors/agents/contract.js';
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { budgets, type LimitedCaller, type ReadLimits } from '#actors/budgets/contract.js';
@@ -16,7 +16,10 @@ interface KnownCaller {
   readonly caller: LimitedCaller;
 }
 
-/** `versions` are the settings before and after the change, which can name further callers. */
+/**
+ * Returns the callers from every source. `versions` are the settings before and after the change,
+ * which can name further callers.
+ */
 export async function knownCallers(
   ask: Ask,
   versions: readonly NonNullable<ReadLimits['under']>[],

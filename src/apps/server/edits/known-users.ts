@@ -3,7 +3,9 @@ import { directory } from '#actors/directory/contract.js';
 import { sessions } from '#actors/sessions/contract.js';
 import type { Ask } from '#runtime/actors/contract.js';
 
-/** From each source. A hundred times the size of the company that Halos is made for. */
+/**
+ * The most users from each source, a hundred times the size of the company that Halos is made for.
+ */
 const USERS_MAX = 10_000;
 export const NAMED_MAX = 10;
 
@@ -12,7 +14,7 @@ export interface KnownUser {
   readonly groups: readonly string[];
 }
 
-/** Those from SCIM and from stored sessions, and `listed`, each with their groups. */
+/** Returns the users from SCIM, from stored sessions and from `listed`, each with their groups. */
 export async function knownUsers(ask: Ask, listed: Iterable<string>): Promise<KnownUser[]> {
   const page = { prefix: '', after: '', limit: USERS_MAX };
   const found = await Promise.all([ask(sessions).userNames(page), ask(directory).userNames(page)]);
@@ -21,7 +23,7 @@ export async function knownUsers(ask: Ask, listed: Iterable<string>): Promise<Kn
   return users.map((user, at) => ({ user, groups: access[at]?.groups ?? [] }));
 }
 
-/** A sentence that ends in the first few names. None without names. */
+/** Returns a sentence that ends in the first few names, or no sentence without names. */
 export function naming(lead: string, names: readonly string[], max = NAMED_MAX): string[] {
   const others = names.length > max ? ` and ${names.length - max} more` : '';
   return names.length === 0 ? [] : [`${lead}: ${names.slice(0, max).join(', ')}${others}.`];

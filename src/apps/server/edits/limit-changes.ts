@@ -26,7 +26,10 @@ export interface LimitChange extends Change {
   readonly teams: Set<string | undefined>;
 }
 
-/** Marked changes come first, and then the largest groups. */
+/**
+ * Returns the groups: marked changes first, and then the largest. `ending` are the overrides that
+ * the change ends.
+ */
 export async function limitChanges(
   ask: Ask,
   before: LimitSettings,

@@ -1,4 +1,7 @@
-/** Compares which models a caller may use, and which of those a money budget covers. */
+/**
+ * For the preview of a policy edit: compares which models a caller may use before and after it, and
+ * which of those a money budget covers.
+ */
 
 import type { EffectiveLimits, LimitedCaller } from '#actors/budgets/contract.js';
 import { modelsText } from '#actors/budgets/limit-text.js';
@@ -29,7 +32,9 @@ type Access = 'unlisted' | 'unchargeable' | 'limited' | 'unlimited';
 /** Stands for the models that no budget names, while no gateway lists any. */
 const OTHER_MODELS = 'other models';
 const NAMED_MODELS_MAX = 3;
-/** A new prompt or token starts these counters again, so they bound no spend. */
+/**
+ * The scopes whose counters start again with a new prompt or token, so that they bound no spend.
+ */
 const RESTARTING: readonly CallerBudget['per'][] = ['prompt', 'root'];
 
 /** Many callers share their lists and budgets, so each combination is evaluated once. */
@@ -136,7 +141,9 @@ function chargedOf(
   });
 }
 
-/** The newest versions come first, because those are the ones in use. */
+/**
+ * Names the first few models. The newest versions come first, because those are the ones in use.
+ */
 function namesText(models: readonly ServedModel[]): string {
   const names = models.map(({ name }) => name).sort(newestFirst);
   const others = names.length - NAMED_MODELS_MAX;

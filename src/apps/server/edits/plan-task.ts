@@ -1,4 +1,7 @@
-/** Tries a change on a copy of the whole policy, with its tests. It runs on a CPU pool. */
+/**
+ * Plans a policy edit: applies it to a copy of the whole policy, validates the result, runs the
+ * policy's tests, and returns the new text with a diff. It runs on a CPU pool.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTwoFilesPatch } from 'diff';
@@ -22,10 +25,10 @@ export interface PlanInput {
 
 type Findings = Pick<EditPlan, 'errors' | 'notes'>;
 
-/** Of errors, and of notes. */
+/** The most errors, and the most notes, in a plan. */
 const LISTED_MAX = 20;
 
-/** A string says why the file cannot take the change. */
+/** Returns the plan, or a string that says why the file cannot take the change. */
 export async function planEdit({ path, files, change }: PlanInput): Promise<EditPlan | string> {
   const edit = editOf(change);
   const { file, summary } = edit;
@@ -86,7 +89,7 @@ function issuesOf({ issues }: CheckedPolicy, before: () => CheckedPolicy): Findi
   };
 }
 
-/** A test that already fails blocks nothing. */
+/** Reports the tests that the change would break. A test that already fails blocks nothing. */
 async function testsOf(
   path: string,
   after: CheckedPolicy,

@@ -25,7 +25,7 @@ import type { PlanInput } from './plan-task.js';
 
 export class PolicyFiles implements EditablePolicy {
   private readonly pool = openCpuPool(programFile('apps/server/edits/plan-task.js'), 1);
-  /** A request usually repeats the last preview. */
+  /** The last plan, which is cached because a request usually repeats the last preview. */
   private last: { readonly input: string; readonly plan: EditPlan } | undefined;
 
   constructor(
@@ -57,6 +57,7 @@ export class PolicyFiles implements EditablePolicy {
     return plan;
   }
 
+  /** Returns why the server must not replace the file itself, or undefined if it may. */
   async whyUnwritable(file: string): Promise<string | undefined> {
     const [directory, origin, volume, own] = await Promise.all(
       ['', ORIGIN_FILE, VOLUME_DATA, file].map((name) =>
@@ -99,7 +100,10 @@ export class PolicyFiles implements EditablePolicy {
     return this.pool.close();
   }
 
-  /** A new file gets the permissions of its directory. */
+  /**
+   * Writes the new text with the original's owner and mode. A new file gets the permissions of its
+   * directory.
+   */
   private async writeDraft(file: string, bytes: Buffer): Promise<void> {
     const original = await stat(join(this.path, file)).catch(() => stat(this.path));
     await rm(this.draftOf(file), { force: true });
@@ -118,7 +122,7 @@ export class PolicyFiles implements EditablePolicy {
     }
   }
 
-  /** The policy has no hidden files. */
+  /** Returns the draft's path, which is hidden, so that it does not count as a policy file. */
   private draftOf(file: string): string {
     return join(this.path, `.${file}.part`);
   }

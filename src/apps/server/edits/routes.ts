@@ -1,4 +1,8 @@
-/** Previewing and applying changes to teams, roles, budgets and the hooks' mode. */
+/**
+ * The routes for policy edits, with which an administrator changes a team, a role, a budget or the
+ * hooks' mode without editing YAML. An edit is previewed first. It is then applied by writing the
+ * file, by opening a pull request, or by hand.
+ */
 
 import { hash } from 'node:crypto';
 import { array, optional } from 'superstruct';
@@ -136,6 +140,10 @@ const applyEdit = defineRoute({
   },
 });
 
+/**
+ * Returns how to apply a plan. Throws if the file has changed since the preview, or the plan has
+ * errors.
+ */
 function applicable(
   { checked, errors, method, whyManual }: EditPlan & EditMethod,
   previewed: string,

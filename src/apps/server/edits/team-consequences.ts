@@ -1,3 +1,7 @@
+/**
+ * For the preview of a policy edit: describes who would join or leave a team, and warns about a
+ * killed team and about names that match nothing.
+ */
 import { agents } from '#actors/agents/contract.js';
 import { catalogs } from '#actors/catalog/contract.js';
 import type { TeamChange } from '#actors/edits/contract.js';

@@ -1,3 +1,4 @@
+/** For the preview of a policy edit: warns about added users whom Halos does not know. */
 import { directory } from '#actors/directory/contract.js';
 import { SimilarNames } from '#policy/names/similar-names.js';
 import { canonicalUser } from '#policy/request/user-name.js';
@@ -5,7 +6,10 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { seenUsers } from '../search/user-routes.js';
 import { type Consequence, listing, marked } from './consequence.js';
 
-/** A misspelled name must be visible, also at the end of a pasted list. */
+/**
+ * The most names to check and show. A misspelled name must be visible, also at the end of a pasted
+ * list.
+ */
 const CHECKED_MAX = 50;
 
 /** Warnings about added names that are misspelled, have yet to sign in, or are deprovisioned. */

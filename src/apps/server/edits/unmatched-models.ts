@@ -5,7 +5,10 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { type Consequence, marked } from './consequence.js';
 import { naming } from './known-users.js';
 
-/** A warning about patterns that are probably misspelled. */
+/**
+ * Returns a preview's warning about model patterns that match no model that a gateway serves, and
+ * so are probably misspelled.
+ */
 export async function unmatchedModels(
   ask: Ask,
   patterns: readonly string[],

@@ -1,6 +1,10 @@
 /**
  * Decides one tool call that a coding agent's hook reports. On a device, that agent is the
  * principal, and acts for the device's user. In a job, the principal is the workload's agent.
+ *
+ * Each action of the call becomes a request, and the decisions actor returns the strictest result.
+ * The call is then recorded in the activity log, and a stopped call gets a link at which its user
+ * can act.
  */
 
 import { hash } from 'node:crypto';

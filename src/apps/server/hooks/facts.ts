@@ -1,4 +1,8 @@
-/** The facts in a hook call, and the requests that they become. */
+/**
+ * The schema of the facts in a hook's call, and the policy requests that the call becomes. A fact
+ * is what the device knows about an action, such as whether it discards work: see
+ * `coding-agents/hooks/facts.ts`.
+ */
 import { optional } from 'superstruct';
 import type { HookCall } from '#actors/decisions/hooks/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -84,7 +88,10 @@ interface Call {
   readonly project?: string | undefined;
 }
 
-/** `job` comes from a verified token, never from the call. */
+/**
+ * Returns one request per action. A call without `project` comes from `halod` 1.0, and also gets
+ * the worst case of each. `job` comes from a verified token, never from the call.
+ */
 export function requestsOf(
   principal: EntityUid,
   { tool = '', actions: sent, arguments: input = {}, directory, project }: Call,

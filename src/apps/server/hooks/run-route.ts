@@ -1,4 +1,7 @@
-/** The route from which `halod finish` learns what the gateways recorded for its job. */
+/**
+ * The route from which `halod finish` learns, at the end of a CI job, what the job's model calls
+ * cost and what the gateways denied it.
+ */
 import { array, type Infer, optional } from 'superstruct';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import type { CallPosition } from '#actors/calls/records/call-store.js';
@@ -12,9 +15,9 @@ import { DAY_SECONDS } from '#runtime/time/units.js';
 const CALLS_PER_READ = 500;
 /** No index has the run, so the agent's calls are searched, for at most this long. */
 const SEARCH_MS = 4_000;
-/** Each is one line of the job's log. */
+/** The most denials to report. Each is one line of the job's log. */
 const DENIALS_MAX = 50;
-/** Each costs the read of a document. */
+/** The most sessions to check. Each costs the read of a document. */
 const SESSIONS_MAX = 100;
 /** The outcomes with which Halos stops a call, as opposed to failures of a provider or a client. */
 const DENIED: readonly string[] = [
@@ -91,7 +94,10 @@ async function reportOf(job: Job, sinceMs: number, context: RouteContext): Promi
   };
 }
 
-/** `found` is newest first. The result has no duplicates, because clients repeat a denied call. */
+/**
+ * Lists the denials. `found` is newest first. The result has no duplicates, because clients repeat
+ * a denied call.
+ */
 function denialsAmong(found: readonly RecordedCall[]): RunReport['denials'] {
   const denials = new Map<string, RunReport['denials'][number]>();
   const succeededLater = new Set<string>();
@@ -107,7 +113,7 @@ function denialsAmong(found: readonly RecordedCall[]): RunReport['denials'] {
   return [...denials.values()].slice(0, DENIALS_MAX);
 }
 
-/** Newest first. */
+/** Searches the agent's calls for those of this job, newest first. */
 async function findGatewayCalls(
   { agent, run }: Job,
   sinceMs: number,

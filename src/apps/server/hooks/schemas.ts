@@ -1,3 +1,6 @@
+/**
+ * The schemas of the hook routes: the call that `halod hook` sends, its result, and a confirmation.
+ */
 import { array, optional, string } from 'superstruct';
 import { damagedFiles } from '#actors/calls/schemas.js';
 import { APPROVERS_MAX } from '#actors/decisions/hooks/approvers.js';

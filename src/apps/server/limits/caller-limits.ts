@@ -1,4 +1,7 @@
-/** Completes a caller's effective limits with what other modules know about the caller. */
+/**
+ * Computes a caller's effective limits. The budgets actor has the amounts, and other modules add
+ * the caller's devices and agents, and any kill or deprovisioning that blocks it.
+ */
 import { agents } from '#actors/agents/contract.js';
 import {
   type BudgetInfo,
@@ -11,7 +14,7 @@ import { directory } from '#actors/directory/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
 import type { Ask } from '#runtime/actors/contract.js';
 
-/** More than a user enrolls. */
+/** The most devices that get a row, which is more than a user enrolls. */
 const DEVICES_MAX = 100;
 
 export interface BudgetLimits {
@@ -20,7 +23,10 @@ export interface BudgetLimits {
   readonly limits: EffectiveLimits;
 }
 
-/** Without a `device` or an `agent`, a user gets a row for each of theirs. */
+/**
+ * Returns a caller's limits from the budgets alone. Without a `device` or an `agent`, a user gets a
+ * row for each of theirs.
+ */
 export async function budgetLimitsOf(ask: Ask, caller: LimitedCaller): Promise<BudgetLimits> {
   const defined = await ask(budgets).list();
   const each: { device?: readonly string[]; agent?: readonly string[] } = {};

@@ -1,4 +1,7 @@
-/** What a caller may use: for oneself, and for viewers about any user, team, agent or key. */
+/**
+ * The routes that return a caller's limits and allowed models: users get their own, and viewers
+ * those of any user, team, agent or API key.
+ */
 
 import { optional } from 'superstruct';
 import { apiKeys } from '#actors/api-keys/contract.js';
@@ -20,7 +23,7 @@ import { limitsOf } from './caller-limits.js';
 const answers = [{ status: 200, description: RESTRICTED_FURTHER, body: effectiveLimits }] as const;
 const problems = [apiKeyProblems.api_key_not_found, budgetProblems.budgets_awaited];
 
-/** With `owner`, another user's key counts as not found. */
+/** Returns the limits of an API key. With `owner`, another user's key counts as not found. */
 async function keyLimits(
   { ask, clock }: RouteContext,
   id: string,

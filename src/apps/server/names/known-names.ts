@@ -69,7 +69,10 @@ function isNameOfHook(names: NameCheck, { kind, name }: Named): boolean {
   return builtInActionOf(name) !== undefined || CODING_AGENTS.some(isOf);
 }
 
-/** A rejected request of an MCP server that calls no tool is displayed under the server's name. */
+/**
+ * Returns a correction if a supposed tool is an MCP server. A rejected request of an MCP server
+ * that calls no tool is displayed under the server's name.
+ */
 export function serverTakenForTool(names: NameCheck, { kind, name }: Named): string | undefined {
   if (kind !== 'tool' || name.includes('/') || names.has('tool', name)) return undefined;
   if (!names.has('mcp-server', storedName('mcp-server', name))) return undefined;

@@ -1,3 +1,7 @@
+/**
+ * The routes that tell whether a name matches anything that Halos knows, so that `halo` and the
+ * console can warn about a mistyped target of a kill or a limit.
+ */
 import { optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import { unmatchedKills } from '#actors/kill-list/schemas.js';
@@ -54,7 +58,10 @@ const checkName = defineRoute({
   },
 });
 
-/** Each can cost several calls. A list with more needs cleaning up, not more marks. */
+/**
+ * The most unmatched kills to list. Each can cost several calls, and a list with more needs
+ * cleaning up.
+ */
 const UNMATCHED_MAX = 100;
 
 const listUnmatchedKills = defineRoute({

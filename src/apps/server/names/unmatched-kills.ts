@@ -20,7 +20,9 @@ import { checkTarget, hasUsage, type KnownNames, serverTakenForTool } from './kn
 export interface UnmatchedKill extends KillTarget {
   readonly title: string;
   readonly detail: string;
-  /** It cannot be a kill in advance: what it was meant for exists, and is not blocked. */
+  /**
+   * The kill cannot have been made in advance: what it was meant for exists, and is not blocked.
+   */
   readonly isMistake?: true;
 }
 
@@ -29,7 +31,7 @@ type Finding = Omit<UnmatchedKill, keyof KillTarget>;
 /** Targets that need calls of their own, per search. Older ones are taken to match. */
 const LOOKUPS_MAX = 300;
 
-/** Newest first, at most `limit`. With `only`, examines just that kill. */
+/** Returns at most `limit` such kills, newest first. With `only`, it examines just that kill. */
 export async function findUnmatchedKills(
   { ask, adminTokens }: Pick<RouteContext, 'ask' | 'adminTokens'>,
   known: KnownNames,
@@ -51,7 +53,7 @@ export async function findUnmatchedKills(
   return found;
 }
 
-/** One call settles the devices and users that exist, which most kills name. */
+/** Drops the kills of existing devices and users, which most kills name, with one call. */
 async function withoutEnrolled(ask: Ask, all: readonly KillTarget[]): Promise<KillTarget[]> {
   const idsOf = (wanted: string) => all.filter(({ kind }) => kind === wanted).map(({ id }) => id);
   const { ids, users } = await ask(devices).unknownOf({
@@ -78,6 +80,7 @@ function unknownName(noun: string, id: string, suggestion?: string): Finding {
   };
 }
 
+/** Examines kills one by one, and counts the lookups toward their limit. */
 class Search {
   private lookups = 0;
   private agentLookups = 0;
@@ -147,7 +150,10 @@ async function unknownDevice(ask: Ask, id: string): Promise<Finding> {
   };
 }
 
-/** The kill form starts with the kind `agent`. Devices name themselves, so no alert follows. */
+/**
+ * Returns a correction if a supposed agent is a device. The kill form starts with the kind `agent`.
+ * Devices name themselves, so no alert follows.
+ */
 async function deviceTakenForAgent(ask: Ask, name: string): Promise<string | undefined> {
   const [device] = await ask(devices).named({ name, limit: 1 });
   if (device === undefined || (await hasUsage(ask, 'agent', name))) return undefined;
@@ -180,7 +186,10 @@ async function unknownMandate(ask: Ask, id: string): Promise<Finding | undefined
   }
 }
 
-/** Shadow workers and custom gateways define releases too, so only a misspelling is reported. */
+/**
+ * Reports a misspelled experiment or rollout. Shadow workers and custom gateways define releases
+ * too, so any other unknown name may be valid.
+ */
 async function mistypedRelease(
   ask: Ask,
   kind: TrialKind,

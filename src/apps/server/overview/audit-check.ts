@@ -5,10 +5,10 @@ import type { ReplicaStatus } from '#actors/leader/contract.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { Problem } from './problem-codes.js';
 
-/** Three daily passes. */
+/** Verification is overdue after three missed daily passes. */
 const OVERDUE_MS = 3 * DAY_MS;
 
-/** At most one, because the replicas share the log. */
+/** Returns at most one problem, because the replicas share the log. */
 export function verificationProblems(all: readonly ReplicaStatus[], nowMs: number): Problem[] {
   const failures = all.flatMap(({ id, auditVerification }) =>
     auditVerification?.failure ? [{ id, ...auditVerification.failure }] : [],

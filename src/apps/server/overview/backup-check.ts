@@ -19,7 +19,7 @@ declare module '#http/routes/route.js' {
 
 /** The timeout of halos-backup.service. */
 const RUN_MAX_MS = 4 * HOUR_MS;
-/** A day has up to 25 hours. */
+/** The age at which a backup is overdue: a day, which has up to 25 hours, and one run. */
 const AGE_MAX_MS = 25 * HOUR_MS + RUN_MAX_MS;
 /** The time in which a new service must make its first backup. The daily timer runs twice in it. */
 const FIRST_WITHIN_MS = 2 * DAY_MS;

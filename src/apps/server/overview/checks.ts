@@ -1,6 +1,7 @@
 /**
- * The checks behind `GET /overview`. A feature reports its problems with one entry here, and
- * they appear in `halo_problems` too.
+ * The checks behind `GET /overview`, which lists an installation's current problems, each with a
+ * next step. A feature reports its problems with one entry in `OVERVIEW_CHECKS`, and they appear in
+ * the metric `halo_problems` too.
  */
 
 import { basename } from 'node:path';
@@ -57,7 +58,7 @@ export interface OverviewCheck {
   readonly name: string;
   /** The role needed to see the findings. */
   readonly role: Role;
-  /** It never finds a problem, so the metrics skip it. */
+  /** Set if the check never finds a problem, so that the metrics skip it. */
   readonly onlyCounts?: true;
   readonly run: (context: OverviewContext) => Promise<Findings>;
 }
@@ -187,7 +188,10 @@ async function checkGateways({ ask }: OverviewContext): Promise<Findings> {
   };
 }
 
-/** A gateway without any connection is reported as a whole. */
+/**
+ * Reports the disconnected processes of a connected gateway. A gateway without any connection is
+ * reported as a whole.
+ */
 function vanishedProcesses({ id, name, state, awaited }: GatewayState): Problem[] {
   const hosts = onHosts(awaited.filter(({ connected }) => !connected));
   if (state === 'disconnected' || hosts === '') return [];
@@ -311,7 +315,7 @@ async function countApprovals({ ask }: OverviewContext): Promise<Findings> {
   return { counts: { pendingApprovals: items.length } };
 }
 
-/** Problems of equal severity appear in this order. */
+/** All checks. Problems of equal severity appear in this order. */
 export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'replicas', role: 'viewer', run: checkReplicas },
   { name: 'for lost writes', role: 'viewer', run: checkLosses },

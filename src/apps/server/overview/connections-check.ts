@@ -1,4 +1,7 @@
-/** The overview's problems about connections that allow more than `connections.yaml` does now. */
+/**
+ * The overview's problems about users' OAuth connections to MCP servers that allow more than
+ * `connections.yaml` does now: the server was removed, or its scopes were narrowed.
+ */
 
 import {
   leftoverCommand,
@@ -10,9 +13,11 @@ import type { Ask } from '#runtime/actors/contract.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 
-/** The search reads every connection. This limits it to one page of users in each such period. */
+/**
+ * How long a result is cached for each page of users, because the search reads every connection.
+ */
 const CACHED_PER_PAGE_MS = 2_000;
-/** Further servers appear as these are dealt with. */
+/** The most servers to report. Further servers appear as these are dealt with. */
 const NAMED_MAX = 10;
 
 const cache = new WeakMap<Ask, { readonly untilMs: number; readonly problems: Problem[] }>();

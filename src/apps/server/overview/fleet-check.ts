@@ -1,4 +1,7 @@
-/** Overview problems about device posture and the release pointer. */
+/**
+ * The overview's problems about noncompliant devices, and about the release pointer, which is a
+ * signed statement of the software or configuration bundle that devices should run.
+ */
 
 import { fleet } from '#actors/fleet/contract.js';
 import type { FleetFacts } from '#actors/fleet/metrics.js';
@@ -10,7 +13,8 @@ import type { Problem } from './problem-codes.js';
 const RENEW = 'Sign a new pointer with `halo fleet sign-pointer`, and publish it.';
 
 /**
- * Reuses the counts kept for the metrics, because counting a large fleet every second is costly.
+ * Returns the problems. The posture counts are those kept for the metrics, because counting a large
+ * fleet every second is costly.
  */
 export async function checkFleet({
   ask,
@@ -35,7 +39,7 @@ export async function checkFleet({
   return { problems };
 }
 
-/** The most urgent problem only. */
+/** Returns only the most urgent problem of the pointer. */
 export function pointerProblems(pointer: PointerStatus, nowMs: number): Problem[] {
   const { state, error, expiresAtMs = 0 } = pointer;
   const nextStep = error?.code === 'unreachable' ? 'Check the registry and its URL.' : RENEW;

@@ -1,3 +1,7 @@
+/**
+ * Derives each gateway's state, for the overview and the search: connected, lagging or
+ * disconnected.
+ */
 import { type GatewayInfo, gateways, type ProcessInfo } from '#actors/gateways/contract.js';
 import type { Ask } from '#runtime/actors/contract.js';
 

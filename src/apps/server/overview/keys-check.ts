@@ -1,4 +1,7 @@
-/** The overview's problems about API keys. */
+/**
+ * The overview's problems about API keys: expired ones that are still used, limits that no budget
+ * enforces, and keys that expire soon.
+ */
 
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { findKeyBudget } from '#actors/api-keys/key-limit.js';
@@ -9,7 +12,7 @@ import { expiringKeys } from '../api-keys/key-usage.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 
-/** The others follow as these are resolved. */
+/** The most keys to name. The others follow as these are resolved. */
 const NAMED_MAX = 10;
 
 type Context = Pick<OverviewContext, 'ask' | 'clock'>;

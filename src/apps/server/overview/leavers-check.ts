@@ -6,7 +6,7 @@ import { listedRoles } from '../teams/listed-roles.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 
-/** Further users appear as these are dealt with. */
+/** The most users to report. Further ones appear as these are dealt with. */
 const NAMED_MAX = 10;
 
 export async function checkLeavers({

@@ -59,7 +59,10 @@ export async function checkLimits({
   return { problems: [...problems, ...misnamed.slice(0, NAMED_MAX)] };
 }
 
-/** A change through Halos is left out, because its preview warned of these amounts. */
+/**
+ * Reports amounts that kept their number when their budget's period changed. A change through Halos
+ * is left out, because its preview warned of these amounts.
+ */
 async function unconvertedAmounts(ask: OverviewContext['ask']): Promise<Problem[]> {
   const all = await ask(budgets).unconvertedAmounts();
   if (all.length === 0) return [];

@@ -49,7 +49,10 @@ function problemOf(source: string, { kind, name }: Named, { suggestion }: NameRe
   } as const;
 }
 
-/** A kill may be made in advance on purpose, so only an evident mistake raises an alert. */
+/**
+ * Reports the kills that match nothing. A kill may be made in advance on purpose, so only an
+ * evident mistake raises an alert.
+ */
 async function unmatchedKills(context: OverviewContext, known: KnownNames): Promise<Problem[]> {
   const found = await findUnmatchedKills(context, known, NAMED_MAX + 1);
   return found.map(({ kind, id, title, detail, isMistake }) => ({

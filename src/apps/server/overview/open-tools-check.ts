@@ -3,7 +3,7 @@
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import type { Problem } from './problem-codes.js';
 
-/** `halo policy check` lists more. */
+/** The most rules to name. `halo policy check` lists more. */
 const NAMED_MAX = 3;
 
 export function openToolProblems(issues: readonly PolicyIssue[]): Problem[] {

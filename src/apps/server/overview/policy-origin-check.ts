@@ -1,3 +1,7 @@
+/**
+ * The overview's check of a policy that `halo policy sync` deploys from Git. It reports the active
+ * commit, and a problem if the sync has stopped or failed.
+ */
 import type { Info } from '#http/schema/info.js';
 import { type PolicyOrigin, readOrigin } from '../policy/policy-origin.js';
 import { replicaStatusOf } from '../replica-status.js';
@@ -11,7 +15,10 @@ declare module '#http/routes/route.js' {
   }
 }
 
-/** Many runs of a timer that fires every minute. */
+/**
+ * The sync counts as stopped after this time, which is many runs of a timer that fires every
+ * minute.
+ */
 const CHECKED_WITHIN_MS = 30 * 60_000;
 const COMMIT_SHOWN = 12;
 

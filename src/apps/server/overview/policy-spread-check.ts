@@ -8,8 +8,8 @@ import { replicaName } from './replicas.js';
 const DIGEST_SHOWN = 12;
 
 /**
- * At most one. It does not claim which policy is the right one: a replica that restarted on old
- * files has loaded its policy last.
+ * Returns at most one problem. It does not claim which policy is the right one: a replica that
+ * restarted on old files has loaded its policy last.
  */
 export function policySpreadProblems(all: readonly ReplicaStatus[]): Problem[] {
   const sharing = ({ policy }: ReplicaStatus): number =>

@@ -1,4 +1,7 @@
-/** The overview's problems about outdated prices. */
+/**
+ * The overview's problems about gateways' model prices: downloads that keep failing, a source that
+ * no longer changes, and spend that is charged at estimated prices.
+ */
 
 import { calls, type SpendReport } from '#actors/calls/contract.js';
 import { catalogs, type ProcessPrices } from '#actors/catalog/contract.js';
@@ -13,11 +16,16 @@ import type { Problem } from './problem-codes.js';
 type Context = Pick<OverviewContext, 'ask' | 'clock'>;
 
 const DAYS = 7;
-/** Less than this hardly moves a budget, and the first few calls prove nothing. */
+/**
+ * The least estimated spend to report. Less than this hardly moves a budget, and the first few
+ * calls prove nothing.
+ */
 const MATERIAL = { share: 0.1, microusd: 5 * MICROUSD_PER_DOLLAR };
 const MODELS_MAX = 200;
 const NAMED_MAX = 5;
-/** A source that is down for a few hours needs no action. */
+/**
+ * When failing downloads become a problem. A source that is down for a few hours needs no action.
+ */
 const LASTING = { failures: 3, ageMs: 2 * DAY_MS };
 /** A spend report reads storage, which is too costly for every second. */
 const CACHED_MS = 10_000;
@@ -38,7 +46,10 @@ export async function checkPrices(context: Context): Promise<{ problems: Problem
   };
 }
 
-/** A 1.5 gateway reports its last download as `datedAtMs`. */
+/**
+ * Whether a gateway's downloads have failed for long. A 1.5 gateway reports its last download as
+ * `datedAtMs`.
+ */
 function keepsFailing(prices: ProcessPrices, nowMs: number): boolean {
   const { failures, source, datedAtMs, checkedAtMs = datedAtMs } = prices;
   const isRecent = source === 'downloaded' && nowMs - checkedAtMs < LASTING.ageMs;
@@ -92,7 +103,10 @@ function failingUpdates(failing: readonly ProcessPrices[]): Problem[] {
   ];
 }
 
-/** Counts only models that still lack a price, so that a fix ends it and cut streams cause none. */
+/**
+ * Reports estimated spend. Counts only models that still lack a price, so that a fix ends it and
+ * cut streams cause none.
+ */
 async function estimates(all: readonly ProcessPrices[], context: Context): Promise<Problem[]> {
   const estimating = all.filter(({ estimated }) => estimated.length > 0);
   if (estimating.length === 0) return [];

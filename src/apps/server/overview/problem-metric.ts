@@ -7,15 +7,15 @@ export interface ProblemKind {
   readonly severity: string;
 }
 
-/** Frequent scrapes share one run of the checks, as consoles do. */
+/** Scrapes within this time share one run of the checks, as consoles do. */
 const SHARED_MS = 1_000;
 /** A scrape never waits longer, because the other metrics matter most when storage hangs. */
 const WAIT_MS = 1_000;
-/** Two scrapes at the usual interval. An older result could hide a problem. */
+/** A result is trusted for two scrapes at the usual interval. An older one could hide a problem. */
 const RESULT_AGE_MAX_MS = 30_000;
 const UNKNOWN: ProblemKind = { code: 'check_failed', severity: 'warning' };
 
-/** For the main thread. The checks run only when the metrics are scraped. */
+/** Runs on the main thread, and starts the checks only when the metrics are scraped. */
 export class ProblemMetric {
   private last: { readonly problems: readonly ProblemKind[]; readonly atMs: number } | undefined;
   private running: Promise<void> | undefined;

@@ -13,11 +13,11 @@ interface Cause {
   /** Completes "Provider NAME …". */
   readonly state: string;
   readonly nextStep: string;
-  /** It does not end without an administrator. */
+  /** The failure does not end without an administrator. */
   readonly isLasting?: true;
 }
 
-/** Most urgent first. */
+/** The known causes of a failure, the most urgent first. */
 const CAUSES: ReadonlyMap<string, Cause> = new Map([
   [
     'out_of_credit',

@@ -82,7 +82,10 @@ function missingUrl(replicas: readonly Replica[], needs: Needs): Problem[] {
   });
 }
 
-/** A setup without a domain has a loopback URL, which stops working once it spans machines. */
+/**
+ * Returns the replicas whose links work on no other machine. A setup without a domain has a
+ * loopback URL, which stops working once it spans machines.
+ */
 function withUnreachableLinks<One extends ReplicaStatus>(replicas: readonly One[]): One[] {
   const spansMachines = new Set(replicas.flatMap(({ host }) => host ?? [])).size > 1;
   return replicas.filter(({ provisions }) => {
@@ -104,7 +107,10 @@ function missing(
   return [{ code: 'replica_setting_missing', title: `${who} no ${setting}`, subject, ...text }];
 }
 
-/** A rotation adds a key everywhere before any replica uses it, so it never causes this. */
+/**
+ * Reports a replica that lacks the key that another one uses. A rotation adds a key everywhere
+ * before any replica uses it, so it never causes this.
+ */
 function unknownKey(replicas: readonly Replica[], key: (typeof KEYS)[number]): Problem[] {
   const withKeys = replicas.filter(({ provisions }) => provisions[key.field].length > 0);
   for (const user of withKeys) {
@@ -125,7 +131,10 @@ function unknownKey(replicas: readonly Replica[], key: (typeof KEYS)[number]): P
   return [];
 }
 
-/** The URL is the issuer of agent tokens, and part of each connection's redirect URI. */
+/**
+ * Reports different public URLs. The URL is the issuer of agent tokens, and part of each
+ * connection's redirect URI.
+ */
 function differingUrls(replicas: readonly Replica[]): Problem[] {
   const urls = new Set(replicas.flatMap(({ provisions }) => provisions.publicUrl ?? []));
   if (urls.size < 2) return [];

@@ -8,16 +8,22 @@ import { replicaStatusOf } from '../replica-status.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 
-/** Long enough to be noticed. The System screen keeps the replica for a day. */
+/**
+ * How long a vanished replica is a problem: long enough to be noticed. The System screen keeps it
+ * for a day.
+ */
 const VANISHED_REPORTED_MS = HOUR_MS;
-/** A crash loop leaves many. */
+/** The most vanished replicas that the route lists. A crash loop can leave many more. */
 const VANISHED_LISTED_MAX = 50;
 
 interface KnownReplicas extends Replicas {
   readonly running: readonly (ReplicaStatus & { readonly current: boolean })[];
 }
 
-/** This replica's own status is current, and exists even if it is not published. */
+/**
+ * Returns the running and the vanished replicas. This replica's own status is current, and exists
+ * even if it is not published.
+ */
 export async function knownReplicas({
   ask,
   status,
@@ -37,12 +43,12 @@ export async function knownReplicas({
   };
 }
 
-/** Such as `web-1 (…1a2b3c4d)`. Several replicas can share a host. */
+/** Returns a name such as `web-1 (…1a2b3c4d)`, because several replicas can share a host. */
 export function replicaName({ id, host }: Pick<ReplicaStatus, 'id' | 'host'>): string {
   return host === undefined ? `…${id.slice(-8)}` : `${host} (…${id.slice(-8)})`;
 }
 
-/** At most one, which names the latest. */
+/** Returns at most one problem, which names the replica that vanished last. */
 export function vanishedProblems({ vanished, nowMs }: Replicas): Problem[] {
   const recent = vanished.filter(({ lastSeenAtMs }) => nowMs - lastSeenAtMs < VANISHED_REPORTED_MS);
   const [latest] = recent;

@@ -1,4 +1,7 @@
-/** The overview's problems about the file backend's disk reserve. */
+/**
+ * The overview's problems about the file backend's disk reserve, which is space that is set aside
+ * so that kills can still be written on a full disk.
+ */
 
 import type { ReserveStatus } from '#storage/disk-reserve.js';
 import type { Problem } from './problem-codes.js';

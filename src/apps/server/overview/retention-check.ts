@@ -5,7 +5,7 @@ import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 import { reserveProblems } from './reserve-check.js';
 
-/** With less time left, the problem is critical. */
+/** A disk with less than this many days of space left is a critical problem. */
 const URGENT_DAYS = 2;
 const MEGABYTE = 1_000_000;
 

@@ -34,7 +34,10 @@ function currentRun(context: RouteContext): Run {
   return run;
 }
 
-/** A check that fails becomes a problem, so that it hides no others. A storage outage is a 503. */
+/**
+ * Runs one check. A check that fails becomes a problem, so that it hides no others. A storage
+ * outage is a 503.
+ */
 async function findingsOf(check: OverviewCheck, context: OverviewContext): Promise<Findings> {
   try {
     return await check.run(context);

@@ -11,7 +11,7 @@ import type { Problem } from './problem-codes.js';
 
 type Context = Pick<OverviewContext, 'ask' | 'clock' | 'settings'>;
 
-/** Further users appear as these are dealt with. */
+/** The most users to name. Further ones appear as these are dealt with. */
 const NAMED_MAX = 10;
 /** Finding the holders reads every device, session and API key: too much for each second. */
 const CACHED_MS = 10_000;

@@ -1,3 +1,4 @@
+/** The overview's problem about `*.cedar.trial` files that are invalid. */
 import { decisions } from '#actors/decisions/contract.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';

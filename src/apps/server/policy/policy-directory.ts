@@ -18,7 +18,10 @@ import type { PolicyFile } from '#policy/validation/issue.js';
 import { decodeText, TextError } from '#runtime/text/decode-text.js';
 import { SETTINGS_NAMES } from '../modules.js';
 
-/** A policy beyond these limits is too large to review, so it is probably a mistake. */
+/**
+ * The most files in a policy. Beyond this or the limits below, it is too large to review, and so
+ * probably a mistake.
+ */
 export const FILES_MAX = 1_000;
 export const TRIALS_MAX = 100;
 const FILE_BYTES_MAX = 1_048_576;
@@ -46,7 +49,7 @@ export interface DirectoryFingerprint {
   readonly writtenAtMs: number;
 }
 
-/** Rejects with an `Error` that names what cannot be read. */
+/** Returns the directory's fingerprint. Rejects with an `Error` that names what cannot be read. */
 export async function fingerprintPolicyDirectory(path: string): Promise<DirectoryFingerprint> {
   const { directory, names } = await listEntries(path);
   const files = [...names]
@@ -58,7 +61,10 @@ export async function fingerprintPolicyDirectory(path: string): Promise<Director
   return fingerprintOf(directory, files);
 }
 
-/** Undefined if the directory has no trial. Rejects if it cannot be read. */
+/**
+ * Returns a fingerprint of the trial files. Undefined if the directory has no trial. Rejects if it
+ * cannot be read.
+ */
 export async function fingerprintTrials(path: string): Promise<string | undefined> {
   const { directory, names } = await listEntries(path);
   const files = trialsAmong(names);
@@ -109,7 +115,10 @@ export async function policyCommit(path: string, digest: string): Promise<string
   return policyDigest(found.files) === digest ? found.commit : null;
 }
 
-/** A trial that cannot be used has a `fault`. Rejects only if the directory cannot be read. */
+/**
+ * Reads the `*.cedar.trial` files. A trial that cannot be used has a `fault`. Rejects only if the
+ * directory cannot be read.
+ */
 export async function readTrials(path: string): Promise<readonly PolicyFile[]> {
   const { directory, names } = await listEntries(path);
   const files: PolicyFile[] = [];
@@ -131,7 +140,7 @@ export async function readTrials(path: string): Promise<readonly PolicyFile[]> {
   return files;
 }
 
-/** One more than the limit, so that exceeding it is reported. */
+/** Returns the trial files, up to one more than the limit, so that exceeding it is reported. */
 function trialsAmong(names: ReadonlySet<string>): string[] {
   return [...names]
     .filter(trialFileName)
@@ -146,7 +155,10 @@ export function isInIgnoredFolder(path: string): boolean {
     .some((folder) => IGNORED_FOLDER.test(folder));
 }
 
-/** Writing a trial must not postpone the loading of the policy. */
+/**
+ * Whether a file counts for the fingerprint. Writing a trial must not postpone the loading of the
+ * policy.
+ */
 function isWatched(name: string): boolean {
   if (name.includes(`.cedar${TRIAL_SUFFIX}`) && !name.endsWith('.cedar')) return false;
   return WATCHED_NAME_PARTS.some((part) => name.includes(part));

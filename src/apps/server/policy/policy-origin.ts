@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { type Infer, is, number, optional, string, type } from 'superstruct';
 import { parseJson } from '#runtime/json.js';
 
-/** In the policy directory. It is no policy file, so changing it reloads nothing. */
+/**
+ * The file's name in the policy directory. It is not a policy file, so changing it reloads nothing.
+ */
 export const ORIGIN_FILE = '.origin';
 /** Starts the name of each folder that the link to a deployed policy can point to. */
 export const VERSION_PREFIX = 'version-';
@@ -21,7 +23,7 @@ const origin = type({
 });
 export type PolicyOrigin = Infer<typeof origin>;
 
-/** Undefined if the file is missing or damaged. */
+/** Returns the origin, or undefined if the file is missing or damaged. */
 export async function readOrigin(directory: string): Promise<PolicyOrigin | undefined> {
   const value = parseJson(await readFile(join(directory, ORIGIN_FILE), 'utf8').catch(() => ''));
   return is(value, origin) ? value : undefined;

@@ -17,7 +17,10 @@ export interface CheckDirectory {
   readonly stamp: string;
 }
 
-/** Undefined if the directory changed while it was being read, so the caller must try again. */
+/**
+ * Reads and validates a policy. Undefined if the directory changed while it was being read, so the
+ * caller must try again.
+ */
 export async function checkDirectory(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
   const { path, stamp } = input;
   const files = await readPolicyDirectory(path).catch((error: unknown) => error as Error);
@@ -26,7 +29,10 @@ export async function checkDirectory(input: CheckDirectory): Promise<CheckedPoli
   return files instanceof Error ? uncheckedPolicy(files.message) : checkFiles(files);
 }
 
-/** `packed` is the active policy. Undefined if the trials changed while they were being read. */
+/**
+ * Reads and validates the trial files. `packed` is the active policy. Undefined if the trials
+ * changed while they were being read.
+ */
 export async function checkTrials(
   input: CheckDirectory & { readonly packed: string },
 ): Promise<CheckedTrial | undefined> {

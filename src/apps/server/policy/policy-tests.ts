@@ -1,4 +1,8 @@
-/** `halo policy test`: decides example requests as a server that enforces the policy would. */
+/**
+ * `halo policy test`: decides the example requests in `tests.yaml` as a server that enforces the
+ * policy would. An example is a hook's tool call on an imaginary device, or a plain action. Nothing
+ * is run.
+ */
 
 import { array, define, type Infer, object, optional, refine } from 'superstruct';
 import type { Decide } from '#actors/decisions/contract.js';
@@ -117,7 +121,7 @@ interface FailedTest extends Omit<Outcome, 'request'> {
   readonly decided: string | undefined;
 }
 
-/** Leaves out the examples whose `policy` is one of `onTrial`. */
+/** Runs the tests in the file at `path`, except those whose `policy` is one of `onTrial`. */
 export async function testPolicy(
   policy: Policy,
   path: string,
@@ -208,7 +212,10 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
   }
 }
 
-/** Treats every file as absent, except `unsaved`, so the result is the same on every machine. */
+/**
+ * Builds an example's tool call. Treats every file as absent, except `unsaved`, so the result is
+ * the same on every machine.
+ */
 function callOf(one: Example, home: string, directory: string): LocalCall {
   const unsaved = (one.unsaved ?? []).map((path) =>
     resolvePath(

@@ -63,6 +63,7 @@ export class PolicyWatch implements PolicySource {
     this.inherited = openPolicy(last, newEngine(), { clock, log }).policy;
   }
 
+  /** Retains and saves an outcome that has become the active policy. */
   noted(outcome: PolicyOutcome): void {
     const checked = this.candidates.get(outcome);
     if (checked === undefined) return;
@@ -70,6 +71,10 @@ export class PolicyWatch implements PolicySource {
     this.saving = this.saving.then(() => this.retained.saved?.save(checked));
   }
 
+  /**
+   * Polls the directory. Returns an outcome once changed files are stable and validated, and
+   * otherwise undefined.
+   */
   async next(): Promise<PolicyOutcome | undefined> {
     const fingerprint = await fingerprintPolicyDirectory(this.path).catch(
       (error: unknown) => error as Error,
@@ -103,7 +108,10 @@ export class PolicyWatch implements PolicySource {
     await Promise.all([this.pool.close(), this.saving]);
   }
 
-  /** Also accepts old file timestamps as proof, so that a starting server need not wait. */
+  /**
+   * Whether the files have stopped changing. Also accepts old file timestamps as proof, so that a
+   * starting server need not wait.
+   */
   private isStable(fingerprint: DirectoryFingerprint | Error, nowMs: number): boolean {
     if (nowMs - this.sinceMs >= STABLE_MS) return true;
     return (
@@ -111,7 +119,10 @@ export class PolicyWatch implements PolicySource {
     );
   }
 
-  /** Reports a pool failure or timeout as a policy that could not be validated. */
+  /**
+   * Validates on the pool. Reports a pool failure or timeout as a policy that could not be
+   * validated.
+   */
   private async check(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
     const deadline = new AbortController();
     const timer = this.clock.schedule(() => deadline.abort(), CHECK_MAX_MS);
@@ -127,7 +138,10 @@ export class PolicyWatch implements PolicySource {
     }
   }
 
-  /** Yields to the event loop between steps, so that pending decisions are not delayed. */
+  /**
+   * Opens a policy, unless it was already reported. Yields to the event loop between steps, so that
+   * pending decisions are not delayed.
+   */
   private async report(checked: CheckedPolicy): Promise<PolicyOutcome | undefined> {
     const { digest, issues } = checked;
     const reportedKey = digest === '' ? JSON.stringify(issues) : digest;

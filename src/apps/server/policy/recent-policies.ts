@@ -1,8 +1,11 @@
-/** The policies that this replica has used lately, so that replicas compare them without clocks. */
+/**
+ * Tracks the policies that this replica has used lately. Replicas publish these lists, and the
+ * overview reports two that have none in common, without comparing their clocks.
+ */
 
-/** Longer than a ConfigMap or a Git sync takes to reach every replica. */
+/** How long replicas may differ: longer than a ConfigMap or a Git sync takes to reach them all. */
 export const POLICY_SPREAD_MS = 5 * 60_000;
-/** A change every ten seconds. Beyond it, the oldest are dropped. */
+/** The most digests to keep, enough for a change every ten seconds. The oldest are dropped. */
 const DIGESTS_MAX = 30;
 
 export class RecentPolicies {

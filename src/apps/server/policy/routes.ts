@@ -1,4 +1,7 @@
-/** The active policy: where it came from, its mode, and what each rule stopped. */
+/**
+ * The routes that describe the active policy: where it came from, its mode, and what each rule has
+ * stopped.
+ */
 
 import { resolve } from 'node:path';
 import { calls } from '#actors/calls/contract.js';
@@ -43,7 +46,10 @@ const getActivePolicy = defineRoute({
   },
 });
 
-/** Each rule's counts are in the order of `RULE_OUTCOMES`, so that the entity tag is stable. */
+/**
+ * Groups the counts by rule. Each rule's counts are in the order of `RULE_OUTCOMES`, so that the
+ * entity tag is stable.
+ */
 function byRule(counts: readonly RuleCount[]): Map<string, RuleCount[]> {
   const rank = ({ outcome }: RuleCount): number => RULE_OUTCOMES.indexOf(outcome);
   const grouped = new Map<string, RuleCount[]>();

@@ -1,6 +1,7 @@
 /**
- * The result of the last validation, in a file. Validating takes a third of a start's CPU time,
- * during which a single gateway serves no calls, and the policy has seldom changed.
+ * Saves the result of the last policy validation in a file, for the next start. Validating takes a
+ * third of a start's CPU time, during which a single gateway serves no calls, and the policy has
+ * seldom changed.
  *
  * The file's MAC covers the result, the policy's files and the program that validated them. If
  * anything differs or fails, the result counts as absent, and the policy is validated in full.
@@ -63,7 +64,7 @@ export class SavedPolicy {
     }
   }
 
-  /** Never rejects: without the file, the next start only takes longer. */
+  /** Writes the result. Never rejects: without the file, the next start only takes longer. */
   async save(checked: CheckedPolicy): Promise<void> {
     if (checked.digest === this.saved) return;
     try {
@@ -81,7 +82,10 @@ export class SavedPolicy {
     return `${await this.unchangedBuild()}\n${digest}\n${result}`;
   }
 
-  /** Throws after an upgrade in place, because the old validator may still be running. */
+  /**
+   * Returns the program's digest. Throws after an upgrade in place, because the old validator may
+   * still be running.
+   */
   private async unchangedBuild(): Promise<string> {
     const [running, installed] = await Promise.all([this.runningBuild, this.build()]);
     if (running !== installed) throw new Error('the installed program has changed');

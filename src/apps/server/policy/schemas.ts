@@ -18,7 +18,7 @@ export const policyCommit = fields({
   checkedAt: time('When the branch was last fetched.'),
 });
 
-/** Empty if no policy is loaded. */
+/** The active policy. Empty if no policy is loaded. */
 export const policySummary = fields({
   digest: optional(name('SHA-256 of all its files, in hexadecimal.')),
   acceptedAt: optional(time('When it replaced another policy.')),
@@ -68,7 +68,7 @@ export const trialExample = fields({
   targets: optional(string()),
 });
 
-/** Without a trial, `files` is empty. */
+/** The results of a trial. Without a trial, `files` is empty. */
 export const policyTrial = fields({
   files: array(string()),
   valid: yesOrNo('False if `issues` has an error. No call is tried then.'),

@@ -1,4 +1,7 @@
-/** Shows with a request for an exception the call that the rule had stopped. */
+/**
+ * Adds context to a user's request for an exception to a rule: the user's last call that the rule
+ * had stopped.
+ */
 
 import { calls } from '#actors/calls/contract.js';
 import { summariesOf } from '#actors/calls/records/review.js';
@@ -19,7 +22,10 @@ export const STOPPED_CALL: RequestDetails = {
   add: withStoppedCall,
 };
 
-/** As in Activity, only auditors see a command. Approvers and the requester see its rules. */
+/**
+ * Adds the call. As in Activity, only auditors see a command. Approvers and the requester see its
+ * rules.
+ */
 async function withStoppedCall(
   ask: Ask,
   request: RequestInfo,

@@ -1,4 +1,7 @@
-/** Evaluates a call under the active and the proposed policy. It can change nothing. */
+/**
+ * Evaluates one call under the active policy and under the proposed one, which includes the
+ * `*.cedar.trial` files, and reports any difference. It changes nothing.
+ */
 
 import type { Difference } from '#actors/calls/rules/trial-counts.js';
 import { Evaluation, normalizeCall } from '#actors/decisions/evaluation.js';
@@ -16,9 +19,9 @@ export interface Comparison {
 }
 
 /**
- * Both results are those of enforce mode, before any confirmation, approval or mandate. The active
- * policy is evaluated again, from its cache, so that a kill or a grant since the decision does not
- * look like the trial's effect.
+ * Compares the two results. Both results are those of enforce mode, before any confirmation,
+ * approval or mandate. The active policy is evaluated again, from its cache, so that a kill or a
+ * grant since the decision does not look like the trial's effect.
  */
 export function compare(call: DecidedCall, active: Policy, proposed: Policy): Comparison {
   const { hook } = call.input;

@@ -1,4 +1,7 @@
-/** What the proposed policy would have changed. */
+/**
+ * `GET /policy/trial`: reports the calls whose result the `*.cedar.trial` files would have changed,
+ * by rule and with examples.
+ */
 import { optional } from 'superstruct';
 import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE } from '#actors/calls/rules/rule-counts.js';
@@ -14,7 +17,9 @@ import { shortText } from '#summaries/summary.js';
 import { rolesOf } from '../self-service/me-routes.js';
 import { policyTrial, type trialExample } from './schemas.js';
 
-/** Shared among the rules of a response. Each takes one or two reads of storage. */
+/**
+ * The most examples, shared among the rules of a response. Each takes one or two reads of storage.
+ */
 const EXAMPLES_MAX = 40;
 const ISSUES_MAX = 20;
 /** A call record has a replica's time, and its decision that of storage. */
@@ -75,7 +80,7 @@ export const getPolicyTrial = defineRoute({
   },
 });
 
-/** Release 1.3 counts no kinds, and tries only hook calls. */
+/** Counts the tried calls by kind. Release 1.3 counts no kinds, and tries only hook calls. */
 function byKind(counts: TrialCounts | null): NonNullable<Info<typeof policyTrial>['kinds']> {
   const { model = 0, tool = 0, egress = 0, other = 0 } = counts?.kinds ?? {};
   const hook = (counts?.calls ?? 0) - model - tool - egress - other;
@@ -92,7 +97,10 @@ function byDirection(
   return { stricter: affected('stricter'), looser: affected('looser') };
 }
 
-/** One at a time, so that new call records are not kept waiting. */
+/**
+ * Adds each example's command. It reads one at a time, so that new call records are not kept
+ * waiting.
+ */
 async function withCommands(
   ask: Ask,
   examples: readonly Example[],
@@ -108,7 +116,10 @@ async function withCommands(
   return shown;
 }
 
-/** For another tool, its action and resource. Undefined once the text has expired or is erased. */
+/**
+ * Returns an example's command, or for another tool its action and resource. Undefined once the
+ * text has expired or is erased.
+ */
 async function commandOf(
   ask: Ask,
   { ref, atMs, kind = 'hook' }: Example,

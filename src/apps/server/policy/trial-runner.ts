@@ -1,6 +1,10 @@
 /**
- * Tries calls under the proposed policy, after their decisions are committed. It has no unit
- * of work, so it can neither change a result, open an approval nor write an audit record.
+ * Runs a policy *trial*: evaluates real calls again under the proposed policy, which includes the
+ * `*.cedar.trial` files, and counts those whose result would change.
+ *
+ * Calls are queued after their decisions are committed, and tried in short slices on the same
+ * thread. The runner has no unit of work, so it can neither change a result, open an approval nor
+ * write an audit record.
  */
 
 import { calls } from '#actors/calls/contract.js';
@@ -38,15 +42,15 @@ interface TrialEnvironment {
   readonly evidence: EvidenceRecorder;
 }
 
-/** One batch of decisions. Further calls are skipped. */
+/** The most calls that wait, which is one batch of decisions. Further calls are skipped. */
 export const QUEUED_MAX = 128;
 /** No new call is tried after this much uninterrupted work. */
 const SLICE_MS = 1;
 /** The pause after a slice, relative to its length. Trials take at most a tenth of the thread. */
 const PAUSE_FACTOR = 9;
-/** Also the most that a restart loses. */
+/** How often the counts are stored, which is also the most that a restart loses. */
 const STORED_EVERY_MS = 5_000;
-/** Enough to tell the examples of one rule apart. */
+/** The length of an example's key, enough to tell the examples of one rule apart. */
 const KEY_LENGTH = 12;
 /** Several names as long as that of an EKS cluster. */
 const TARGETS_LENGTH_MAX = 300;
@@ -76,7 +80,10 @@ export class TrialRunner implements Trials {
     return this.trial?.summary;
   }
 
-  /** Calls also wait for a trial that is being loaded, as after a start. */
+  /**
+   * Whether to pass decided calls to `add`. Calls also wait for a trial that is being loaded, as
+   * after a start.
+   */
   get wantsCalls(): boolean {
     return this.trial?.proposed !== undefined || this.isLoading;
   }
@@ -106,7 +113,9 @@ export class TrialRunner implements Trials {
     this.resume();
   }
 
-  /** A failed write is not repeated, because it may have been committed. */
+  /**
+   * Stores the counts so far. A failed write is not repeated, because it may have been committed.
+   */
   async flush(): Promise<void> {
     const { ask, clock } = this.environment;
     const { trial, tried, skipped } = this;
@@ -175,7 +184,10 @@ export class TrialRunner implements Trials {
     }
   }
 
-  /** A command often does not name its targets, without which a false alarm looks like a hit. */
+  /**
+   * Returns an example's key and targets. A command often does not name its targets, without which
+   * a false alarm looks like a hit.
+   */
   private describe(input: Decide): Pick<Example, 'key' | 'targets'> {
     const { evidence } = this.environment;
     const all = new RecordedHookCall({ sent: input.request, ...input }, evidence).targets();

@@ -1,6 +1,7 @@
 /**
- * Watches the trials of a policy directory. It shares no worker and no engine with the policy's own
- * watch, so a slow or invalid trial holds up nothing.
+ * Watches the `*.cedar.trial` files of a policy directory, and builds the proposed policy from
+ * them. It shares no worker and no engine with the policy's own watch, so a slow or invalid trial
+ * holds up nothing.
  */
 
 import { newEngine, openPolicy, type Policy } from '#policy/policy.js';

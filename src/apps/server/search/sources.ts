@@ -66,7 +66,7 @@ function searchList(
     .map((hit) => ({ ...hit, place: hit.id }));
 }
 
-/** For records that are found only by their whole ID. */
+/** Builds a source whose records are found only by their whole ID. */
 function byId(
   form: RegExp,
   find: (query: SearchQuery, context: RouteContext) => Promise<Omit<Hit, 'place'> | undefined>,
@@ -78,6 +78,7 @@ function byId(
   };
 }
 
+/** Returns an error handler that yields `value` for this problem, and rethrows any other error. */
 function fallbackOn<Value>({ code }: Problem, value: Value): (error: unknown) => Value {
   return (error) => {
     if (error instanceof CodedError && error.code === code) return value;
@@ -129,7 +130,10 @@ const findBudget: Find = async (query, { ask }) => {
   );
 };
 
-/** Users are found by `findUser` instead. `place` is a budget, a line feed and a subject. */
+/**
+ * Finds the subjects of budgets. Users are found by `findUser` instead. `place` is a budget, a line
+ * feed and a subject.
+ */
 const findSubject: Find = async ({ text, after, limit }, { ask }) => {
   const all = await ask(budgets).list().catch(fallbackOn(budgetProblems.budgets_awaited, []));
   const [lastBudget = '', lastSubject = ''] = after.split('\n');
@@ -229,7 +233,10 @@ const findCall: Find = async ({ text: requestId, after }, { ask }) => {
   }));
 };
 
-/** In the order of the results. Devices are numerous, so they come last among the names. */
+/**
+ * The sources, in the order of their results. Devices are numerous, so they come last among the
+ * names.
+ */
 export const SEARCH_SOURCES: readonly SearchSource[] = [
   // Users are often named after their team, and would push it off the first page.
   { kind: 'team', role: 'viewer', find: findTeam },

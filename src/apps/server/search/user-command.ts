@@ -1,3 +1,4 @@
+/** `halo user list`. */
 import { operation } from '#client/api/operations.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
 import type { Received } from '#command-line/api/read-response.js';

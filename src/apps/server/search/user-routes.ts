@@ -14,10 +14,13 @@ import type { PrefixPage } from '#runtime/collections/key-index.js';
 import { rolesOf } from '../self-service/me-routes.js';
 import { listedUser } from './schemas.js';
 
-/** A hundred times the size of the company that Halos is made for. */
+/**
+ * The most users that `seenUsers` reads, a hundred times the size of the company that Halos is made
+ * for.
+ */
 const SEEN_USERS_MAX = 10_000;
 
-/** A shorter text matches most full names. */
+/** The shortest text to search full names for. A shorter one matches most of them. */
 const FULL_NAME_PART_MIN = 3;
 
 const pages = paging('Users', BY_KEY);

@@ -7,13 +7,16 @@ import { DAY_MS } from '#runtime/time/units.js';
 import { expiringKeys } from '../api-keys/key-usage.js';
 import type { Notice } from './notices.js';
 
-/** After the first warning, it is repeated when this many days are left. */
+/** The warning is repeated when this many days are left. */
 const REPEATED_AT_DAYS = [7, 3, 1];
 const KEYS_MAX = 5;
 /** A client may pass the text to its model, so only a plain name is quoted. */
 const PLAIN_NAME = /^[\w.@-]{1,64}$/;
 
-/** Empty if the call totals cannot be read, which must not suppress the other notices. */
+/**
+ * Returns the warnings. Empty if the call totals cannot be read, which must not suppress the other
+ * notices.
+ */
 export async function keyNotices(ask: Ask, user: string, clock: Clock): Promise<Notice[]> {
   const keys = await expiringKeys(ask, clock.monotonicMs(), user).catch(() => []);
   return keys.slice(0, KEYS_MAX).map(({ id, name, user: owner, expiresAtMs, rotatedAtMs }) => {

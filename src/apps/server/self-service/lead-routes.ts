@@ -1,4 +1,7 @@
-/** What the `leads` of a team see and decide, without any role. */
+/**
+ * The routes for a team's leads, who see its budgets and spend and decide its members' requests for
+ * more. They need no role: `teams.yaml` names the leads.
+ */
 
 import { array, optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
@@ -22,7 +25,7 @@ import { ownBudget } from './schemas.js';
 
 const team = name('A team that the caller leads.');
 
-/** Throws `role_missing`, also for a team that does not exist. */
+/** Throws `role_missing` unless the caller leads the team, also for a team that does not exist. */
 async function requireLead(ask: Ask, caller: RouteCaller, team: string): Promise<void> {
   if ((await ask(agents).ledTeams(userOf(caller).user)).includes(team)) return;
   throw problemError(

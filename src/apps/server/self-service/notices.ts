@@ -34,9 +34,9 @@ const DENIAL_LISTED_MS = 7 * DAY_MS;
 /** Covers a long weekend, and an overnight task that begins on the last day. */
 const SIGN_IN_WARNING_MS = 5 * DAY_MS;
 const LAST_HOURS_MS = 4 * HOUR_MS;
-/** After that, an open finding is only in the console. */
+/** How long a finding of a leaked secret has a notice. After that, it is only in the console. */
 const FINDING_NOTICE_MS = 90 * DAY_MS;
-/** Of the newest findings. More would hold back the other notices for many prompts. */
+/** The most findings with a notice. More would hold back the other notices for many prompts. */
 const FINDING_NOTICES_MAX = 20;
 /** A hidden secret needs no action, so a user who returns after a long weekend is not told. */
 const HIDDEN_NOTICE_MS = 4 * DAY_MS;
@@ -82,7 +82,10 @@ function findingNotices(findings: readonly Finding[]): Notice[] {
   });
 }
 
-/** Their IDs differ from the findings', so that a later leak of one gets its own notice. */
+/**
+ * Returns notices of secrets that a gateway has hidden. Their IDs differ from the findings', so
+ * that a later leak of one gets its own notice.
+ */
 function hiddenNotices(hidden: readonly Finding[], nowMs: number): Notice[] {
   const recent = hidden
     .filter(({ foundAtMs }) => nowMs < foundAtMs + HIDDEN_NOTICE_MS)
@@ -103,7 +106,7 @@ function sourceOf({ tool = 'a tool' }: Finding): string {
   return tool === INSTRUCTIONS ? 'the agent’s instructions' : `the output of ${tool}`;
 }
 
-/** Once a day, and once more in the last hours. */
+/** Warns that the user must sign in again: once a day, and once more in the last hours. */
 export function signInNotices(dueAtMs: number | null, nowMs: number): Notice[] {
   if (dueAtMs === null || dueAtMs <= nowMs || dueAtMs - nowMs > SIGN_IN_WARNING_MS) return [];
   const leftMs = dueAtMs - nowMs;
@@ -112,7 +115,7 @@ export function signInNotices(dueAtMs: number | null, nowMs: number): Notice[] {
   return [{ id: `sign-in ${dueAtMs} ${step}`, text, path: SIGN_IN, expiresAtMs: dueAtMs }];
 }
 
-/** For the highest threshold that settled usage has reached. A new limit warns again. */
+/** Warns of the highest threshold that settled usage has reached. A new limit warns again. */
 export function budgetNotice(usage: OwnBudget, nowMs: number): Notice | undefined {
   const { budget, subject, limit, used, held, resetAtMs } = usage;
   // Neither a cap per prompt nor a rate limit is an allowance that runs out.
@@ -169,6 +172,7 @@ function raiseText({ item, raise }: RequestInfo): string {
   return `${roundedText(raise?.amount ?? 0, raise?.unit ?? '')} more in “${item}”`;
 }
 
+/** Tells a lead about the members' requests that wait for a decision. */
 async function waitingFor(ask: Ask, lead: string): Promise<Notice[]> {
   const each = (await ask(agents).ledTeams(lead)).map(async (team) => {
     const pending = await ask(requests).pendingForLead({ lead, teams: [team] });

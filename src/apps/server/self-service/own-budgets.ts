@@ -8,14 +8,19 @@ import type { ownBudget } from './schemas.js';
 
 export type OwnBudget = Info<typeof ownBudget>;
 
-/** Without `device` or `agent`, all of the user's count. */
+/**
+ * Whose budgets to list. Without `device` or `agent`, all of the user's devices or agents count.
+ */
 export interface Spender {
   readonly user: string;
   readonly device?: string;
   readonly agent?: string;
 }
 
-/** Undefined until a policy is loaded, so that users can still sign in and see what is wrong. */
+/**
+ * Returns the spender's limits. Undefined until a policy is loaded, so that users can still sign in
+ * and see what is wrong.
+ */
 export function ownLimits(ask: Ask, spender: Spender): Promise<BudgetLimits | undefined> {
   return budgetLimitsOf(ask, spender).catch((error: unknown) => {
     if (error instanceof CodedError && error.code === budgetProblems.budgets_awaited.code) {

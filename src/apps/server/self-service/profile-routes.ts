@@ -1,4 +1,8 @@
-/** The profiles of a user and of the fleet, with the cost per prompt of a rollout's two arms. */
+/**
+ * The routes that show profiles, which are the settings that a company distributes to coding
+ * agents: those of one user, and those across the fleet, with the cost per prompt of a rollout's
+ * two arms.
+ */
 import { optional } from 'superstruct';
 import { calls } from '#actors/calls/contract.js';
 import { fleet } from '#actors/fleet/contract.js';
@@ -16,7 +20,10 @@ type Stage = NonNullable<FleetProfiles['stage']>;
 /** Bounds the report for a step that has waited for months. */
 const COST_DAYS_MAX = 30;
 
-/** Spend is kept per user and day, so a step's first day includes the prompts before it began. */
+/**
+ * Adds each arm's cost per prompt. Spend is kept per user and day, so a step's first day includes
+ * the prompts before it began.
+ */
 async function withCosts(stage: Stage, users: ArmUsers, context: RouteContext): Promise<Stage> {
   const { ask, clock, settings } = context;
   const dates = new Intl.DateTimeFormat('en-CA', { timeZone: settings.timeZone });

@@ -1,4 +1,7 @@
-/** The routes by which a device reports the usage of its user's subscription seat. */
+/**
+ * The routes by which a device reports the usage of its user's subscription seat, whose model calls
+ * pass no gateway. The coding agent gets a usage token, and exports its telemetry here as OTLP.
+ */
 import { optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import { calls } from '#actors/calls/contract.js';
@@ -103,6 +106,7 @@ const exportLogs = defineRoute({
   },
 });
 
+/** Whether a base URL is not that of any known gateway, which would have counted the calls. */
 async function bypassesGateways(baseUrl: string, ask: Ask): Promise<boolean> {
   if (!URL.canParse(baseUrl)) return false;
   const addressOf = (url: string): string => {

@@ -1,4 +1,7 @@
-/** The powers that the policy's files give to users by name, which a deprovisioning leaves. */
+/**
+ * Lists the powers that the policy's files give to users by name. A deprovisioning does not remove
+ * them, so its receipt and the overview report them.
+ */
 import type { ListedRole } from '#actors/directory/receipt.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import type { RouteContext } from '#http/routes/route.js';

@@ -4,7 +4,7 @@ import { declareOptions, gatherOptions } from '#command-line/options/option-tabl
 import type { Console } from '#command-line/program/console.js';
 import { CHAIN_OPTIONS, IMPORT_OPTIONS, readImportOptions } from './options.js';
 
-/** `hasChain`: whether the program's data includes an audit log. */
+/** Declares the command. `hasChain` is whether the program's data includes an audit log. */
 export function declareImport(
   program: Command,
   hasChain: boolean,

@@ -75,7 +75,10 @@ export async function runImport(
   }
 }
 
-/** Without the lock, a server could start between the import's commit and the retirement. */
+/**
+ * Locks the data directory. Without the lock, a server could start between the import's commit and
+ * the retirement.
+ */
 export async function lockUntilRetired(dataDir: string): Promise<DirectoryLock> {
   // Locking would create the directory.
   if (!isPresent(dataDir)) throw unusable(`No server data found in ${dataDir}.`);
@@ -87,7 +90,7 @@ export function importExitCode(error: CodedError): number {
   return DATA_PROTECTION_CODES.has(error.code) ? EXIT_REJECTED : exitCodeOf(error);
 }
 
-/** Leaves it to the caller to retire the directory. */
+/** Verifies the directory and copies it into the database. The caller retires the directory. */
 export async function importAll(
   options: ImportOptions & { readonly holdsLock?: boolean },
   report: (message: string) => void,

@@ -46,7 +46,10 @@ export async function requireSignedChain(
   await requireCheckpoints(chain, published);
 }
 
-/** If the first records are archived, the key file must vouch for the event that says so. */
+/**
+ * Returns the keys that the verifier must trust. If the first records are archived, the key file
+ * must vouch for the event that says so.
+ */
 function livePins(source: StoppedStore, keyring: Keyring): Pins {
   for (const { texts, firstSeq } of source.chain()) {
     return firstSeq === 0 ? {} : ownPins(keyring, texts[0] ?? '');

@@ -1,3 +1,7 @@
+/**
+ * Runs `halo-server migrate`. Depending on its options, it applies, plans or checks the database's
+ * migrations, finishes an upgrade, or starts a new epoch.
+ */
 import { SupersededKills } from '#actors/kill-list/superseded.js';
 import { readDatabaseUrl } from '#command-line/files/private-file.js';
 import type { Console } from '#command-line/program/console.js';

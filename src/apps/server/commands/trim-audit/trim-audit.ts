@@ -1,6 +1,7 @@
 /**
- * Removes archived records with the owner's role. It compares each archive with the records itself,
- * and applies its own age, so it does not have to trust a server.
+ * Runs `halo-server trim-audit`, which removes archived audit records from a database whose serving
+ * role may not. It uses the owner's role. It compares each archive with the records itself, and
+ * applies its own age limit, so it does not have to trust a server.
  */
 import { join } from 'node:path';
 import { isIntact, requireChain } from '#actors/audit-retention/archive-files.js';
