@@ -3,9 +3,9 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { isRecord, parseObject } from '#runtime/json.js';
 import type { HookEvent, TurnState } from '../parts/hook.js';
 
-/** Enough for the first record, which names its originator after a few paths. */
+/** How much of the start is read. The first record names its originator after a few paths. */
 const HEAD_BYTES = 16 * 1024;
-/** Far more than Codex appends between two polls. */
+/** How much of the end is read, which is far more than Codex appends between two polls. */
 const TAIL_BYTES = 1024 * 1024;
 
 /** Whether `codex exec` began the session. */

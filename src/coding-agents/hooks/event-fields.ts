@@ -6,7 +6,7 @@ import type { HookEvent } from '../parts/hook.js';
 import { type LocalCall, UnusableCall } from './actions.js';
 import { toolId } from './tool-calls.js';
 
-/** Large, because the event for a file write includes the file's whole content. */
+/** The limit is large, because the event for a file write includes the file's whole content. */
 export const HOOK_EVENT_BYTES_MAX = 16 * 1024 * 1024;
 /** The server's limit for arguments. */
 const CALL_BYTES_MAX = 1024 * 1024;

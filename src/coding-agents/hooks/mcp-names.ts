@@ -8,8 +8,8 @@ import { UnusableCall } from './actions.js';
 const NAMES_MAX = 16;
 
 /**
- * Each name of the form `mcp__SERVER__TOOL` that `joined` can stand for. If none of `servers`
- * fits, as for a plugin's server, the server's name can end at any separator.
+ * Returns each name of the form `mcp__SERVER__TOOL` that `joined` can stand for. If none of
+ * `servers` fits, as for a plugin's server, the server's name can end at any separator.
  */
 export function mcpNames(joined: string, separator: string, servers: readonly string[]): string[] {
   const prefixOf = (server: string): string => server.replace(/[^\w-]/g, separator) + separator;

@@ -16,7 +16,7 @@ const COMMAND_KEY = /^(?:(?:shell |cli )?command(?: line)?|cmd)$/;
 /** A tool that runs a command has only these words in its name. */
 const RUNS = wordSet(`run exec execute start call in shell bash terminal cli command cmd process
   aws`);
-/** In the name of the server or the tool, these leave no doubt that the command is a shell's. */
+/** Words in the name of a server or a tool that leave no doubt that its command is a shell's. */
 const SHELL = /\b(?:shell|bash|terminal|commander|process|cli|aws)\b/;
 const PATH_KEY = /^(?:(?:file|relative|absolute|local) ?)?paths?$|^files?$|^path in project$/;
 /** An argument that places a path or a command somewhere else. */

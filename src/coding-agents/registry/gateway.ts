@@ -13,5 +13,8 @@ export const GATEWAY_PARTS: PerAgent<GatewayPart> = {
   opencode,
 };
 
-/** For what a request reveals by its own form, whichever client it claims to come from. */
+/**
+ * All parts, to recognize what a request reveals by its form, whichever client it claims to be
+ * from.
+ */
 export const ALL_GATEWAY_PARTS: readonly GatewayPart[] = Object.values(GATEWAY_PARTS);

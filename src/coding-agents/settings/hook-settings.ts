@@ -14,9 +14,9 @@ export const HOOKS = ['hooks', 'PreToolUse'];
 export const DIRECT_HOOKS = ['hooks', 'preToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
 export const IGNORE_FAILURE = ' || exit 0';
-/** Longer than a hook waits for an approver. */
+/** The tool hook's timeout, which is longer than a hook waits for an approver. */
 const TIMEOUT_SECONDS = 600;
-/** Only a backstop: `halod prompt` waits for less than a second. */
+/** The prompt hook's timeout is only a backstop: `halod prompt` waits for less than a second. */
 const PROMPT_TIMEOUT_SECONDS = 5;
 /** Copilot CLI runs the tool after a timeout. This outlasts even a hook that is stuck on a disk. */
 const DIRECT_TIMEOUT_SECONDS = 86_400;

@@ -35,7 +35,7 @@ const FORMATS = new Map([
   ['ps1', POWERSHELL],
 ]);
 
-/** Undefined for JSON and TOML. */
+/** Returns a script's format by its extension. Undefined for JSON and TOML. */
 export function scriptFormatOf(file: string): ScriptFormat | undefined {
   return FORMATS.get(file.slice(file.lastIndexOf('.') + 1));
 }

@@ -397,8 +397,8 @@ export class Script {
 }
 
 /**
- * `text` derives from `source`, in which substitutions are elided. Appending a digest of the
- * `written` original binds an approval to those substitutions too.
+ * Binds an approval to a script's substitutions. `text` derives from `source`, in which they are
+ * elided, so a digest of the `written` original is appended.
  */
 function bound(text: string, source: Text, written: string): string {
   return source.computed ? `${text}\n# ${summaryOf(written)}\n` : text;

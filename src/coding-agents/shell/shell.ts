@@ -24,7 +24,7 @@ import { requireSize, runOf, tooDeep, UNKNOWN_PROGRAM } from './programs.js';
 import { readingState } from './reading-state.js';
 import { Script } from './script.js';
 
-/** Large, because agents write whole files through here-documents. */
+/** The limit is large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
 
 /** The most substitutions open at once, far beyond real commands and their here-documents. */

@@ -56,7 +56,9 @@ export function mergedVariables(one: Variables, other: Variables): Variables {
   );
 }
 
-/** For code that runs repeatedly or later: what `source` may assign is no longer known. */
+/**
+ * Makes every variable that `source` may assign unknown, for code that runs repeatedly or later.
+ */
 export function withoutAssigned(variables: Variables, source: string): Variables {
   const isAssigned = (name: string): boolean =>
     source.includes(`${name}=`) || source.includes(`${name}+=`);

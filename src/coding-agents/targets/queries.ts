@@ -7,7 +7,7 @@ import { operandsOf, optionArguments, wordSet } from './options.js';
 
 const DUMPS = wordSet('pg_dump pg_dumpall mysqldump mongodump mongoexport');
 const STATEMENT_OPTIONS = ['--command', '--execute', '--eval', '--query', '-Q'];
-/** As in `-c` and `-tAc`. */
+/** Matches a short option that a statement follows, such as `-c` and `-tAc`. */
 const SHORT_STATEMENT_OPTION = /^-[tAqXxNBs]*[ce]$/;
 const SQL_READ =
   /^(?:(?:select|with|show|explain|describe|desc|table|use)\b|\\(?:[dlx]|conninfo))/i;

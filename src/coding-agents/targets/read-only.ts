@@ -37,7 +37,10 @@ const AWS_SESSIONS = wordSet(`configure sso login logout eks:update-kubeconfig c
 /** The verbs that read in `gcloud` and `az`, whose verb follows any number of groups. */
 const NESTED_READS = wordSet(`ls read tail cat du access check-health query exists wait download
   what-if`);
-/** Their verbs that change. What follows one is a resource's name, even if it looks like a verb. */
+/**
+ * The verbs that change in `gcloud` and `az`. What follows one is a resource's name, even if it
+ * looks like a verb.
+ */
 const NESTED_CHANGES = wordSet(`create delete update set add remove deploy start stop restart reset
   resize resume pause suspend run execute call invoke ssh scp connect import export restore promote
   failover upgrade rollback patch replace move enable disable cancel submit publish pull purge

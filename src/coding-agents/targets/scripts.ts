@@ -28,7 +28,7 @@ const VALUED = wordSet('-C -f -d -c -e -r -k --directory --file --import --requi
 const SWITCHES = wordSet('-d -e -r -k');
 const HAS_SWITCHES = /^(?:g?make|(?:ba|z)?sh)$/;
 const PLAIN_WORD = /^[A-Za-z][\w:-]{0,63}$/;
-/** Further operands are data. */
+/** The most operands that can be names. Further ones are data. */
 const OPERANDS_MAX = 4;
 
 const DEPLOYS = /^(?:(?:re|un)?deploy|release|rollout|promote|provision|apply|destroy|teardown)$/;

@@ -63,7 +63,7 @@ const SHORT_PROFILE_FLAGS: Readonly<Record<string, readonly string[]>> = {
 /** Programs with Helm's options, whose `--context` means something else. */
 const LIKE_HELM = /^(?:helm|helmfile|skaffold)$/;
 const HAS_FLAG = /--(?:(?:kube-)?context|kubeconfig|profile)\b/;
-/** Such as `$@` and `${options[@]}`. */
+/** Matches a list of arguments, such as `$@` and `${options[@]}`. */
 const LIST = /^\$\{?(?:\w+\[)?[@*]/;
 
 /** An earlier command of the call that changes what a file selects. */
@@ -351,7 +351,7 @@ export class Targets {
     return this.selections.get(key) ?? UNKNOWN;
   }
 
-  /** Undefined if the file cannot be read, or an earlier command of the call changes it. */
+  /** Reads a file. Undefined if it cannot be read, or an earlier command of the call changes it. */
   private textOf(path: string): string | undefined {
     if (path === UNKNOWN || !this.files.canInspect(path)) return undefined;
     if (!this.texts.has(path) && this.texts.size < FILES_MAX) {

@@ -59,7 +59,7 @@ async function guardTools(
   const scripts = new Set<string>();
   /** By shell ID, the calls that continue in the background. */
   const backgroundShells = new Map<string, readonly [sessionID: string, callID: string]>();
-  /** By call ID. */
+  /** The shell calls that wait for their shell, by call ID. */
   const undecided = new Map<string, UndecidedCall>();
   let createsShells = shell?.hook !== undefined;
   /** The description of the last shell tool that has created a shell. */

@@ -145,7 +145,7 @@ format-list fl
 out-host oh
 `;
 
-/** These aliases are programs on Linux and macOS, and `sc` is one on Windows. */
+/** The aliases that are also programs on Linux and macOS, and `sc`, which is one on Windows. */
 const PROGRAMS = /^(?:rm|rmdir|ls|cat|tee|mkdir|cp|mv|ps|kill|curl|wget|sc)$/;
 
 /** Returns the cmdlet for a lowercase alias, and any other name unchanged. */

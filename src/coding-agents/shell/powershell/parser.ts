@@ -178,7 +178,7 @@ class Parser extends PipelineParser {
     return { variable: '_', heads, bodies, repeats: true };
   }
 
-  /** `switch -File` reads a file as .NET does. */
+  /** Parses the file of `switch -File`, as a call of the .NET method that reads its lines. */
   private fileRead(): Node {
     const target = { type: 'type', name: 'io.file' } as const;
     return { type: 'member', target, name: 'readlines', args: [this.argument()] };

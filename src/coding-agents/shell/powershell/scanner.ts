@@ -5,7 +5,7 @@
 import { COMMAND_BYTES_MAX } from '../../hooks/actions.js';
 import { tooDeep, tooLarge } from '../programs.js';
 
-/** Far beyond real commands, and well within the stack. */
+/** The deepest nesting: far beyond real commands, and well within the stack. */
 const NESTING_MAX = 100;
 const BLANK = /[^\S\r\n]+|`\r?\n|#[^\r\n]*/y;
 const NEWLINES = /[\r\n]+/y;

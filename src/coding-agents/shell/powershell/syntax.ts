@@ -106,7 +106,7 @@ export function literal(value: string): TextNode {
   return { type: 'text', parts: [value] };
 }
 
-/** Undefined unless the node is a text that expands nothing. */
+/** Returns the node's text, or undefined unless it is a text that expands nothing. */
 export function literalOf(node: Node | Parameter): string | undefined {
   const isLiteral = node.type === 'text' && node.parts.every((part) => typeof part === 'string');
   return isLiteral ? node.parts.join('') : undefined;
