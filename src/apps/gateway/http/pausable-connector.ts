@@ -1,14 +1,12 @@
 /**
- * Corrects two results of undici when a server ends a connection while its response is paused for a
- * slow client. undici would report a complete response as cut off, and a reset one as complete.
+ * Corrects a result of undici. If a server ends a keep-alive connection while its response is
+ * paused for a slow client, undici reports the response as cut off, although it is complete.
  */
 import type { Socket } from 'node:net';
 import { buildConnector } from 'undici';
 
 /** The part of undici's private HTTP parser that is needed here. */
 interface Parser {
-  readonly paused: boolean;
-  shouldKeepAlive: boolean;
   resume(): void;
 }
 
@@ -22,11 +20,6 @@ export function pausableConnector(connect = buildConnector({})): buildConnector.
       const [, socket] = result;
       // All of the body has been delivered by now, so this only lets the parser find its end.
       socket?.on('end', () => parserOf(socket)?.resume());
-      socket?.on('error', () => {
-        const parser = parserOf(socket);
-        // Makes undici report a reset as an error, instead of taking it for the end of the body.
-        if (parser?.paused) parser.shouldKeepAlive = true;
-      });
       done(...result);
     });
 }
