@@ -122,7 +122,7 @@ const READ_BUFFER = Buffer.alloc(64 * 1024);
 const OPENING_MAX = 64;
 /**
  * A connection idle for longer is not reused: the server closes it after about 12 s, and a request
- * that races with the close is lost. Proxies must do likewise: `docs/operations/service.md`.
+ * that races with the close is lost. Proxies must do likewise: see `reverse-proxies.md`.
  */
 const IDLE_MAX_MS = 5_000;
 /** Served requests are removed from the queue in batches of this size, to amortize the cost. */

@@ -25,10 +25,10 @@ function shipped(name: string): string {
   return readFileSync(join(SHIPPED, name), 'utf8');
 }
 
-/** The drop-ins shown in docs/operations/service.md, by file name. */
+/** The drop-ins shown in docs/operations/server-alone.md, by file name. */
 function documentedDropIns(): Record<string, string> {
   const page = readFileSync(
-    new URL('../../../docs/operations/service.md', import.meta.url),
+    new URL('../../../docs/operations/server-alone.md', import.meta.url),
     'utf8',
   );
   const blocks = [...page.matchAll(/```ini\n([\s\S]*?)```/g)];

@@ -1,6 +1,6 @@
 /** The files, pages and headings that the docs refer to exist, and their tables are whole. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 
@@ -73,10 +73,41 @@ t.test('no table is wrapped like a paragraph', async (t) => {
   }
 });
 
-t.test('the index links to every page', async (t) => {
-  const index = textOf('docs/README.md');
+t.test('every page and heading that a program or a deployment file names exists', async (t) => {
+  const named =
+    /\b(?:getting-started|guides|operations|integrations|reference)\/[\w-]+\.md[#\w-]*/g;
+  const files = ['src', 'deploy', 'examples'].flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => join(parentPath, name)),
+  );
+  const links = new Set(files.flatMap((file) => readFileSync(file, 'utf8').match(named) ?? []));
+  t.ok(links.has('operations/monitoring.md#halosproblem'));
+  for (const link of links) {
+    const [page, anchor] = link.split('#');
+    t.ok(PAGES.includes(`docs/${page}`), link);
+    if (anchor !== undefined) t.ok(anchorsOf(`docs/${page}`).includes(anchor), link);
+  }
+});
+
+t.test('each page is in the users’ index or in the contributors’, and not in both', async (t) => {
+  const forUsers = textOf('docs/README.md');
+  const forContributors = textOf('docs/internals/README.md');
   // Decision records have an index of their own.
-  const pages = PAGES.filter((page) => /^docs\/[^/]+\/[^/]+$/.test(page));
+  const pages = PAGES.filter((page) => /^docs\/[^/]+\/(?!README)[^/]+$/.test(page));
   t.ok(pages.length > 0);
-  for (const page of pages) t.ok(index.includes(`](${page.slice('docs/'.length)})`), page);
+  for (const page of pages) {
+    const isInternal = page.startsWith('docs/internals/');
+    t.equal(forUsers.includes(`](${page.slice('docs/'.length)})`), !isInternal, page);
+    if (isInternal) t.ok(forContributors.includes(`](${basename(page)})`), page);
+  }
+});
+
+t.test('the required pages mention replicas and Helm only in links', async (t) => {
+  const required = [...textOf('docs/README.md').matchAll(/^\d\. \[.*?\]\((.*?)\)/gm)];
+  t.equal(required.length, 6);
+  for (const [, page = ''] of required) {
+    const prose = textOf(`docs/${page}`).replaceAll(/\[[^\]]*\]\([^)]*\)/g, '');
+    t.strictSame(prose.match(/.*\b(replicas?|Helm|Kubernetes|[Rr]elease \d).*/g), null, page);
+  }
 });

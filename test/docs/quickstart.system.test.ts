@@ -1,4 +1,4 @@
-/** Runs the commands of the quickstart, and compares their output. */
+/** Runs the commands of the quickstart and of the exercises, and compares their output. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
@@ -15,7 +15,9 @@ import { runAcrossReload } from './token-reload.js';
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
-const QUICKSTART = readFileSync(join(ROOT, 'docs/getting-started/quickstart.md'), 'utf8');
+const PAGES = ['getting-started/quickstart', 'integrations/exercises']
+  .map((page) => readFileSync(join(ROOT, `docs/${page}.md`), 'utf8'))
+  .join('\n');
 /** A cold start of a database and two replicas on a busy machine. */
 const READY_WITHIN_MS = 120_000;
 
@@ -28,7 +30,7 @@ const unless = (...programs: string[]): { skip?: string } => {
 
 /** The fenced blocks under a heading: commands and their expected output. */
 function blocksOf(heading: string): { commands: string[]; printed: string[] } {
-  const from = QUICKSTART.split(`\n## ${heading}\n`)[1] ?? '';
+  const from = PAGES.split(`\n## ${heading}\n`)[1] ?? '';
   const section = from.split('\n## ')[0] ?? '';
   const blocks = [...section.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)];
   const of = (language: string): string[] =>
@@ -117,7 +119,7 @@ t.test(
 );
 
 t.test(
-  'the device walkthrough and the CLI commands print what the quickstart shows',
+  'the device walkthrough and the CLI commands print what the exercises show',
   unless('curl'),
   async (t) => {
     const cwd = t.testdir({});
@@ -147,7 +149,7 @@ t.test(
   },
 );
 
-t.test('the first commands of the quickstart print what it shows', async (t) => {
+t.test('the first commands of the exercises print what they show', async (t) => {
   if (!requirePrograms(t, 'script')) return;
   const cwd = t.testdir({});
   const program = join(COMPILED, 'src/cli/halo-server.js');

@@ -1,14 +1,14 @@
-/** The rollback table of docs/operations/upgrade-older.md, against the programs of release 1.1. */
+/** The rollback table of docs/releases/1.2.md, against the programs of release 1.1. */
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { RELEASE_1_1, testWithRelease } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
-import { UPGRADE_NOTES } from './upgrade-notes.js';
+import { notesSince } from './upgrade-notes.js';
 
 /** A return to 1.1 also needs the steps for each later release. */
-const [TABLE = ''] = /\n## From .*?to 1\.1\.0:\n.*?\n## /s.exec(UPGRADE_NOTES) ?? [];
+const TABLE = notesSince('1.1.0');
 
 const CHECKS = {
   policy: ['halo', 'policy', 'check', 'halos/policy'],

@@ -1,4 +1,4 @@
-/** The upgrade page's steps for a return to a recent release, against that release's programs. */
+/** The release notes' steps for a return to a recent release, against that release's programs. */
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import {
@@ -11,16 +11,7 @@ import {
 } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
-import { UPGRADE_NOTES } from './upgrade-notes.js';
-
-/** A return to a release also needs the steps for each later one, whose sections come first. */
-function notesSince(version: string): string {
-  return (
-    new RegExp(`(?=\\n## From ).*?\\n## From ${version}\\n.*?\\n## `, 's').exec(
-      UPGRADE_NOTES,
-    )?.[0] ?? ''
-  );
-}
+import { notesSince } from './upgrade-notes.js';
 
 testWithRelease(
   t,
@@ -35,7 +26,7 @@ testWithRelease(
 
     const version = (await released('halo', '--version')).out.trim();
     const notes = notesSince(version);
-    matches(t, notes, containing(`## From ${version}\n`));
+    matches(t, notes, containing(`an upgrade from ${version.replace(/\.\d+$/, '')},`));
 
     const flagsIn = (help: string): string[] => help.match(/(?<=^ +)--[a-z-]+/gm) ?? [];
     for (const [program, command] of [
@@ -75,7 +66,7 @@ testWithRelease(
       matches(t, notes, containing('a budget with `per: key`'));
       setup.edit('halos/policy/budgets.yaml', (text) => text.replace(/^.*per: key.*\n/m, ''));
     }
-    matches(t, notes, containing('Remove `mcp: {requireUseForTools: true}` from `halos.yaml`'));
+    matches(t, notes, containing('`halos.yaml` has `mcp: {requireUseForTools: true}`, remove it'));
     setup.edit('halos/policy/halos.yaml', (text) => text.replace(/^mcp:.*\n/m, ''));
     matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
     if (release === RELEASE_1_3 || release === RELEASE_1_2) {
@@ -86,7 +77,11 @@ testWithRelease(
       matches(t, notes, containing('| `likelyHolds` in `gateway.yaml` | Remove it'));
       setup.edit('halos/gateway.yaml', (text) => text.replace(/^likelyHolds:.*\n/m, ''));
     }
-    matches(t, notes, containing('Remove `requireOwner` and `hideSecrets` from `gateway.yaml`'));
+    matches(
+      t,
+      notes,
+      containing('`gateway.yaml` has `requireOwner` or `hideSecrets`, remove them'),
+    );
     setup.edit('halos/gateway.yaml', (text) => text.replace(/^requireOwner:.*\n/m, ''));
     const checked = await released('halo-gateway', 'check', '--config-file', 'halos/gateway.yaml');
     matches(t, checked, { code: 0 });

@@ -1,7 +1,7 @@
 /**
- * Runs the code blocks of docs/getting-started/tutorial.md in order, and compares their output with
- * the page's. Addresses and secrets differ, and `caddy` and `claude` are simulated from the files
- * that Halos writes for them.
+ * Runs the code blocks of the tutorial and of its move to PostgreSQL, and compares their output
+ * with the pages'. Addresses and secrets differ, and `caddy` and `claude` are simulated from the
+ * files that Halos writes for them.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,6 +26,10 @@ import { programPath } from '../fixtures/programs/new-setup.js';
 import { shows } from './expected-output.js';
 
 const PAGE = readFileSync('docs/getting-started/tutorial.md', 'utf8');
+const STEPS = [
+  ...PAGE.split('\n## ').filter((section) => /^\d/.test(section)),
+  readFileSync('docs/operations/move-to-postgresql.md', 'utf8'),
+];
 const PUBLIC_URL = 'https://halo.example.com';
 
 // The page's budgets and spend reports are per calendar period.
@@ -192,7 +196,7 @@ async function run(script: string): Promise<string> {
 }
 
 t.test('each step works, and its check prints what the page shows', async (t) => {
-  for (const step of PAGE.split('\n## ').filter((section) => /^\d/.test(section))) {
+  for (const step of STEPS) {
     matches(t, step, containing('```text'), `${step.split('\n')[0]} has a check`);
     let script = '';
     let output = '';

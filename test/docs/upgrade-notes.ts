@@ -1,6 +1,10 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
-/** Both upgrade pages as one text, in which the newest release's notes come first. */
-export const UPGRADE_NOTES = ['upgrade', 'upgrade-older']
-  .map((page) => readFileSync(`docs/operations/${page}.md`, 'utf8'))
-  .join('\n');
+/** The notes of every release after `version`, such as `1.4.0`, as one text. */
+export function notesSince(version: string): string {
+  const [, minor] = version.split('.').map(Number);
+  return readdirSync('docs/releases')
+    .filter((name) => Number(name.split('.')[1]) > minor!)
+    .map((name) => readFileSync(`docs/releases/${name}`, 'utf8'))
+    .join('\n');
+}

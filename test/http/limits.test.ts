@@ -8,7 +8,7 @@ import { PushFront } from '../fixtures/http/push-front.js';
 import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { matches } from '../fixtures/match.js';
 
-/** The limit for request line and headers (docs/operations/service.md). */
+/** The limit for request line and headers (docs/operations/reverse-proxies.md). */
 const HEAD_BYTES_MAX = 16 * 1024;
 /** Node's parser counts the URL and the headers, but not their delimiters. */
 const NOT_COUNTED = IS_PORTABLE ? 'GET  HTTP/1.1\r\n: \r\n: \r\n: \r\n\r\n'.length : 0;

@@ -12,7 +12,7 @@ import {
   until,
 } from '../fixtures/http/http-front.js';
 
-/** Documented as about 12 s (docs/operations/service.md). The library checks every 4 s. */
+/** Documented as about 12 s (reverse-proxies.md). The library checks every 4 s. */
 const CLOSED_WITHIN_MS = 20_000;
 /** No slow client is closed sooner, so a request blocked by one would wait at least this long. */
 const OPEN_FOR_MS = 5_000;

@@ -1,4 +1,4 @@
-/** The dump and restore commands of `docs/operations/backup.md`, run around an upgrade. */
+/** The dump and restore commands of the manual, run around an upgrade. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import t from 'tap';
@@ -10,7 +10,10 @@ import { findPostgres, SUPERUSER } from '../fixtures/postgres/binaries.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { hasPostgres } from '../fixtures/postgres/installations.js';
 
-const PAGE = readFileSync(new URL('../../../docs/operations/backup.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(
+  new URL('../../../docs/operations/restore-a-database.md', import.meta.url),
+  'utf8',
+);
 
 t.test('a dump from before an upgrade is restored, and can be upgraded again', async (t) => {
   if (!requireInstalled(t, 'PostgreSQL 15', hasPostgres(15))) return;

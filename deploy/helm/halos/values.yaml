@@ -136,7 +136,7 @@ server:
     # the file backend keeps them in its data directory.
     existingClaim: ""
 
-  # For the server's own requests, such as sign-in and audit export. See docs/operations/service.md.
+  # For the server's own requests, such as sign-in and audit export. See docs/operations/outbound-proxy.md.
   outbound:
     proxy: "" # such as http://proxy.example.com:3128, without credentials
     noProxy: [] # hosts to reach directly, such as [.svc, .cluster.local, 10.0.0.0/8]

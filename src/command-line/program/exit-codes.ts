@@ -1,4 +1,4 @@
-/** Exit codes for scripts and orchestrators, listed in `docs/operations/incident-response.md`. */
+/** Exit codes for scripts and orchestrators, listed in `docs/operations/troubleshooting.md`. */
 import { CodedError } from '#runtime/failure.js';
 
 export const EXIT_DONE = 0;

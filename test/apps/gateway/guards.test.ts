@@ -247,8 +247,10 @@ t.test('a listen request may be silent, and ends without an error at shutdown', 
 });
 
 t.test('each command of the incident response page works', async (t) => {
-  const page = readFileSync('docs/operations/incident-response.md', 'utf8');
-  const [runbook = ''] = page.split('\n## How kills work\n');
+  const read = (page: string) => readFileSync(`docs/${page}.md`, 'utf8');
+  const [firstSteps] = read('getting-started/first-response').split('\n## If Halos itself fails\n');
+  const [further] = read('operations/incident-response').split('\n## SSO outage');
+  const runbook = `${firstSteps}\n${further}`;
   const device = await site.device('ann');
   const token = await site.agentToken('tester');
   const { audience } = (

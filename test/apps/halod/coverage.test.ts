@@ -98,7 +98,10 @@ t.test('the variables that Copilot CLI hides from its commands are no problem', 
 
 t.test('status and the manual know the same off switches', async (t) => {
   const root = t.testdir();
-  const guide = readFileSync(new URL('../../../../docs/guides/agents.md', import.meta.url), 'utf8');
+  const guide = readFileSync(
+    new URL('../../../../docs/reference/coding-agents.md', import.meta.url),
+    'utf8',
+  );
   const host = { ...systemHost, systemRoot: root, directory: () => root };
   for (const name of CODING_AGENTS) {
     const { offSwitches } = DIAGNOSIS_PARTS[name];

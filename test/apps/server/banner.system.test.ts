@@ -80,7 +80,7 @@ t.test('the pasted commands kill an agent, lift the kill and show the audit log'
   t.equal(await server.stop(), 0);
 });
 
-t.test('after npm start the banner shows the commands of the quickstart', async (t) => {
+t.test('after npm start the banner shows the commands of the exercises', async (t) => {
   const facts = {
     version: '1.0.0',
     url: 'http://127.0.0.1:8080',
@@ -88,7 +88,7 @@ t.test('after npm start the banner shows the commands of the quickstart', async 
     dataDir: './.halos',
     adminTokenFile: './.halos/admin-token',
   };
-  const page = readFileSync('docs/getting-started/quickstart.md', 'utf8');
+  const page = readFileSync('docs/integrations/exercises.md', 'utf8');
   const [path, ...commands] = pastedBlocks(bannerText(facts, { npm_command: 'start' })).split('\n');
   t.match(path, /^ +export PATH=.*\/bin'?:"\$PATH"$/);
   t.equal(commands.length, 4);

@@ -1,8 +1,8 @@
 /**
  * Every kind of credential against every way to end it, on two replicas, in an outage and after a
- * restore. Each cell is a promise of the manual: see "Kill a user" in incident-response.md,
+ * restore. Each cell is a promise of the manual: see "Kill a user" in kills.md,
  * "Effects of deprovisioning" in sso.md, the secrets in service.md, and "What a restore repeats" in
- * backup.md.
+ * restores.md.
  */
 
 import { chmodSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Rotates the signing key as described in `docs/operations/service.md`, while clients request
+ * Rotates the signing key as described in `key-rotation.md`, while clients request
  * decisions and a replica is killed and restarted.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';

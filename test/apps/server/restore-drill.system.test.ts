@@ -1,5 +1,5 @@
 /**
- * The drill in docs/operations/backup.md: the database is lost and restored to a point in time in a
+ * The drill in restore-a-database.md: the database is lost and restored to a point in time in a
  * new cluster. All replicas are new processes, so none has a view that would reveal the restore. A
  * gateway keeps running throughout.
  */

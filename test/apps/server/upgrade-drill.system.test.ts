@@ -1,5 +1,5 @@
 /**
- * The steps of docs/operations/upgrade.md, from earlier releases: upgrade, roll back, upgrade
+ * The steps of upgrade-replicas.md, from earlier releases: upgrade, roll back, upgrade
  * again, finish. Devices authenticate throughout, on whichever replica the load balancer picks.
  */
 import { execFile } from 'node:child_process';

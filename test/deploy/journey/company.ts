@@ -76,7 +76,7 @@ export class Company {
     appendFileSync(join(this.directory, file), `${line}\n`, { mode: 0o600 });
   }
 
-  /** Stops `halo up`, and runs step 7 of the tutorial. */
+  /** Stops `halo up`, and moves the setup to PostgreSQL. */
   async moveToPostgres(t: Test): Promise<void> {
     const cluster = await startCluster();
     t.teardown(() => cluster.stop());

@@ -1,9 +1,12 @@
 /** The manual's own commands, so that a test fails if the manual is wrong. */
 import { readFileSync } from 'node:fs';
 
-/** The page's only shell block that contains `text`, or else such a command in its prose. */
-export function fromManual(page: string, text: string): string {
-  const content = readFileSync(`docs/${page}.md`, 'utf8');
+/** The pages' only shell block that contains `text`, or else such a command in their prose. */
+export function fromManual(page: string | readonly string[], text: string): string {
+  const content = [page]
+    .flat()
+    .map((one) => readFileSync(`docs/${one}.md`, 'utf8'))
+    .join('\n');
   for (const pattern of [/```sh\n(.*?)```/gs, /`([^`\n]+)`/g]) {
     const all = [...content.matchAll(pattern)].map(([, commands]) => commands!.trim());
     const found = [...new Set(all.filter((commands) => commands.includes(text)))];
@@ -13,5 +16,9 @@ export function fromManual(page: string, text: string): string {
   throw new Error(`${page} has no command with ${text}`);
 }
 
-export const fromServicePage = (text: string): string => fromManual('operations/service', text);
-export const fromBackupPage = (text: string): string => fromManual('operations/backup', text);
+const SHARED = ['getting-started/production', 'operations/server-alone'];
+const SERVICE = [...SHARED, 'operations/compose', 'operations/policy-from-git'];
+const BACKUP = [...SHARED, 'operations/backup', 'operations/restore-a-database'];
+
+export const fromServicePage = (text: string): string => fromManual(SERVICE, text);
+export const fromBackupPage = (text: string): string => fromManual(BACKUP, text);

@@ -36,7 +36,7 @@ export async function readSetup(path: string, console: Console, file?: string): 
   if (server.backend.kind !== 'file') {
     throw new UsageError(
       'this setup stores its data in PostgreSQL: back up and restore the database with its own ' +
-        'tools, as docs/operations/backup.md describes',
+        'tools, as docs/operations/restore-a-database.md describes',
     );
   }
   const dataDir = resolve(server.backend.dataDir);

@@ -1,7 +1,7 @@
 /**
  * Migrates a database to this release's schema, and checks whether it is current. Everything runs
  * in one transaction under a lock, so when replicas start together on an empty database, one
- * applies each migration and the others find it done. For usage, see `docs/operations/upgrade.md`.
+ * applies each migration and the others find it done. For usage, see `upgrade-replicas.md`.
  */
 import type pg from 'pg';
 import { CodedError } from '#runtime/failure.js';
@@ -223,7 +223,8 @@ async function readApplied(client: pg.Client): Promise<readonly Applied[]> {
 
 const LEFT_BY_RESTORE =
   ' An object that it creates already exists. If you restored a dump, repeat the restore as ' +
-  'docs/operations/backup.md describes, which first removes the objects of later migrations.';
+  'docs/operations/restore-a-database.md describes, which first removes ' +
+  'the objects of later migrations.';
 
 async function apply(client: pg.Client, migration: Migration): Promise<void> {
   try {
