@@ -7,6 +7,7 @@ import {
   RELEASE_1_3,
   RELEASE_1_4,
   RELEASE_1_5,
+  RELEASE_1_6,
   testWithRelease,
 } from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
@@ -15,7 +16,7 @@ import { notesSince } from './upgrade-notes.js';
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2],
   'the notes name what that release rejects',
   async (t, server, release) => {
     const cloud = ['--provider', 'bedrock', '--aws-region', 'us-east-1'];
@@ -43,17 +44,20 @@ testWithRelease(
       }
     }
 
-    matches(t, notes, containing('`HALO_EXPECT_BACKUPS=true`'));
+    const isBefore15 = release !== RELEASE_1_6 && release !== RELEASE_1_5;
+    const isBefore16 = release !== RELEASE_1_6;
+    if (isBefore16) matches(t, notes, containing('`HALO_EXPECT_BACKUPS=true`'));
     // The address is checked after the names in server.env, so neither run starts a server.
     const start = () => released('halo', 'up', '--listen', 'no address');
-    const since14 = release === RELEASE_1_5 ? [] : ['HALO_POLICY_EDITS'];
-    for (const name of [...since14, 'HALO_EXPECT_BACKUPS']) {
+    const since14 = isBefore15 ? ['HALO_POLICY_EDITS'] : [];
+    const since15 = isBefore16 ? ['HALO_EXPECT_BACKUPS'] : [];
+    for (const name of [...since14, ...since15]) {
       matches(t, notes, containing(`Remove \`${name}\` from \`server.env\``));
       matches(t, await start(), { code: 2, err: containing(name) });
       setup.edit('halos/server.env', (text) => text.replace(new RegExp(`^${name}=.*\n`, 'm'), ''));
     }
     matches(t, await start(), { code: 2, err: containing('listen') });
-    if (release !== RELEASE_1_5) {
+    if (isBefore15) {
       for (const [file, key] of [
         ['gateway.yaml', 'scanUserText'],
         ['policy/audit-log.yaml', 'keepTargets'],

@@ -11,6 +11,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../apps/server/fixtures/released-build.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
@@ -157,7 +158,7 @@ async function testReport(t: Test, released?: string, release?: string): Promise
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_0],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_0],
   'the report equals the settled charges',
   testReport,
 );

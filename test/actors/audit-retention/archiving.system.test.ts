@@ -13,6 +13,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../../fixtures/match.js';
@@ -210,7 +211,7 @@ t.test('a data directory with archives is imported into PostgreSQL', async (t) =
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_0],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_0],
   'an earlier release opens a directory with archives',
   async (t, old) => {
     const site = await RetentionSite.open(t, 'file');

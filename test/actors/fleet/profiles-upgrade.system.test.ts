@@ -11,6 +11,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../../apps/server/fixtures/released-build.js';
 import { call } from '../../fixtures/gateway/client.js';
@@ -22,7 +23,7 @@ import { programPath } from '../../fixtures/programs/new-setup.js';
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_0],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_0],
   'each halod works with each server',
   async (t, oldServer, release) => {
     const home = t.testdir({

@@ -11,6 +11,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../../apps/server/fixtures/released-build.js';
 import {
@@ -128,7 +129,7 @@ t.test('a storage outage never yields compliant', async (t) => {
 // Runs last: building the release blocks this thread, and with it the proxy.
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'each version enforces the other’s reports',
   async (t, program) => {
     const old = await start(onDatabase, program);

@@ -9,6 +9,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../../apps/server/fixtures/released-build.js';
 import { matches } from '../../fixtures/match.js';
@@ -83,7 +84,7 @@ t.test('a model that fails for three users is rolled back, whatever the metrics'
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'an earlier release accepts reported outcomes',
   async (t, program) => {
     const old = await HaloServer.start(halo.installation, halo.storage(), options, program);

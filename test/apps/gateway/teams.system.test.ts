@@ -31,6 +31,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 
@@ -459,7 +460,7 @@ t.test('failed attempts count against the client’s address, not the gateway’
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'a released gateway shares the budgets',
   async (t, program, commit) => {
     const files = await site.gatewayFiles({ decide: true });

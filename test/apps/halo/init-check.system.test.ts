@@ -13,6 +13,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 import { DOMAIN, Setup } from './fixtures/checked-setup.js';
@@ -44,7 +45,7 @@ testWithRelease(t, RELEASE_1_0, 'a setup from 1.0 learns what it lacks', async (
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_1],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_1_1],
   'every rule that has changed is outdated',
   async (t, program, release) => {
     const setup = new Setup(t);

@@ -24,6 +24,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
@@ -297,7 +298,7 @@ t.test('a hook never allows a command after its Codex turn has ended', async (t)
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2],
   'each halod is governed by each server',
   async (t, program) => {
     const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);

@@ -10,6 +10,7 @@ import {
   LAST_RELEASE,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from './fixtures/released-build.js';
 
@@ -17,7 +18,7 @@ keepAlive(t);
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3],
   'it shares the presence of hooks',
   async (t, program) => {
     const { directory } = newInstallation();

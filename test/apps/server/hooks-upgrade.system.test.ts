@@ -20,6 +20,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from './fixtures/released-build.js';
 
@@ -27,7 +28,7 @@ keepAlive(t);
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'it approves a hook call, and chains a missing hook',
   async (t, program, commit) => {
     const policy = writeFiles(join(newInstallation().directory, 'policy'), {

@@ -21,6 +21,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   RELEASE_BEFORE_MIGRATIONS,
   testWithRelease,
 } from './fixtures/released-build.js';
@@ -82,7 +83,7 @@ class Site {
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1, RELEASE_BEFORE_MIGRATIONS],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1, RELEASE_BEFORE_MIGRATIONS],
   'an upgrade, a rollback and another upgrade fail no request',
   upgrade,
 );

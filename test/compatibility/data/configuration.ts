@@ -140,12 +140,13 @@ export class Configuration {
       rule('no-npm', 'forbid', 'npm'),
       rule('pushing', 'confirm', 'git'),
     ];
+    const job = workloadEntry('builder', { audiences: ['halo:hooks'] });
     const personal = [{ agent: 'codex', scope: [], audiences: [TOOLS], everyone: true }];
     return {
       policy: {
         'hooks.cedar': rules.join(''),
         'halos.yaml': `${MANDATE_POLICY['halos.yaml']}agents: {actAsUser: true}`,
-        'workloads.yaml': { workloads: [workloadEntry('planner')], personal },
+        'workloads.yaml': { workloads: [workloadEntry('planner'), job], personal },
       },
       options: [],
     };

@@ -15,6 +15,8 @@ const LIVE_ROUTES = [
   '/replicas',
   '/status',
 ];
+/** These routes need one of several optional parameters. */
+const QUERIES: Readonly<Record<string, string>> = { '/limits': '?user=nia' };
 /** These fields depend on the time or on open connections, or are texts that may change. */
 const CHANGING_FIELDS = [
   'ackAt',
@@ -38,7 +40,8 @@ export async function readResponses(site: Site): Promise<Responses> {
   const plain = Object.keys(paths)
     .filter((path) => path.startsWith('/api/v1/') && isPlainRead(paths[path].get))
     .map((path) => path.slice('/api/v1'.length))
-    .filter((path) => !LIVE_ROUTES.includes(path));
+    .filter((path) => !LIVE_ROUTES.includes(path))
+    .map((path) => path + (QUERIES[path] ?? ''));
   const responses = new Map<string, unknown>();
   for (const path of [...plain, ...site.watched]) responses.set(path, await site.must('GET', path));
   return responses;

@@ -13,6 +13,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   RELEASE_BEFORE_BINDINGS,
   testWithRelease,
 } from '#test/apps/server/fixtures/released-build.js';
@@ -234,7 +235,7 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'both versions share the uses of a mandate',
   async (t, program) => {
     const both = [await start(onDatabase, program), replicas[0]!];

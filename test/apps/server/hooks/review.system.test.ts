@@ -17,6 +17,7 @@ import {
   LAST_RELEASE,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../fixtures/released-build.js';
 import {
@@ -205,7 +206,7 @@ for (const backend of ['files', 'postgres']) {
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3],
   'its archives are searched, and exports recorded',
   async (t, program) => {
     const installation = newInstallation();

@@ -22,6 +22,7 @@ import {
   RELEASE_1_2,
   RELEASE_1_3,
   RELEASE_1_4,
+  RELEASE_1_5,
   testWithRelease,
 } from '../fixtures/released-build.js';
 
@@ -179,7 +180,7 @@ async function startMixedCluster(t: Test, program: string) {
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_4, RELEASE_1_3],
+  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3],
   'it shares trials and exceptions',
   async (t, program) => {
     const { one, two, old, credential } = await startMixedCluster(t, program);

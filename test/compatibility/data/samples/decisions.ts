@@ -7,6 +7,7 @@ import {
   RELEASE_1_0,
   RELEASE_1_1,
   RELEASE_1_3,
+  RELEASE_1_6,
 } from '#test/apps/server/fixtures/released-build.js';
 import { PUBLIC_URL } from '#test/fixtures/agents/site.js';
 import { claimsOf, DEPLOY, KEYS, signed } from '#test/fixtures/mandates.js';
@@ -17,6 +18,14 @@ import { type Sample, type Site, WHY } from '../site.js';
 async function deployer(site: Site, name: string): Promise<(more?: object) => Promise<any>> {
   const token = await site.gateway(name);
   return (more) => site.must('POST', '/decisions', { ...DEPLOY, ...more }, token);
+}
+
+/** The devices or workloads whose hook the overview reports as missing. */
+async function withoutHook(site: Site, kind: string): Promise<string[]> {
+  const { problems } = await site.must('GET', '/overview');
+  return problems
+    .filter(({ code, subject }: any) => code === 'hook_missing' && subject.kind === kind)
+    .map(({ subject }: any) => subject.id);
 }
 
 export const approvals: Sample = {
@@ -132,9 +141,19 @@ export const hooks: Sample = {
 
     return async (t) => {
       t.equal((await check(hooked.id)).missing, false);
-      const { problems } = await site.must('GET', '/overview');
-      const flagged = problems.filter(({ code }: { code: string }) => code === 'hook_missing');
-      matches(t, flagged, [{ subject: { id: unhooked.id } }]);
+      t.strictSame(await withoutHook(site, 'device'), [unhooked.id]);
+    };
+  },
+};
+
+export const jobsWithoutHooks: Sample = {
+  name: 'a job without its hook',
+  since: RELEASE_1_6,
+  async store(site) {
+    const session = { workload: 'builder-pod', agent: 'builder', session: 'bare', withinMs: 0 };
+    await site.must('POST', '/hooks/checks', session, await site.gateway('jobs'));
+    return async (t) => {
+      t.strictSame(await withoutHook(site, 'workload'), ['builder-pod']);
     };
   },
 };
