@@ -1,6 +1,6 @@
 /**
  * Decides a request without a commit, so that an admission can store the audit event together with
- * its budget hold. See docs/internals/adr/0019-admissions.md.
+ * its budget hold. See docs/internals/adr/0082-one-commit-per-admission.md.
  */
 import type { ReadContext } from '#runtime/streams/stream-behavior.js';
 import { FORMAT_OLDEST } from '#storage/envelope.js';
