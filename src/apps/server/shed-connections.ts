@@ -1,4 +1,5 @@
 import type { Readiness } from '#http/routes/probe-routes.js';
+import { isFullDiskCondition } from '#runtime/files/disk-full.js';
 
 /**
  * Whether each response closes its connection. A load balancer leaves open connections on an
@@ -6,5 +7,5 @@ import type { Readiness } from '#http/routes/probe-routes.js';
  * all replicas share, and under overload it would add a handshake to every request.
  */
 export function shedsConnections({ ready, condition, isOnlyBusy }: Readiness): boolean {
-  return !ready && !isOnlyBusy && condition !== 'disk_full' && condition !== 'database_disk_full';
+  return !ready && !isOnlyBusy && !isFullDiskCondition(condition);
 }

@@ -8,6 +8,8 @@ export class ApiError extends Error {
     readonly problem: {
       readonly status?: number;
       readonly code?: string;
+      /** A cause that is more specific than the code, such as `disk_full`. */
+      readonly condition?: string | undefined;
       readonly requestId?: string;
       readonly retryable?: boolean;
       /** Absent if a repetition would fail in the same way. */

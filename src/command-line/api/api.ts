@@ -25,6 +25,7 @@ import { firstToken } from '#runtime/text/secret-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { readText, whyUnreadable } from '../files/private-file.js';
+import { isLoopbackUrl } from '../options/option-values.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
 import { ApiError } from './api-error.js';
 import type { Widened } from './read-response.js';
@@ -227,7 +228,8 @@ export class Api {
       const reason = abort.signal.aborted
         ? `timed out after ${Math.min(ATTEMPT_MS_MAX, this.withinMs) / 1000} s`
         : reasonOf(error);
-      const isUnused = this.ignoredProxyNote !== '' && outbound === undefined;
+      const isUnused =
+        this.ignoredProxyNote !== '' && outbound === undefined && !isLoopbackUrl(this.url);
       const proxy = isUnused ? `; ${this.ignoredProxyNote} unless HALO_OUTBOUND_PROXY is set` : '';
       const why = `${reason}${connectionAdvice(reason)}${proxy}`;
       throw new ApiError(`no response from ${this.url}: ${why}`, {
@@ -262,12 +264,14 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
     throw new ApiError(`${status} from ${from.url}: its proxy reaches no Halos server`, { outage });
   }
   const code = textOf(problem['code']);
+  const condition = textOf(problem['condition']);
   const more = problemAdvice(problem, from);
   const requestId = textOf(problem['requestId']);
   throw new ApiError(more === undefined || more === title ? title : `${title}: ${more}`, {
     status: response.status,
     retryable: problem['retryable'] === true,
     outage,
+    ...(condition === undefined ? {} : { condition }),
     ...(code === undefined ? {} : { code }),
     ...(requestId === undefined ? {} : { requestId }),
   });

@@ -51,6 +51,11 @@ export function isLoopback(host: string): boolean {
   return ipaddr.isValid(name) && ipaddr.process(name).range() === 'loopback';
 }
 
+/** Whether a URL names this machine, so that no network, VPN or proxy is involved. */
+export function isLoopbackUrl(url: string): boolean {
+  return URL.canParse(url) && isLoopback(new URL(url).hostname);
+}
+
 /** Parses `500ms`, `15s`, `2m`, `1h` or `7d` into milliseconds. The unit is required. */
 export function parseDurationMs(
   origin: string,

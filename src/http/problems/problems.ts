@@ -249,7 +249,9 @@ export const httpProblems = problems({
     status: 503,
     title: 'Storage unavailable',
     retryAfterSeconds: RETRY_AFTER_SECONDS,
-    meaning: 'Storage cannot be reached, read or written. Nothing was changed.',
+    meaning:
+      'Storage cannot be reached, read or written. Nothing was changed. On a full disk, ' +
+      '`condition` is `disk_full` or `database_disk_full`.',
     usualCause: 'A database restart, a network partition, or a full disk.',
   },
   too_many_failures: {

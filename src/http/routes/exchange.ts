@@ -4,6 +4,7 @@
  */
 
 import { CodedError, describe } from '#runtime/failure.js';
+import { isFullDiskCondition } from '#runtime/files/disk-full.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Clock, repeat } from '#runtime/time/clock.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
@@ -14,6 +15,7 @@ import { type Catalog, problemFor } from '../problems/catalog.js';
 import {
   HttpProblem,
   PROBLEM_MEDIA_TYPE,
+  type ProblemExtras,
   problemDetails,
   problemHeaders,
 } from '../problems/problem-details.js';
@@ -307,7 +309,7 @@ function isRedirection(status: number): boolean {
 
 /**
  * Maps an error to a problem. The message of a runtime or storage error never reaches the client,
- * because it may name hosts and files.
+ * because it may name hosts and files. A full disk has a fixed text, since no retry helps.
  */
 export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
   if (error instanceof HttpProblem) return { problem: error.problem, extras: error.extras };
@@ -323,9 +325,18 @@ export function problemOf(error: unknown, catalog: Catalog): ProblemResponse {
     extras: {
       ...(detailed ? { detail: error.message } : {}),
       ...(isRequestError && error.condition !== undefined && { condition: error.condition }),
+      ...(isFullDiskCondition(error.condition) && fullDiskExtras(error.condition)),
       ...(error.retryAfterSeconds === undefined
         ? {}
         : { retryAfterSeconds: error.retryAfterSeconds }),
     },
+  };
+}
+
+function fullDiskExtras(condition: CodedError['condition']): ProblemExtras {
+  const owner = condition === 'disk_full' ? 'server' : 'database';
+  return {
+    condition,
+    detail: `The ${owner}’s disk is full. An operator must free up or add space.`,
   };
 }

@@ -10,3 +10,8 @@ export function isDiskFull(error: unknown): boolean {
   // Not every version of Node has a code for a quota's error.
   return code === 'ENOSPC' || code === 'EDQUOT' || errno === -constants.errno.EDQUOT;
 }
+
+/** Whether an error's `condition` is a full disk, of the data directory or of the database. */
+export function isFullDiskCondition(condition: unknown): boolean {
+  return condition === 'disk_full' || condition === 'database_disk_full';
+}

@@ -111,6 +111,11 @@ t.test('kills, revocations and a restart work on a full disk', { skip }, async (
     t.equal((await setup.admin(method, path, body)).code, undefined, path);
   }
   t.strictSame(await outcomes(), ['killed', 'credential_invalid', 'credential_invalid', 'ok']);
+  fill();
+  matches(t, await setup.run('halo', 'lift', 'user', 'ann'), {
+    code: 1,
+    err: /The server’s disk is full.*\(store_unavailable, request \w+\)\n$/,
+  });
 
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
     await setup.stop(signal);

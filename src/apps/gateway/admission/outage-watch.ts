@@ -6,7 +6,7 @@
  */
 import { attemptServers } from '#client/transport/attempts.js';
 import { ServerTransport } from '#client/transport/server-transport.js';
-import { DISK_FULL } from '#runtime/files/disk-full.js';
+import { DISK_FULL, isFullDiskCondition } from '#runtime/files/disk-full.js';
 import { parseObject } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';
@@ -123,5 +123,5 @@ export class OutageWatch {
 export function reportsFullDisk(text: string): boolean {
   const condition = parseObject(text)?.['condition'];
   if (condition === undefined) return DISK_FULL_REASONS.some((reason) => text.includes(reason));
-  return condition === 'disk_full' || condition === 'database_disk_full';
+  return isFullDiskCondition(condition);
 }
