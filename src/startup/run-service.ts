@@ -40,6 +40,8 @@ export interface Service {
 export interface RunOptions {
   readonly logLevel: string;
   readonly shutdownGraceMs: number;
+  /** The message for a failed start, for a command whose options differ from a server's. */
+  readonly explain?: (error: CodedError) => string;
 }
 
 /** Runs until a signal or a fatal fault; resolves with the process's exit code. */
@@ -65,7 +67,7 @@ export async function runService(
   try {
     await Promise.race([started, signaled]);
   } catch (error) {
-    return startFailed(error, log);
+    return startFailed(error, log, options.explain);
   }
   const fault = await Promise.race([signaled, started.then(() => server.fatal)]);
   setShutdownDeadline();
@@ -138,18 +140,22 @@ function kill(log: Log, reason: string): void {
   process.kill(process.pid, 'SIGKILL');
 }
 
-function startAdvice(code: string): string {
+/** Adds the advice for a server that has the usual options. */
+function explainWithFlags({ code, message }: CodedError): string {
   switch (code) {
     case 'port_taken':
-      return ' Is another server running? Choose other ports with --listen and --metrics-listen.';
+      return (
+        `${message} Is another server running? Choose other ports with --listen and ` +
+        '--metrics-listen.'
+      );
     case 'directory_held':
-      return ' Stop it first, or choose another directory with --data-dir.';
+      return `${message} Stop it first, or choose another directory with --data-dir.`;
     default:
-      return '';
+      return message;
   }
 }
 
-function startFailed(error: unknown, log: Log): number {
+function startFailed(error: unknown, log: Log, explain = explainWithFlags): number {
   if (!(error instanceof CodedError)) {
     const { code, path, message } = error as NodeJS.ErrnoException;
     // A file error is not a bug, so it is logged without a stack trace.
@@ -160,7 +166,7 @@ function startFailed(error: unknown, log: Log): number {
     return EXIT_FAILED;
   }
   log.error({ code: error.code, error: messagesOf(error) }, 'The server cannot start.');
-  process.stderr.write(`${error.message}${startAdvice(error.code)}\n`);
+  process.stderr.write(`${explain(error)}\n`);
   return exitCodeOf(error);
 }
 

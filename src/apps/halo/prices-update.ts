@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
-import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
+import { DEFAULT_SETUP_DIR, findSetupDirectory } from '#command-line/api/local-server.js';
 import { parsePath } from '#command-line/options/option-values.js';
 import type { CommandOutput } from '#command-line/program/command.js';
 import { type Column, printable, tableText } from '#command-line/program/console.js';
@@ -69,7 +69,8 @@ function findPriceFile(given: string | undefined): string {
     return isDirectory ? join(path, PRICES_FILE) : path;
   }
   const usual = [join(DEFAULT_SETUP_DIR, PRICES_FILE), PRICES_FILE];
-  const found = usual.find((path) => existsSync(path));
+  const ofSetup = join(findSetupDirectory() ?? '.', PRICES_FILE);
+  const found = [...usual, ofSetup].find((path) => existsSync(path));
   if (found !== undefined) return found;
   throw new UsageError(`there is no ${usual.join(' or ')}: specify the gateway’s price file`);
 }

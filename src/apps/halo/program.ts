@@ -45,6 +45,7 @@ import {
 } from '#command-line/program/exit-codes.js';
 import { setListingHeight } from '#command-line/program/terminal-width.js';
 import { packageVersion } from '#command-line/program/version.js';
+import { isFullDiskCondition } from '#runtime/files/disk-full.js';
 import { ignoredProxyNote } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { declareBackup } from './backup/command.js';
@@ -69,7 +70,7 @@ const COMMON_OPTIONS = [
   {
     name: 'token-file',
     value: 'FILE',
-    help: `File with an admin token (default ${DEFAULT_TOKEN_FILE})`,
+    help: 'File with an admin token (default: the local server’s)',
   },
   { name: 'json', help: 'Print JSON for scripts' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
@@ -77,8 +78,9 @@ const COMMON_OPTIONS = [
 const EPILOGUE = `
 Run \`halo COMMAND --help\` for a command’s arguments and options.
 --url, --token-file and --json can also be set with the environment variables
-HALO_URL, HALO_TOKEN_FILE and HALO_JSON. A running \`halo up\` in ./halos supplies
-the first two. Exit codes: 0 success, 1 failure, 2 usage error.
+HALO_URL, HALO_TOKEN_FILE and HALO_JSON. A running \`halo up\` supplies the first
+two, if its setup is ./halos or contains the working directory.
+Exit codes: 0 success, 1 failure, 2 usage error.
 `;
 
 export async function runHalo(args: readonly string[], console: Console): Promise<number> {
@@ -107,7 +109,8 @@ function errorDetails({ problem }: ApiError): string {
     problem.code,
     problem.requestId === undefined ? undefined : `request ${problem.requestId}`,
   ].filter((fact) => fact !== undefined);
-  const hint = problem.retryable === true ? '; retrying may help' : '';
+  const mayPass = problem.retryable === true && !isFullDiskCondition(problem.condition);
+  const hint = mayPass ? '; retrying may help' : '';
   return known.length === 0 ? '' : ` (${printable(known.join(', '))})${hint}`;
 }
 
@@ -299,15 +302,18 @@ function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {
 }
 
 /**
- * Throws if a setup is here but does not run. An error about the development server's token would
- * point the wrong way.
+ * Throws unless `halo up` runs. Without a token file, an error about the development server's
+ * token would point the wrong way.
  */
-function rejectStoppedSetup(): void {
-  const setup = findLocalServer() === undefined ? findSetupDirectory() : undefined;
-  if (setup === undefined) return;
+function requireLocalServer(): void {
+  if (findLocalServer() !== undefined) return;
+  const setup = findSetupDirectory();
   throw new ApiError(
-    `this account runs no \`halo up\` for ${setup}, or it is still starting: start it, use the ` +
-      'account that runs it, or specify --url and --token-file',
+    setup === undefined
+      ? 'found no setup of this account here: run this command inside the directory that ' +
+          '`halo init` wrote, or specify a server with --url and its admin token with --token-file'
+      : `this account runs no \`halo up\` for ${setup}, or it is still starting: start it, use ` +
+          'the account that runs it, or specify --url and --token-file',
   );
 }
 
@@ -319,7 +325,7 @@ function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): Api
       `${given.origin('url')} names another server: specify its token with --token-file`,
     );
   }
-  if (given.text('token-file') === undefined && !existsSync(tokenFile)) rejectStoppedSetup();
+  if (given.text('token-file') === undefined && !existsSync(tokenFile)) requireLocalServer();
   const origin = given.origin('token-file');
   return {
     url,

@@ -1,11 +1,12 @@
 /** Finds the `halo up` that runs on this machine, so that commands need no URL or token file. */
-import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fromJson } from '#runtime/json.js';
 import { isLoopback } from '../options/option-values.js';
 
 export const DEFAULT_SETUP_DIR = 'halos';
 export const ENVIRONMENT_FILE = 'server.env';
+export const GATEWAY_FILE = 'gateway.yaml';
 /**
  * The file in which `halo up` announces itself, relative to the setup's directory. It exists from
  * when the server is ready until it has drained.
@@ -26,16 +27,50 @@ export interface LocalServer {
   readonly user?: string | undefined;
 }
 
-/** Finds a running `halo up` in `directory`, or else in `./halos` or the working directory. */
+/** Finds a running `halo up` in `directory`, or else in the setup of the working directory. */
 export function findLocalServer(directory?: string): LocalServer | undefined {
-  const directories = directory === undefined ? [DEFAULT_SETUP_DIR, '.'] : [directory];
+  const directories = directory === undefined ? setupCandidates() : [directory];
   return directories.map((one) => running(join(one, RUNNING_FILE))).find(Boolean);
 }
 
-/** The setup in `./halos` or in the working directory, whether or not it runs. */
+/** The setup in `./halos`, in the working directory or above it, whether or not it runs. */
 export function findSetupDirectory(): string | undefined {
-  const found = [DEFAULT_SETUP_DIR, '.'].find((one) => existsSync(join(one, ENVIRONMENT_FILE)));
+  const found = setupCandidates().find(isSetup);
   return found && resolve(found);
+}
+
+/** A setup or a development server in the working directory hides any setup above it. */
+function setupCandidates(): string[] {
+  const here = [DEFAULT_SETUP_DIR, '.'];
+  if (here.some(isSetup) || existsSync(DEV_TOKEN_FILE)) return here;
+  const enclosing = enclosingSetup(resolve());
+  return enclosing === undefined ? here : [...here, enclosing];
+}
+
+function isSetup(directory: string): boolean {
+  return existsSync(join(directory, ENVIRONMENT_FILE));
+}
+
+/**
+ * The nearest setup above `directory`, unless another user controls it. The user did not name that
+ * setup, and its files decide which secrets are read and where they are sent. A parent such as
+ * `/tmp` lets anyone create them.
+ */
+function enclosingSetup(directory: string): string | undefined {
+  const parent = dirname(directory);
+  if (parent === directory) return undefined;
+  const files = [ENVIRONMENT_FILE, GATEWAY_FILE].map((name) => join(parent, name));
+  if (!files.every((path) => existsSync(path))) return enclosingSetup(parent);
+  return [parent, ...files].every((path) => isOwn(statSync(path))) ? parent : undefined;
+}
+
+/** Whether the user owns a file, and at most their primary group can also write to it. */
+export function isOwn(
+  { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
+  user = { uid: process.getuid?.(), gid: process.getgid?.() },
+): boolean {
+  const forbidden = gid === user.gid ? 0o002 : 0o022;
+  return uid === user.uid && (mode & forbidden) === 0;
 }
 
 /** The URL of the running server that uses `DEV_TOKEN_FILE`. */

@@ -144,3 +144,16 @@ t.test('a setup that cannot be read is an error that names the cause', async (t)
   setup.edit('prices.yaml', () => 'a: 1\na: 2\n');
   matches(t, await setup.run('--check'), { exitCode: 2, err: /prices.yaml, line 2: invalid YAML/ });
 });
+
+t.test('a budget of another name counts, if it limits the same calls', async (t) => {
+  const setup = await new Setup(t).init();
+  const replace = (old: string, text: string) =>
+    setup.edit('policy/budgets.yaml', (all) => all.replace(old, text));
+  replace(
+    'name: keys, per: key, unit: microusd, period: month',
+    'name: own, per: key, unit: microusd, period: day',
+  );
+  t.strictSame(await setup.missing(), []);
+  replace('name: own,', 'name: own, models: [gpt-5],');
+  t.strictSame(await setup.missing(), ['policy/budgets.yaml: budgets[keys]']);
+});

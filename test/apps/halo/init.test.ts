@@ -163,7 +163,8 @@ t.test('price updates are off unless a flag or a user chooses them', async (t) =
   const parent = t.testdir({ key: KEY });
   const provider = ['--provider', 'openai', '--provider-key-file', join(parent, 'key')];
   const quiet = { out: () => undefined, err: () => undefined, environment: {} };
-  const agreeing = { confirm: async () => true, ...quiet };
+  // It declines the test of the key, which would call the real provider.
+  const agreeing = { confirm: async (question: string) => /prices/.test(question), ...quiet };
   for (const [name, console, flags, expected] of [
     ['script', quiet, [], false],
     ['flag', quiet, ['--price-updates', 'on'], true],
@@ -177,4 +178,26 @@ t.test('price updates are off unless a flag or a user chooses them', async (t) =
       name,
     );
   }
+});
+
+t.test('a second `halo init` names `halo up` and --check', async (t) => {
+  const directory = join(t.testdir(), 'setup');
+  await halo('init', directory, '--provider', 'openai');
+  matches(t, await halo('init', directory, '--provider', 'anthropic'), {
+    exitCode: 1,
+    err: /is already a setup.*`halo up \S+setup`.*`halo init \S+setup --check`/,
+  });
+});
+
+t.test('halo up names the server’s other options as variables of server.env', async (t) => {
+  const directory = t.testdir();
+  await halo('init', directory, '--provider', 'openai');
+  matches(t, await halo('up', directory, '--data-dir', 'x'), {
+    exitCode: 2,
+    err: /unknown option '--data-dir'\n.*other options in server\.env/,
+  });
+  writeFileSync(join(directory, 'server.env'), 'HALO_DATABASE_URL_FILE=url\n');
+  const { exitCode, err } = await halo('up', directory);
+  matches(t, [exitCode, err], [2, /requires HALO_\w+_FILE.*The variables are in \S+server\.env/]);
+  t.notMatch(err, / --/);
 });

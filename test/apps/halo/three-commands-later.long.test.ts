@@ -56,6 +56,8 @@ t.test('on a terminal, the key is not shown, and a sign-in link is', async (t) =
   init.child.stdin.write('sk-typed-at-the-prompt\r');
   await init.prints(/Download model prices daily/);
   init.child.stdin.write('n\r');
+  await init.prints(/Test the credentials now/);
+  init.child.stdin.write('n\r');
   t.notMatch(await init.prints(/halo up other/), 'sk-typed');
   t.equal(setup.read('other/secrets/openai.key'), 'sk-typed-at-the-prompt\n');
   const up = onTerminal('up other --listen 127.0.0.1:0');

@@ -94,8 +94,8 @@ export function SignIn(props: Props): VNode {
             />
           </label>
           <p id="token-hint" class="muted small">
-            It stays in this tab’s memory. A new server writes one to <code>admin-token</code> in
-            its data directory.
+            It stays in this tab’s memory. A setup has one in <code>secrets/admin-token</code>, and
+            any other new server in its data directory.
           </p>
           <button type="submit" class={hasSso === false ? 'primary' : undefined}>
             Use token

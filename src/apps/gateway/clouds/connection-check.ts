@@ -6,6 +6,7 @@
 
 import type { Probe } from '#coding-agents/parts/gateway.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { isLoopbackUrl } from '#command-line/options/option-values.js';
 import { isRecord, parseJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { GatewayConfig, McpServer, Provider } from '../config/config.js';
@@ -94,6 +95,13 @@ export function checkConnections(
   return Promise.all([...config.providers.map(ofProvider), ...config.mcp.servers.map(ofServer)]);
 }
 
+/** Formats one line for each finding. */
+export function findingsText(findings: readonly Finding[]): string {
+  return findings
+    .map(({ name, result, detail }) => `${result.padEnd(8)} ${name}: ${detail}\n`)
+    .join('');
+}
+
 function providerVerdict(
   provider: Provider,
   target: Target,
@@ -118,10 +126,8 @@ function providerVerdict(
   // Some servers respond to an empty conversation instead of rejecting it.
   const isExpected = isComplete || (INVALID.includes(status) && NO_INPUT.test(reply.text));
   if (!isReal && isExpected) {
-    return {
-      result: 'ok',
-      detail: `${host} accepted the credentials. --call also tests ${model}.`,
-    };
+    const more = `\`halo-gateway check --call\` also tests ${model}.`;
+    return { result: 'ok', detail: `${host} accepted the credentials. ${more}` };
   }
   const summary = summaryOf(reply, error);
   const known = accessVerdict(provider, status, summary);
@@ -177,11 +183,12 @@ function accessVerdict(
 
 function unreachable({ url, proxy }: UpstreamSettings, error: Error): Verdict {
   const code = (error as NodeJS.ErrnoException).code ?? error.name;
+  const advice = adviceFor(code, proxy?.url ?? url);
   const way = proxy === undefined ? '' : ` through ${proxy.url}`;
   const detail =
     error instanceof CredentialError
       ? `${error.message} ${error.hint}`
-      : `Cannot connect to ${new URL(url).host}${way} (${code}).${adviceFor(code)}`;
+      : `Cannot connect to ${new URL(url).host}${way} (${code}).${advice}`;
   return { result: 'failed', detail };
 }
 
@@ -190,10 +197,12 @@ function summaryOf({ status, text }: Reply, error: ProviderError | undefined): s
   return `${status} ${quoted}`.trim().replace(/\.$/, '');
 }
 
-function adviceFor(code: string): string {
+/** `url` is the first hop: the proxy, if there is one. */
+function adviceFor(code: string, url: string): string {
   if (code === 'PROXY_407') return ' Put user:password into its proxyKeyFile.';
   if (code.startsWith('PROXY_')) return '';
   if (/CERT|SIGNATURE/.test(code)) return ' For a private CA, set NODE_EXTRA_CA_CERTS.';
+  if (isLoopbackUrl(url)) return ' Start that server on this machine, or check the address.';
   return ' Check the address, or set proxy: HTTPS_PROXY is ignored.';
 }
 

@@ -1,8 +1,8 @@
 /** The command line of `halo-gateway`: `init`, `check`, `serve` and `demo`. */
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { Command } from 'commander';
-import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
+import { DEFAULT_SETUP_DIR, findSetupDirectory } from '#command-line/api/local-server.js';
 import {
   declareOptions,
   type GivenOptions,
@@ -87,12 +87,16 @@ async function serve(given: GivenOptions<string>, clock: Clock): Promise<number>
   );
 }
 
-/** Returns the file to check. Like `halo` commands, it also finds the setup of `halo init` here. */
+/** Returns the file to check. Like `halo` commands, it finds the working directory's setup. */
 function fileToCheck(given: GivenOptions<string>): string {
   const path = readConfigPath(given);
   if (given.text(CONFIG_OPTION.name) !== undefined || existsSync(path)) return path;
-  const inSetup = join(DEFAULT_SETUP_DIR, path);
-  return existsSync(inSetup) ? inSetup : path;
+  const inSetup = join(findSetupDirectory() ?? DEFAULT_SETUP_DIR, path);
+  if (existsSync(inSetup)) return relative('.', inSetup);
+  throw new Error(
+    `found no ${path} here: run this command inside the directory that \`halo init\` wrote, or ` +
+      'specify the file with --config-file',
+  );
 }
 
 async function check(given: GivenOptions<string>, console: Console): Promise<void> {
@@ -111,11 +115,9 @@ async function check(given: GivenOptions<string>, console: Console): Promise<voi
   );
   const isReal = given.on('call');
   if (!given.on('connect') && !isReal) return;
-  const { checkConnections } = await import('../clouds/connection-check.js');
+  const { checkConnections, findingsText } = await import('../clouds/connection-check.js');
   const findings = await checkConnections(config, systemClock, isReal);
-  for (const { name, result, detail } of findings) {
-    console.out(`${result.padEnd(8)} ${name}: ${detail}\n`);
-  }
+  console.out(findingsText(findings));
   const failed = findings.filter(({ result }) => result === 'failed').map(({ name }) => name);
   if (failed.length > 0) throw new Error(`cannot use ${listed(failed)}`);
 }

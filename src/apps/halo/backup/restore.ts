@@ -15,6 +15,7 @@ import { rm } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
 import { type Console, printable } from '#command-line/program/console.js';
+import { UsageError } from '#command-line/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
 import { isDiskFull } from '#runtime/files/disk-full.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
@@ -94,11 +95,17 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
 }
 
 /**
- * Finds the setup to restore. On a new machine, only the keys mark the working directory as one.
+ * Finds the setup to restore. On a new machine, only the keys mark the working directory as one. A
+ * setup above the working directory must be named, because a restore replaces its data.
  */
 function targetPath(named: string | undefined): string {
   const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync('secrets/signing-key.pem');
-  return setupPath(named ?? (isHere ? '.' : undefined));
+  const path = setupPath(named ?? (isHere ? '.' : undefined));
+  if (named !== undefined || !path.startsWith('..')) return path;
+  throw new UsageError(
+    `this folder is inside the setup ${resolve(path)}: after the backup’s folder, name that ` +
+      'directory to replace its data, or a new one',
+  );
 }
 
 async function lockData(dataDir: string): Promise<DirectoryLock | undefined> {

@@ -66,6 +66,6 @@ export function declareInit(
     }
     if (given.text('print') !== undefined) throw new UsageError('--print requires --check');
     const { init } = await import('./init.js');
-    await init(directory ?? DEFAULT_SETUP_DIR, given, console);
+    await init(directory, given, console);
   });
 }

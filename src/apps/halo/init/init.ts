@@ -9,7 +9,11 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { CLOUD_TYPES, isRegional } from '#apps/gateway/clouds/cloud.js';
 import { upstreamUrl } from '#apps/gateway/config/upstream-file.js';
-import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
+import {
+  DEFAULT_SETUP_DIR,
+  ENVIRONMENT_FILE,
+  findSetupDirectory,
+} from '#command-line/api/local-server.js';
 import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { systemUser } from '#command-line/files/system-user.js';
 import type { GivenOptions } from '#command-line/options/option-table.js';
@@ -22,7 +26,6 @@ import { systemRandom } from '#runtime/random.js';
 import { onlySecret } from '#runtime/text/secret-lines.js';
 import { geographyWarning, readCloud, whyUnlisted } from './clouds.js';
 import {
-  keyPath,
   PROVIDERS,
   type Provider,
   type ProviderName,
@@ -30,6 +33,7 @@ import {
   starterFiles,
 } from './files.js';
 import { installationIn } from './installation.js';
+import { keySteps } from './key-test.js';
 
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
@@ -39,8 +43,12 @@ const PRICES_QUESTION = 'Download model prices daily from raw.githubusercontent.
 
 type Given = GivenOptions<string>;
 
-export async function init(directory: string, given: Given, console: Console): Promise<void> {
-  parsePath('the directory', directory);
+export async function init(
+  named: string | undefined,
+  given: Given,
+  console: Console,
+): Promise<void> {
+  const directory = parsePath('the directory', named ?? DEFAULT_SETUP_DIR);
   const domain = readDomain(given);
   const user = readUser(given);
   const chosenUpdates = readPriceUpdates(given);
@@ -48,6 +56,7 @@ export async function init(directory: string, given: Given, console: Console): P
   const providers = await readProviders(given, warnings);
   const installation = installationIn(directory);
   // Checked before the prompt, so that the user does not enter a key for nothing.
+  rejectExistingSetup(named);
   const existing = starterFiles({ providers, user, domain, installation }, systemRandom)
     .map(([path]) => join(directory, path))
     .find(exists);
@@ -65,13 +74,8 @@ export async function init(directory: string, given: Given, console: Console): P
   }
 
   const where = directory === DEFAULT_SETUP_DIR ? '' : ` ${shellWord(directory)}`;
-  const check = 'halo-gateway check --connect';
-  const config = shellWord(join(directory, 'gateway.yaml'));
   const steps = [
-    ...providers
-      .filter(({ key }) => key === '')
-      .map(({ name }) => `Put your API key into ${join(directory, keyPath(name))}`),
-    ...(providers.some(({ cloud }) => cloud) ? [`${check} --config-file ${config}`] : []),
+    ...(await keySteps(directory, providers, console)),
     `halo up${where}`,
     ...(domain ? [`caddy run --config ${shellWord(join(directory, 'Caddyfile'))}`] : []),
   ];
@@ -84,6 +88,17 @@ ${steps.map((step) => `  ${step}\n`).join('')}`);
 For a service, use systemd/halos.service or compose.yaml.
 With either, enable systemd/halos-backup.timer for daily backups.
 `);
+}
+
+/** Throws if the named directory is a setup. Without a name, it checks the working directory. */
+function rejectExistingSetup(named: string | undefined): void {
+  const setup = named ?? findSetupDirectory();
+  if (setup === undefined || !exists(join(setup, ENVIRONMENT_FILE))) return;
+  const where = named === undefined ? '' : ` ${shellWord(named)}`;
+  throw new Error(
+    `${setup} is already a setup; nothing was written. Run it with \`halo up${where}\`, list ` +
+      `what it lacks with \`halo init${where} --check\`, or name another directory.`,
+  );
 }
 
 export function readDomain(given: Given): string | undefined {

@@ -30,6 +30,8 @@ const ACTION = /^[ \t]*action\s([^{;]*)[^;]*;/gm;
 const WORD = /[\w./@-]+/g;
 /** Keys that name the entries of a list. Entries without a name are examples. */
 const ENTRY_NAMES = new Set(['name', 'agent']);
+/** Keys that determine what a budget counts. */
+const BUDGET_SCOPE = ['per', 'unit', 'callers', 'models'];
 /** Keys that hold the user's own choices, or that have alternatives. */
 const CHOICES = new Set([
   'users',
@@ -201,10 +203,18 @@ export function missingKeys(template: string, own: unknown): MissingPart[] {
     const full = `${path}[${String(name)}]`;
     const entry = [list].flat().find((one) => isRecord(one) && one[field] === name);
     if (entry !== undefined) return inMap(item, entry, full);
+    if ([list].flat().some((one) => isSameBudget(one, item.toJSON()))) return [];
     // An entry without a comment of its own is an example, such as a team.
     return ownComment(lines, indexOf(item)) === '' ? [] : [partAt(lines, indexOf(item), full)];
   };
   return inMap(parseDocument(template).contents, own, '');
+}
+
+/** Whether a budget counts what the template's does. Its name and amount are the user's choice. */
+function isSameBudget(own: unknown, template: Readonly<Record<string, unknown>>): boolean {
+  return (
+    'per' in template && isRecord(own) && BUDGET_SCOPE.every((key) => own[key] === template[key])
+  );
 }
 
 function isEmpty(node: unknown): boolean {

@@ -1,8 +1,7 @@
 /** The banner that `halo up` prints once it is ready. */
-import { resolve } from 'node:path';
 import type { GatewayConfig } from '#apps/gateway/config/config.js';
 import { agentsCalling } from '#coding-agents/registry/product.js';
-import { DEFAULT_SETUP_DIR, type LocalServer } from '#command-line/api/local-server.js';
+import { findSetupDirectory, type LocalServer } from '#command-line/api/local-server.js';
 import { printable } from '#command-line/program/console.js';
 import { shellWord } from '#command-line/program/shell-word.js';
 import type { UpOptions } from './options.js';
@@ -17,8 +16,7 @@ interface Facts {
 
 export function bannerText(facts: Facts): string {
   const { up, config, ready } = facts;
-  const isFound = [DEFAULT_SETUP_DIR, '.'].some((one) => resolve(one) === up.directory);
-  const where = isFound ? 'this directory' : up.directory;
+  const where = findSetupDirectory() === up.directory ? 'this directory' : up.directory;
   const clients = new Set(config.providers.flatMap(({ dialect }) => agentsCalling(dialect)));
   return `
 Halos is ready.

@@ -2,34 +2,12 @@
 import type { Command } from 'commander';
 import { declareOptions, gatherOptions } from '#command-line/options/option-table.js';
 import type { Console } from '#command-line/program/console.js';
+import { UP_OPTIONS } from './flags.js';
 
-const OPTIONS = [
-  {
-    name: 'listen',
-    value: 'HOST:PORT',
-    help: 'Address of the server and console (default 127.0.0.1:8080; port 0 picks a free port)',
-  },
-  {
-    name: 'gateway-listen',
-    value: 'HOST:PORT',
-    help: 'Address of the gateway (default 127.0.0.1:8100; port 0 if --listen uses port 0)',
-  },
-  {
-    name: 'metrics-listen',
-    value: 'HOST:PORT',
-    help: 'Address for /metrics of both (default 127.0.0.1:9464; port 0 if --listen uses port 0)',
-  },
-  {
-    name: 'ready-file',
-    value: 'FILE',
-    help: 'JSON file with url, gatewayUrl and adminTokenFile, written when ready',
-  },
-  {
-    name: 'new-storage',
-    help: 'Start on empty storage although this setup has run before',
-  },
-  { name: 'log-level', value: 'LEVEL', help: 'Log level (default warn on a terminal, else info)' },
-] as const;
+/** Users try the server's options here, because its messages and its manual name them. */
+const USAGE_HINT =
+  '(set the server’s other options in server.env, such as HALO_POLICY_DIR; run with --help for ' +
+  'usage)';
 
 export function declareUp(
   program: Command,
@@ -39,11 +17,12 @@ export function declareUp(
   const command = program
     .command('up [dir]')
     .description('Run the server, gateway and console of a setup from `halo init`')
-    .copyInheritedSettings(program);
-  declareOptions(command, OPTIONS);
+    .copyInheritedSettings(program)
+    .showHelpAfterError(USAGE_HINT);
+  declareOptions(command, UP_OPTIONS);
   command.action(async (directory?: string) => {
     const { runUp } = await import('./up.js');
-    const given = gatherOptions(command, OPTIONS, console.environment);
+    const given = gatherOptions(command, UP_OPTIONS, console.environment);
     setExitCode(await runUp(directory, given, console));
   });
 }

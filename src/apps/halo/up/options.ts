@@ -3,13 +3,17 @@
  * precedence over the environment, and that over the setup's `server.env`.
  */
 import { existsSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { type GatewayOptions, readGatewayOptions } from '#apps/gateway/options.js';
 import { BACKUP_STATUS_FILE, type DailyBackups } from '#apps/server/backup-status.js';
 import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '#apps/server/options.js';
-import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
+import {
+  DEFAULT_SETUP_DIR,
+  ENVIRONMENT_FILE,
+  findSetupDirectory,
+} from '#command-line/api/local-server.js';
 import { EnvironmentFileError, readAssignments } from '#command-line/files/environment-file.js';
 import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import {
@@ -21,6 +25,7 @@ import {
 import type { Console } from '#command-line/program/console.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { UP_OPTIONS } from './flags.js';
 
 const SPECS = [
   ...SERVE_OPTIONS,
@@ -33,6 +38,7 @@ const SPECS = [
  */
 const LONE_GATEWAY_GRACE = '25s';
 const VARIABLES = new Set(SPECS.map(({ name }) => environmentName(name)));
+const FLAG = /(?<=^|[\s`(])--([a-z][a-z-]*)/g;
 /** What replaces the variables with which other programs are given a proxy or a private CA. */
 const REPLACEMENTS = [
   [/^(https?|all)_proxy$/i, 'set HALO_OUTBOUND_PROXY, and for the gateway, proxy in gateway.yaml'],
@@ -57,10 +63,28 @@ export interface UpOptions {
   readonly needsData: boolean;
 }
 
-/** The directory that the user named, or else `./halos`, or else a setup in the working one. */
+/** The directory that the user named, or else the setup of the working one, or else `./halos`. */
 export function setupPath(named: string | undefined): string {
-  const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync(ENVIRONMENT_FILE);
-  return named ?? (isHere ? '.' : DEFAULT_SETUP_DIR);
+  if (named !== undefined) return named;
+  const found = findSetupDirectory();
+  // A `./halos` that is not a setup yet is still the default, as for a restore.
+  if (found === undefined || existsSync(DEFAULT_SETUP_DIR)) return DEFAULT_SETUP_DIR;
+  return relative('.', found) || '.';
+}
+
+/**
+ * Rewrites a message of the server for a setup: an option that `halo up` lacks becomes its variable
+ * in `server.env`.
+ */
+export function withSetupVariables(message: string, directory: string): string {
+  const rewritten = message.replace(FLAG, (flag, name: string) => {
+    const variable = environmentName(name);
+    const isOwnOption = UP_OPTIONS.some((option) => option.name === name);
+    return VARIABLES.has(variable) && !isOwnOption ? variable : flag;
+  });
+  if (rewritten === message) return message;
+  const file = join(directory, ENVIRONMENT_FILE);
+  return `${rewritten.replace(/\.$/, '')}. The variables are in ${file}.`;
 }
 
 /** Reads the options of the setup at `path`. `file` can be a backup's copy of its `server.env`. */
@@ -84,7 +108,7 @@ export async function readUpOptions(
   // The file backend gets dev mode, which creates missing keys and allows sign-in links.
   const isSingle = text('database-url-file') === undefined;
   const on = (name: string) => (name === 'dev' ? isSingle : others.on(name));
-  const server = readServeOptions({ text, origin, on });
+  const server = readServerOptions({ text, origin, on }, directory);
   const own: Readonly<Record<string, string | undefined>> = {
     'config-file': join(directory, 'gateway.yaml'),
     'server-url': 'http://127.0.0.1',
@@ -125,6 +149,15 @@ export async function readUpOptions(
     readyFile,
     needsData,
   };
+}
+
+function readServerOptions(given: GivenOptions<string>, directory: string): ServeOptions {
+  try {
+    return readServeOptions(given);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    throw new UsageError(withSetupVariables(error.message, directory));
+  }
 }
 
 /**

@@ -17,6 +17,7 @@ import { Server } from '#apps/server/server.js';
 import { Api, ApiError } from '#command-line/api/api.js';
 import {
   ENVIRONMENT_FILE,
+  findLocalServer,
   type LocalServer,
   RUNNING_FILE,
   reachableUrl,
@@ -41,7 +42,7 @@ import { withReserve } from '#storage/disk-reserve.js';
 import { chainDirectory } from '#storage/file/chain/chain-files.js';
 import { bannerText } from './banner.js';
 import type { GatewayControl } from './gateway-thread.js';
-import { readUpOptions, setupPath, type UpOptions } from './options.js';
+import { readUpOptions, setupPath, type UpOptions, withSetupVariables } from './options.js';
 
 const GATEWAY_NAME = 'local';
 const SAVED_POLICY_FILE = 'data/checked-policy';
@@ -65,9 +66,36 @@ export async function runUp(
   const config = await readGatewayConfig(up.gateway.configFile);
   const shutdownGraceMs = up.gateway.shutdownGraceMs + STOP_EXTRA_MS + up.server.shutdownGraceMs;
   return runService(
-    { logLevel: up.server.logLevel, shutdownGraceMs },
+    {
+      logLevel: up.server.logLevel,
+      shutdownGraceMs,
+      explain: (error) => explainFailedStart(error, up),
+    },
     (log) => new UpServer(up, config, console, log),
   );
+}
+
+function explainFailedStart({ code, message }: CodedError, { directory }: UpOptions): string {
+  const isTaken = ['directory_held', 'port_taken', 'gateway_port_taken'].includes(code);
+  const running = isTaken ? findLocalServer(directory) : undefined;
+  // After a crash in a container, the earlier run's file can name this very process.
+  if (running !== undefined && running.pid !== process.pid) {
+    return (
+      `\`halo up\` already runs for ${directory}, at ${running.url}. To restart it, first stop ` +
+      `process ${running.pid}, or the service that runs it.`
+    );
+  }
+  switch (code) {
+    case 'directory_held':
+      return `${message} Stop it first. It can be this setup’s service, a backup or a restore.`;
+    case 'port_taken':
+      return (
+        `${message} Is the demo or another setup running? Stop it, or choose other ports with ` +
+        '--listen, --gateway-listen and --metrics-listen.'
+      );
+    default:
+      return withSetupVariables(message, directory);
+  }
 }
 
 const NEW_STORAGE_ADVICE = 'To start without any earlier device, key or kill, add --new-storage.';
