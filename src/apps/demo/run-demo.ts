@@ -6,19 +6,19 @@ import { createInterface, type Interface } from 'node:readline';
 import type { ServeOptions } from '#apps/server/options.js';
 import { Server } from '#apps/server/server.js';
 import { pathCommands } from '#command-line/program/checkout-path.js';
+import type { CodedError } from '#runtime/failure.js';
 import { removeReplaced, replaceFile } from '#runtime/files/atomic-file.js';
 import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import type { ReadyFacts } from '#startup/ready-file.js';
 import { runService } from '#startup/run-service.js';
-import { YOUR_AGENT } from './agent-traffic.js';
+import { bannerText, requestedLinkText } from './banner.js';
 import { Demo } from './demo.js';
 import { hookCommand } from './hooks.js';
 import { SIGN_INS, signInLink } from './people.js';
 import { SAMPLES } from './samples.js';
 import { prepareServer, tokenIn } from './server-files.js';
-import { RUNAWAY_AGENT } from './spending.js';
 
 export interface DemoOptions {
   readonly listen: string;
@@ -39,9 +39,14 @@ export async function runDemo(options: DemoOptions): Promise<number> {
   const serveOptions = prepareServer(directory, options.listen, files);
   for (const one of SAMPLES) one.prepareFiles?.(directory);
   return runService(
-    serveOptions,
+    { ...serveOptions, explain: explainFailedStart },
     (log) => new DemoServer(serveOptions, log, directory, options.readyFile),
   );
+}
+
+function explainFailedStart({ code, message }: CodedError): string {
+  if (code !== 'port_taken') return message;
+  return `${message} Is another server running? Choose another port with --listen.`;
 }
 
 class DemoServer extends Server {
@@ -101,39 +106,19 @@ class DemoServer extends Server {
       await file.write(`${JSON.stringify(ready)}\n`);
       await file.keep();
     }
-    await this.printLinks(demo);
-    if (!process.stdin.isTTY || this.isStopping) return;
-    this.input = createInterface({ input: process.stdin });
-    this.input.on('line', () => void this.printLinks(demo).catch(() => undefined));
-  }
-
-  private async printLinks(demo: Demo): Promise<void> {
+    const isInteractive = process.stdin.isTTY === true;
     const links = await linksOf(demo);
-    // The admin's link comes last, so that it stays on a screen of 24 lines.
-    const signIns = [
-      ...SIGN_INS.filter(({ role }) => role !== 'admin'),
-      ...SIGN_INS.filter(({ role }) => role === 'admin'),
-    ];
-    const lines = signIns.map(({ role, user }) => `  ${role} (${user})\n  ${links[role]}\n`);
-    const renewal = process.stdin.isTTY ? ' Press Enter for new links.' : '';
-    process.stdout.write(`
-The Halos demo is running at ${demo.url}/console, with sample data.
-
-${lines.join('\n')}
-Open a link to sign in. Each works once, within ten minutes. As the admin, find
-the agent ${RUNAWAY_AGENT}, which is overspending, and kill it.
-
-To use the CLI, and to call a model as ${YOUR_AGENT}, run this in another terminal:
-
-  source '${join(this.directory, 'env')}'
-
-This hook for \`terraform apply\` then waits until you decide under Approvals:
-
-  ${hookCommand(demo)}
-
-Stop with Ctrl-C, which deletes the sample data.${renewal}
-`);
+    const envFile = join(this.directory, 'env');
+    const hook = hookCommand(demo);
+    process.stdout.write(bannerText({ url: demo.url, links, envFile, hook, isInteractive }));
+    if (!isInteractive || this.isStopping) return;
+    this.input = createInterface({ input: process.stdin });
+    this.input.on('line', (line) => void printLink(demo, line).catch(() => undefined));
   }
+}
+
+async function printLink(demo: Demo, typed: string): Promise<void> {
+  process.stdout.write(requestedLinkText(typed, await linksOf(demo)));
 }
 
 async function linksOf(demo: Demo): Promise<Record<string, string>> {
