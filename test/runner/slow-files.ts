@@ -70,6 +70,7 @@ export const SLOW = [
   'apps/halo/policy-test',
   'apps/halo/prices-update',
   'apps/halod/coverage',
+  'apps/halod/first-advice',
   'apps/halod/hook-job',
   'apps/halod/hook-usual-paths',
   'apps/halod/setup-trial',

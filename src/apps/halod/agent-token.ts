@@ -4,7 +4,8 @@
  *
  * A coding agent's last model token is saved, and is used while the server is unavailable: the
  * gateway then either admits the call or explains the outage, whereas a client whose helper fails
- * reports a login problem.
+ * reports a login problem. If the gateway is on this machine and stopped too, the helper fails:
+ * Claude Code shows that message immediately, and would otherwise blame a firewall.
  *
  * If the session's hook has the guard, which denies tool calls that contain the placeholder of a
  * hidden secret, the token declares that. The gateway can then hide secrets from the model.
@@ -16,7 +17,9 @@ import { parseObject } from '#runtime/json.js';
 import { isGuardedHere } from './coverage/survey.js';
 import type { Device } from './device.js';
 import { CallError, isOutage, SIGN_IN_REQUIRED } from './server-client.js';
-import type { DeviceContext } from './setup/installations.js';
+import { choicesOf } from './setup/desired.js';
+import { type DeviceContext, recordedInstallations } from './setup/installations.js';
+import { isStoppedHere } from './stopped-server.js';
 
 const MODEL_AUDIENCE = 'halo:gateway';
 /** The timeout of the single attempt that is made if a saved token could be used instead. */
@@ -63,7 +66,9 @@ export async function agentToken(
     return { token, isSaved: false };
   } catch (error) {
     const isUnavailable = isOutage(error) || (error instanceof CallError && error.isTransient);
-    if (isUnavailable && isUsable) return { token: saved, isSaved: true };
+    if (isUnavailable && isUsable && !(await isAllStopped(agent, device, context))) {
+      return { token: saved, isSaved: true };
+    }
     if (!(error instanceof CallError)) throw error;
     const { message, status, code } = error;
     if (isUnavailable) throw new CallError(`Halos is unavailable: ${message}`, status, code);
@@ -73,6 +78,19 @@ export async function agentToken(
     const advice = code === SIGN_IN_REQUIRED ? '' : ' Ask your Halos administrator.';
     throw new CallError(`Halos denied ${agent}: ${message}.${advice}`, status, code);
   }
+}
+
+/** Whether the server and the agent's gateways are on this machine, and none of them runs. */
+async function isAllStopped(
+  agent: string,
+  device: Device,
+  context: DeviceContext,
+): Promise<boolean> {
+  if (!isCodingAgent(agent) || !(await isStoppedHere(device.identity.url))) return false;
+  const installations = await recordedInstallations(agent, context.state).catch(() => []);
+  const gatewayUrls = installations.flatMap((one) => choicesOf(one, context)?.gatewayUrl ?? []);
+  const areStopped = await Promise.all(gatewayUrls.map(isStoppedHere));
+  return areStopped.length > 0 && areStopped.every(Boolean);
 }
 
 /** Returns when a token expires, or zero if it is invalid or from an earlier enrollment. */

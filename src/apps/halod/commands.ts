@@ -44,6 +44,7 @@ import { usageHeaders } from './setup/usage/headers.js';
 import { LockedError } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
 import { UPDATE_OPTIONS, updateCommand } from './update/command.js';
+import { pathAdvice } from './update/installation.js';
 import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
 import { workloadOf } from './workload.js';
 
@@ -216,6 +217,8 @@ async function enrollCommand(given: Given, console: Console, host: Host): Promis
       const why = 'until then, it counts as silent in its user’s posture';
       console.err(`halod: revoke the previous device, ${printable(previous.id)}: ${why}\n`);
     }
+    const advice = pathAdvice(console.environment, host);
+    if (advice !== undefined) console.err(`halod: ${advice}\n`);
     // The device is enrolled even if its first report fails.
     await new Daemon(device, state, console, host).runOnce();
   });

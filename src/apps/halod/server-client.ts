@@ -22,7 +22,7 @@ import {
   repeatRequest,
   type WriteIdentity,
 } from '#client/repeats/repeat-request.js';
-import { isLoopback } from '#command-line/options/option-values.js';
+import { isLoopback, isLoopbackUrl } from '#command-line/options/option-values.js';
 import { type Console, printable } from '#command-line/program/console.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
@@ -32,6 +32,7 @@ import { delay } from '#runtime/time/clock.js';
 import { retryAfterMs } from '#runtime/time/retry-after.js';
 import type { Host } from './host.js';
 import { openTunnel, proxyFor, UnsupportedProxy } from './proxy.js';
+import { START_ADVICE } from './stopped-server.js';
 
 /** The default timeout. It is longer than the bundled proxies wait for Halos. */
 const CALL_MS_MAX = 15_000;
@@ -251,7 +252,9 @@ export class ServerClient {
       const start = `cannot reach ${this.url}${via}`;
       if (cancel.signal.aborted) throw new CallError(`${start}: no response in time`, 0, TIMED_OUT);
       const code = BAD_CERTIFICATE.test(codeOf(error)) ? 'certificate' : '';
-      const failure = new CallError(`${start}: ${reasonOf(error)}`, 0, code);
+      const isStopped = codeOf(error) === 'ECONNREFUSED' && !proxy && isLoopbackUrl(this.url);
+      const reason = isStopped ? `ECONNREFUSED; ${START_ADVICE}` : reasonOf(error);
+      const failure = new CallError(`${start}: ${reason}`, 0, code);
       failure.outage = outageOfConnection(codeOf(error));
       throw failure;
     } finally {

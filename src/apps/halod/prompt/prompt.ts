@@ -1,6 +1,7 @@
 /**
  * `halod prompt`: the hook that shows budget warnings and other notices when a user sends a prompt.
- * The server writes their text, in `apps/server/self-service/notices.ts`.
+ * The server writes their text, in `apps/server/self-service/notices.ts`. Only the notice of a
+ * stopped server on this machine is the hook's own.
  *
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
@@ -27,6 +28,7 @@ import { SessionActivity } from '../hook/session-activity.js';
 import type { Host } from '../host.js';
 import { lacksModelLists } from '../profile/cache.js';
 import type { DeviceContext } from '../setup/installations.js';
+import { isStoppedHere, START_ADVICE } from '../stopped-server.js';
 import { updateAdvice } from '../update/installation.js';
 import { startProfileRefresh, startUpkeep } from '../upkeep.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
@@ -80,7 +82,8 @@ async function showNotices(
   const { clock } = host;
   const state = stateOf(given, host);
   const event = await readEvent(host);
-  if (state.identity() === undefined) return;
+  const identity = state.identity();
+  if (identity === undefined) return;
   const startedAtMs = clock.wallMs();
   const { session_id: session, cwd } = event;
   const home = homeOf(console.environment);
@@ -96,6 +99,12 @@ async function showNotices(
   host.startDetached(['prompt', client, '--fetch', body, '--state-dir', state.path, ...ca]);
   // Each notice is shown only once, so it is kept for a session in which the user sees it.
   if (!HOOK_PARTS[client].showsNotices(event, console.environment)) return;
+  const { out } = withAsciiOutput(console, host.platform);
+  if (await isStoppedHere(identity.url)) {
+    const text = `Halos is not running at ${identity.url}: ${START_ADVICE}.`;
+    out(HOOK_PARTS[client].noticeOutput(printable(text)));
+    return;
+  }
   // After a slow call, no prompt waits until one has been quick again.
   const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
   while (fetched?.startedAtMs === before && clock.monotonicMs() < untilMs) {
@@ -104,7 +113,6 @@ async function showNotices(
   }
   if (fetched === undefined || Math.abs(startedAtMs - fetched.startedAtMs) > USABLE_MS) return;
   const lines = claimed(files, fetched.notices, startedAtMs).map(({ text }) => `Halos: ${text}`);
-  const { out } = withAsciiOutput(console, host.platform);
   if (lines.length > 0) out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
 }
 

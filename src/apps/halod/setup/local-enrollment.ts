@@ -4,7 +4,11 @@
  */
 import { hostname } from 'node:os';
 import { operation } from '#client/api/operations.js';
-import { findLocalServer, type LocalServer } from '#command-line/api/local-server.js';
+import {
+  findLocalServer,
+  findSetupDirectory,
+  type LocalServer,
+} from '#command-line/api/local-server.js';
 import { readText } from '#command-line/files/private-file.js';
 import { systemUser } from '#command-line/files/system-user.js';
 import { printable } from '#command-line/program/console.js';
@@ -33,12 +37,7 @@ export async function enrollIfLocal(
   const local = findLocalServer(directory);
   const identity = state.identity();
   if (local === undefined && (identity === undefined || directory !== undefined)) {
-    throw new UsageError(
-      directory === undefined
-        ? 'this device is not enrolled: run the console’s command under “Enroll a device”, or ' +
-            'name the directory of a running `halo up` with --dir'
-        : `no \`halo up\` of yours runs in ${directory}`,
-    );
+    throw new UsageError(whyNoServer(directory ?? findSetupDirectory()));
   }
   const url = local?.url ?? identity?.url ?? '';
   const client = new ServerClient({ url, environment: console.environment }, host);
@@ -53,6 +52,16 @@ export async function enrollIfLocal(
     }
   }
   if (local !== undefined) await enrollWith(local, { user, replaces: identity?.id }, client, setup);
+}
+
+function whyNoServer(setupDirectory: string | undefined): string {
+  if (setupDirectory !== undefined) {
+    return `no \`halo up\` of yours runs in ${setupDirectory}: start it in another terminal`;
+  }
+  return (
+    'this device is not enrolled: run the console’s command under “Enroll a device”, or name the ' +
+    'directory of a running `halo up` with --dir'
+  );
 }
 
 async function enrollWith(

@@ -24,7 +24,7 @@ import type { JobFolder, JobRecord } from '../job/folder.js';
 import { installLauncher } from '../launcher.js';
 import { ResidentSockets } from '../resident/sockets.js';
 import { overridesOf } from '../status/overrides.js';
-import { programCommand } from '../update/installation.js';
+import { programCommand, shortCommand } from '../update/installation.js';
 import { choicesOf, desiredSettings } from './desired.js';
 import { copyFileOf, recordedInstallations, recordFileOf } from './installations.js';
 import { type JobChoice, jobOfferOf, UNKNOWN_MODE } from './job-offer.js';
@@ -86,6 +86,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     { ...offer, mcp, earlierProviders, reportsUsage },
     device,
   );
+  const halod = shortCommand(console.environment, host);
   const agent = `the agent ${name} of ${device.identity.user}`;
   print(console, [
     gatewayUrl === undefined
@@ -97,12 +98,13 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
     hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
     hookMode !== undefined && 'Its commands and file paths are recorded, in personal projects too.',
-    ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
+    ...(gatewayUrl === undefined ? [] : billingNotice(setup, isSignedIn, hookMode)),
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
+    files.length > 0 && 'These settings apply to all of your projects.',
     gatewayUrl !== undefined && remainingStep?.(ownFiles(setup)),
     files.length > 0 && `Restart any open ${title} sessions, which can bypass Halos until then.`,
-    `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
+    `Run \`${program}\` as usual. To revert, run \`${halod} setup ${name} --undo\`.`,
     host.platform === 'win32' &&
       `Where a message names \`halod\`, type \`${programCommand(console.environment, host)}\`.`,
   ]);
@@ -323,7 +325,13 @@ async function readableFiles(setup: Setup): Promise<string[]> {
   return (await Promise.all(files)).flat();
 }
 
-function loginNotice({ name }: Setup, hookMode: string | undefined): Line[] {
+/** Who pays for model calls through the gateway, and what a user with a login loses. */
+function billingNotice({ name }: Setup, isSignedIn: boolean, hookMode: string | undefined): Line[] {
+  if (!isSignedIn) {
+    return [
+      'Its calls are billed at API prices to your organization’s key, not to a subscription.',
+    ];
+  }
   const { title } = PRODUCTS[name];
   const { vendor, loginNotice: otherLosses } = SETUP_PARTS[name];
   return [

@@ -3,6 +3,7 @@
 import { limitsTable } from '#actors/budgets/limit-table.js';
 import { operation } from '#client/api/operations.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
+import { isLoopbackUrl } from '#command-line/options/option-values.js';
 import { type Console, factsText } from '#command-line/program/console.js';
 import { budgetRow, fetchBudgets, type OwnBudget, type OwnLimits } from '../budget.js';
 import { reportCoverage } from '../coverage/report.js';
@@ -120,7 +121,7 @@ export async function readStatus(
       ...deviceFindings(failure, state),
       ...ofProfile,
       ...secrets,
-      ...(clients.length > 0 ? accessFindings(failure, state, clients) : []),
+      ...(clients.length > 0 ? accessFindings(failure, url, state, clients) : []),
     ],
     clients,
     agents,
@@ -158,6 +159,7 @@ function deviceFindings(failure: unknown, state: StateDirectory): Finding[] {
 /** What a kill or an outage means for the clients. */
 function accessFindings(
   failure: unknown,
+  url: string,
   state: StateDirectory,
   clients: readonly ClientStatus[],
 ): Finding[] {
@@ -176,9 +178,10 @@ function accessFindings(
   const only = allowed.length < agents.length ? ` in ${allowed.join(', ')} only` : '';
   const effect = allowed.length > 0 ? `run unchecked${only}` : 'are blocked';
   const text = `Halos is unavailable, so tool calls ${effect}, and model calls may fail.`;
-  return [
-    problem(text, 'Check your network or VPN. If this lasts, tell your Halos administrator.'),
-  ];
+  const fix = isLoopbackUrl(url)
+    ? 'The server is on this machine. Start it, as with `halo up`, or read its log if it runs.'
+    : 'Check your network or VPN. If this lasts, tell your Halos administrator.';
+  return [problem(text, fix)];
 }
 
 export function hasProblems({ findings, clients }: Status): boolean {

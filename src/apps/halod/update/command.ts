@@ -9,6 +9,7 @@ import { operation } from '#client/api/operations.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
 import { whyUnreadable } from '#command-line/files/private-file.js';
+import { isLoopbackUrl } from '#command-line/options/option-values.js';
 import { type Console, printable } from '#command-line/program/console.js';
 import { EXIT_DONE, UsageError } from '#command-line/program/exit-codes.js';
 import { replaceByDraft, writeContent } from '#runtime/files/draft.js';
@@ -80,7 +81,8 @@ function checkDownload(bundle: Buffer, expected: string | undefined, url: string
     throw new Error(`nothing was changed, because the download has the SHA-256 ${digest}`);
   }
   if (bundle.subarray(0, SHEBANG.length).toString() !== SHEBANG) {
-    throw new Error(`${url} did not return halod: check your network or VPN`);
+    const suspect = isLoopbackUrl(url) ? 'which program listens there' : 'your network or VPN';
+    throw new Error(`${url} did not return halod: check ${suspect}`);
   }
 }
 

@@ -1,6 +1,6 @@
 /** How this copy of `halod` was installed, which determines how it is updated. */
 import { existsSync, realpathSync } from 'node:fs';
-import { delimiter, dirname, join, sep } from 'node:path';
+import { basename, delimiter, dirname, join, sep } from 'node:path';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { MANAGED_HOME } from '#coding-agents/parts/setup.js';
 import { shellWord } from '#command-line/program/shell-word.js';
@@ -32,13 +32,37 @@ export function updateAdvice(environment: Environment, host: Host): string {
 export function programCommand(environment: Environment, host: Host): string {
   const file = programFileOf(host);
   if (host.platform === 'win32') return `node ${windowsWord(file)}`;
-  const found = (environment['PATH'] ?? '')
-    .split(delimiter)
-    .map((directory) => join(directory, 'halod'))
-    .find(existsSync);
+  const found = halodOnPath(environment);
   if (found !== undefined && realpathSync(found) === file) return 'halod';
   // The launcher's own copy is not executable.
   const launcher = join(dirname(file), 'halod');
   if (file.endsWith('.cjs') && existsSync(launcher)) return shellWord(launcher);
   return `${/\.c?js$/.test(file) ? 'node ' : ''}${shellWord(file)}`;
+}
+
+/** The `PATH`'s `halod`, which can be a script that starts this one, as in a checkout. */
+function halodOnPath(environment: Environment): string | undefined {
+  return (environment['PATH'] ?? '')
+    .split(delimiter)
+    .map((directory) => join(directory, 'halod'))
+    .find(existsSync);
+}
+
+/** `halod` if the user's shell finds that command, and otherwise `programCommand`. */
+export function shortCommand(environment: Environment, host: Host): string {
+  return halodOnPath(environment) === undefined ? programCommand(environment, host) : 'halod';
+}
+
+/**
+ * How to put a downloaded `halod` on the `PATH`. Undefined if the shell finds one, or if this
+ * program has another name, as in the package and on Windows.
+ */
+export function pathAdvice(environment: Environment, host: Host): string | undefined {
+  const file = programFileOf(host);
+  if (basename(file) !== 'halod' || halodOnPath(environment) !== undefined) return undefined;
+  const directory = dirname(file);
+  return (
+    `${directory} is not on your PATH. To run \`halod\` by its name, add this line to your ` +
+    `shell’s profile, and open a new terminal:\n  export PATH=${shellWord(directory)}:"$PATH"`
+  );
 }

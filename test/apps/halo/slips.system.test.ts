@@ -1,0 +1,76 @@
+/** The messages that a new user gets one step off the tutorial's path. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { containing, matches } from '../../fixtures/match.js';
+import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
+
+const setup = await NewSetup.init(t, ['anthropic']);
+const runIn = (folder: string, program: string, ...args: string[]) =>
+  setup.spawn(process.execPath, [programPath(program), ...args], {}, join(setup.home, folder));
+const shell = (command: string) => setup.spawn('sh', ['-c', command]);
+
+t.test('halod setup before `halo up` asks for that', async (t) => {
+  matches(t, await setup.run('halod', 'setup', 'claude-code'), {
+    code: 2,
+    err: /no `halo up` of yours runs in .*halos: start it/,
+  });
+});
+
+t.test('halo and halod find the running setup from a folder inside it', async (t) => {
+  await setup.up();
+  matches(t, await runIn('halos/policy', 'halo', 'kill', 'list'), { code: 0 });
+  matches(t, await runIn('halos/policy', 'halod', 'setup', 'claude-code'), {
+    code: 0,
+    out: /not to a subscription[^$]*Updated .*settings\.json\n[^$]*all of your projects[^$]*--undo/,
+  });
+});
+
+t.test('a restore does not replace the data of a setup above unless that is named', async (t) => {
+  await setup.must('halo', 'backup', 'saved');
+  matches(t, await runIn('halos/policy', 'halo', 'restore', '../../saved'), {
+    code: 2,
+    err: /this folder is inside the setup/,
+  });
+});
+
+t.test('a second `halo up` names the first', async (t) => {
+  const { code, err } = await setup.run('halo', 'up', '--listen', '127.0.0.1:0');
+  t.equal(code, 3);
+  matches(
+    t,
+    err,
+    containing(`already runs for ${join(setup.home, 'halos')}, at ${setup.ready.url}`),
+  );
+  t.notMatch(err, /--data-dir/);
+});
+
+t.test('a taken port is reported with the options that the command has', async (t) => {
+  const taken = new URL(setup.ready.url).host;
+  const demo = await setup.run('halo-server', 'demo', '--listen', taken);
+  matches(t, demo, { code: 1, err: /Choose another port with --listen\.\n/ });
+  mkdirSync(join(setup.home, 'second'));
+  const key = ['--provider-key-file', '../key', '--provider-url', setup.provider.url];
+  await runIn('second', 'halo', 'init', '--provider', 'anthropic', ...key);
+  const free = ['--gateway-listen', '127.0.0.1:0', '--metrics-listen', '127.0.0.1:0'];
+  matches(t, await runIn('second', 'halo', 'up', '--listen', taken, ...free), {
+    code: 1,
+    err: /another setup running\? .*--gateway-listen/,
+  });
+});
+
+t.test('a stopped `halo up` is named by the key helper, the prompt hook and status', async (t) => {
+  const { apiKeyHelper, hooks } = JSON.parse(setup.read('.claude/settings.json'));
+  const promptHook = hooks.UserPromptSubmit[0].hooks[0].command;
+  matches(t, await shell(apiKeyHelper), { code: 0 }, 'a token is saved');
+  t.notMatch((await shell(promptHook)).out, /not running/);
+  await setup.stop();
+  matches(t, await shell(apiKeyHelper), { code: 1, out: '', err: /start `halo up`/ });
+  matches(t, await shell(promptHook), {
+    code: 0,
+    out: /^\{"systemMessage":"Halos is not running at http:\S+ start `halo up`/,
+  });
+  const status = await setup.run('halod', 'status');
+  matches(t, status, { code: 1, out: /^fix +The server is on this machine.*`halo up`/m });
+  t.notMatch(status.out, /VPN/);
+});
