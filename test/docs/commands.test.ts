@@ -3,13 +3,8 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { runHaloGateway } from '#apps/gateway/commands/program.js';
-import { runHalo } from '#apps/halo/program.js';
-import { runHalod } from '#apps/halod/program.js';
-import { runHaloServer } from '#apps/server/commands/program.js';
-import { runHaloShadow } from '#apps/shadow/commands/program.js';
-import type { Console } from '#command-line/program/console.js';
 import { containing, matches } from '../fixtures/match.js';
+import { helpOf } from '../fixtures/programs/command-help.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const PAGES = ['README.md', 'CONTRIBUTING.md']
@@ -21,28 +16,6 @@ const PAGES = ['README.md', 'CONTRIBUTING.md']
   .filter((page) => page.endsWith('.md'));
 /** A command at the start of a line or in backticks, up to the first pipe. */
 const COMMAND = /(?:^ *|`)(halo|halo-server|halo-gateway|halo-shadow|halod) ((?:\\\n|[^`\n|])+)/gm;
-
-const RUN: Readonly<Record<string, typeof runHalo>> = {
-  'halo-server': runHaloServer,
-  'halo-gateway': runHaloGateway,
-  'halo-shadow': runHaloShadow,
-  halod: runHalod,
-};
-
-/** The help of the deepest subcommand that these words name. */
-async function helpOf(program: string, words: readonly string[]): Promise<string> {
-  let out = '';
-  const console: Console = {
-    environment: {},
-    out: (text) => {
-      out += text;
-    },
-    err: () => undefined,
-  };
-  const run = RUN[program] ?? runHalo;
-  const exitCode = await run([...words, '--help'], console);
-  return exitCode === 0 ? out : '';
-}
 
 t.test('every documented command exists, with options that its help lists', async (t) => {
   let tried = 0;
