@@ -114,7 +114,7 @@ t.test('kills, revocations and a restart work on a full disk', { skip }, async (
   fill();
   matches(t, await setup.run('halo', 'lift', 'user', 'ann'), {
     code: 1,
-    err: /The server’s disk is full.*\(store_unavailable, request \w+\)\n$/,
+    err: /The server’s disk is full.*\(store_unavailable, request \S+\)\n$/,
   });
 
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
