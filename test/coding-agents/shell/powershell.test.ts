@@ -170,6 +170,38 @@ t.test('a text with many variables is read in linear time', async (t) => {
   t.ok(process.cpuUsage(start).user < 10_000_000);
 });
 
+t.test('a loop’s body is read with the values that later iterations may have', async (t) => {
+  const loop = (start: string, path: string, change: string): string =>
+    `${start}; while ($more) { Remove-Item ${path} -Recurse; ${change} }`;
+  t.equal(decide(loop("$d = @('dist')", '$d', '$other = $HOME'), 'powershell'), 'allow');
+  const changing = [
+    loop("$d = @('dist')", '$d', '$d += $HOME'),
+    loop("$d = 'dist'", '$d', `\${d} = $HOME`),
+    loop("$d = 'dist'", '$d', '$script:d = $HOME'),
+    loop('$d = 1', '$d', '$d++'),
+    loop('', '$env:TEMP/work', '$env:TEMP = $HOME'),
+  ];
+  t.strictSame(
+    changing.filter((command) => decide(command, 'powershell') === 'allow'),
+    [],
+  );
+  // What the first iteration does is still known.
+  for (const [start, path, change] of [
+    ['$d = @($HOME)', '$d', "$d += 'dist'"],
+    ['', '$env:USERPROFILE', "$env:USERPROFILE = 'dist'"],
+  ] as const) {
+    t.equal(decide(loop(start, path, change), 'powershell'), decide('ri -r ~', 'powershell'));
+  }
+});
+
+t.test('a predefined variable can be reassigned after the limit of variables', async (t) => {
+  const many = Array.from({ length: 128 }, (_, index) => `$v${index} = 1;`).join(' ');
+  for (const name of ['$env:TEMP', '$pwd', '$profile']) {
+    const command = `${name} = $HOME; Remove-Item ${name}/Documents -Recurse`;
+    t.strictSame(actionsOf(`${many} ${command}`, 'powershell'), actionsOf(command, 'powershell'));
+  }
+});
+
 t.test('each client’s shell is read in its language', async (t) => {
   const command = 'Remove-Item -Recurse $HOME';
   const deletes = (client: 'codex' | 'claude-code', tool: string, input: any = { command }) =>

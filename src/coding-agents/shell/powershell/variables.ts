@@ -2,6 +2,7 @@
 import type { Workspace } from '../../hooks/files.js';
 import { known, unknown } from '../variables.js';
 import { environmentVariable } from '../windows.js';
+import { applied } from './operators.js';
 import { either, type Value } from './values.js';
 
 /** Variables beyond these limits are unknown, which bounds the cost of `$a += $a` and branches. */
@@ -10,6 +11,9 @@ const ITEMS_MAX = 128;
 const VALUE_LENGTH_MAX = 4_096;
 const READ_ONLY = /^(?:home|null|true|false|pid)$/;
 const AUTOMATIC = /^(?:[?^$_]|ps\w+|is(?:windows|linux|macos)|lastexitcode|error|host|matches)$/;
+/** Matches an assignment such as `$a =`, `${a} +=` or `$script:a++`: its name and operator. */
+const ASSIGNMENT =
+  /\$\{?(?:(?:global|script|local|private):)?([\w:]+)\}?(\s*(?:[-+*/%]|\?\?)?=|\+\+|--)/g;
 
 export class Variables {
   /** Never changed in place, so that a branch can keep the earlier state without a copy. */
@@ -23,13 +27,17 @@ export class Variables {
 
   /** Whether the name can only be PowerShell's own variable, and not that of a calling shell. */
   isOwn(name: string): boolean {
-    const isGiven = this.given(name).every(({ computed }) => !computed);
-    return isGiven || this.all.has(name) || name.includes(':') || AUTOMATIC.test(name);
+    return (
+      this.isPredefined(name) || this.all.has(name) || name.includes(':') || AUTOMATIC.test(name)
+    );
   }
 
   set(name: string, values: readonly Value[]): void {
     // After `$home = 'dist'` fails, the script continues with the real home directory.
-    if (READ_ONLY.test(name) || (this.all.size >= VARIABLES_MAX && !this.all.has(name))) return;
+    if (READ_ONLY.test(name)) return;
+    // The few predefined variables are always tracked, or they would keep their initial values.
+    const isFull = this.all.size >= VARIABLES_MAX;
+    if (isFull && !this.all.has(name) && !this.isPredefined(name)) return;
     const isLarge =
       values.length > ITEMS_MAX || values.some(({ value }) => value.length > VALUE_LENGTH_MAX);
     this.all = new Map(this.all).set(name, isLarge ? [unknown(`$${name}`)] : values);
@@ -39,11 +47,19 @@ export class Variables {
     this.set(name, [unknown(`$${name}`)]);
   }
 
-  /** Makes every variable that `source` may assign unknown, for code that runs repeatedly. */
+  /**
+   * Prepares for a loop, whose body is read only once. Each variable that `source` may assign gets
+   * an unknown part, which stands for what earlier iterations have done to it.
+   */
   forgetAssigned(source: string): void {
-    for (const [, written = ''] of source.matchAll(/\$([\w:]+)\s*=/g)) {
-      const name = written.toLowerCase();
-      if (this.all.has(name)) this.forget(name);
+    for (const [, name = '', operator = ''] of source.toLowerCase().matchAll(ASSIGNMENT)) {
+      const later = unknown(`$${name}`);
+      if (this.all.has(name)) {
+        const isAppended = operator.endsWith('+=');
+        this.set(name, isAppended ? applied('+', this.get(name), [later]) : [later]);
+      } else if (this.isPredefined(name)) {
+        this.set(name, [either([...this.given(name), later], `$${name}`)]);
+      }
     }
   }
 
@@ -67,6 +83,11 @@ export class Variables {
     this.set(name, [either(values, `$${name}`)]);
     work();
     this.set(name, earlier);
+  }
+
+  /** Whether the variable has a known value before the script assigns it, as `$pwd` has. */
+  private isPredefined(name: string): boolean {
+    return this.given(name).every(({ computed }) => !computed);
   }
 
   /** Returns the value that a variable has before the script assigns it. */
