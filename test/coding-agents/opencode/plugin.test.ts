@@ -138,6 +138,30 @@ t.test('OpenCode 2 shows why a call was stopped, and calls only the gateway', as
   await rejectsWith(t, hooks['http.request']!(direct), { message: /past its gateway/ });
 });
 
+t.test('OpenCode 2 keeps a 401 if the gateway was removed since the request', async (t) => {
+  const { definition, directory, file } = await install(t);
+  const hooks: Record<string, (event: object) => Promise<void>> = {};
+  const hook = (name: string, callback: (typeof hooks)[string]) =>
+    Object.assign(hooks, { [name]: callback });
+  await definition.setup({
+    app: { version: '2.2.5' },
+    location: { directory, project: { directory } },
+    ...Object.fromEntries(['session', 'tool', 'permission'].map((name) => [name, { hook }])),
+    provider: { transform: () => undefined },
+    event: { subscribe: () => [] },
+  });
+  const url = await serve(t, (_, response) => response.end());
+  const gateway = { url, dialects: ['openai'], command: 'echo', args: ['a'] };
+  writeFileSync(file, JSON.stringify({ gateway }));
+  // Only a request with a cached token is repeated, so the first one fills the cache.
+  await hooks['http.request']!({ request: new Request(url) });
+  const call = { request: new Request(url), response: new Response(null, { status: 401 }) };
+  await hooks['http.request']!(call);
+  writeFileSync(file, JSON.stringify({ hooks: {} }));
+  await hooks['http.response']!(call);
+  t.equal(call.response.status, 401);
+});
+
 t.test('OpenCode 2 decides a command with the variables of its own terminal', async (t) => {
   let description = 'Execute a shell command and return its output. Quote file paths.';
   const { definition, directory, file } = await install(t);

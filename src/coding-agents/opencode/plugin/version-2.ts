@@ -200,8 +200,10 @@ async function routeModels({ provider, session }: Context, halos: Connection): P
     halos.forgetToken();
     const request = repeatable.get(call.request);
     if (request === undefined) return;
-    // If the gateway has been removed since the request, this throws, and the call fails.
-    await halos.authorize(readSettings().gateway as Gateway, request.headers);
+    const { gateway } = readSettings();
+    // A new setup has removed the gateway since the request, so there is no token to retry with.
+    if (gateway === undefined) return;
+    await halos.authorize(gateway, request.headers);
     call.response = await fetch(request);
   });
 }
