@@ -1,5 +1,7 @@
 /**
- * Declares the catalog module: its settings, its stored data and the audit events of each write.
+ * Declares the catalog module: its settings, its stored data and the audit events of each write. A
+ * catalog is what a gateway publishes about itself: its URL, models and MCP servers. `halod setup`
+ * and the console read it.
  */
 
 import { defineModule } from '#storage/writes/module.js';
@@ -20,6 +22,8 @@ export const catalogModule = defineModule({
     ],
   },
   auditEvents: configAuditEvents,
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
     publish: 'It describes a gateway’s files, and allows nothing.',
     noteStatus: 'It describes a gateway’s prices and rejections, and allows nothing.',

@@ -1,12 +1,18 @@
 /**
- * Makes the decisions of one write batch. Each request goes through three steps:
+ * Makes the decisions of one write batch: the requests that the decisions actor commits together.
+ * Each request goes through these steps:
  *
  * 1. `evaluation.ts` applies kills and the policy, which gives a verdict.
- * 2. If the verdict needs an approval, `resolution.ts` looks for an approval or a mandate.
- * 3. `recording.ts` writes the audit record, and opens or uses up the approval or mandate.
+ * 2. If the verdict needs an approval, `resolution.ts` looks for an approval, or for a mandate (an
+ *    approval given in advance).
+ * 3. If the request repeats an idempotency key and the earlier decision is still valid, that
+ *    decision is replayed.
+ * 4. Otherwise `recording.ts` writes the audit record, and opens or uses up the approval or
+ *    mandate.
  *
- * The first two steps can find that an input or a lock is missing. Nothing is recorded then, and
- * `decision-flow.ts` sends the request again.
+ * Steps 1 and 2 can return `missing` instead: facts to load, rows to lock, or a budget hold that
+ * the caller must place before an approval is used up. No decision is recorded then, and
+ * `decision-flow.ts` sends the request again with what was missing.
  */
 
 import type { Policy, PolicyOutcome } from '#policy/policy.js';
@@ -35,11 +41,12 @@ import { agentOf } from './owners.js';
 import { recordPolicy } from './policy-history.js';
 import { decisionProblems } from './problems.js';
 import { type DecidingProcess, Recording } from './recording.js';
-import { type Held, isAllowed, Resolution } from './resolution.js';
+import { type Held, isAllowed, type Outcome, Resolution } from './resolution.js';
 import { SEEN_NAMES, storeSeenNames } from './seen-names.js';
 import type { DecisionsState } from './state.js';
 import type { DecidedCall } from './trials.js';
 
+/** The uncommitted changes of one batch. `unit` collects the writes of its transaction. */
 export class DecisionsDraft {
   /** The policy change that takes effect when the batch commits. */
   noted: PolicyOutcome | undefined;
@@ -72,26 +79,14 @@ export class DecisionsDraft {
     const evaluated = this.evaluate(this.normalize(asked));
     if ('missing' in evaluated) return evaluated;
     const { input, verdict } = evaluated;
-    const held = this.held(evaluated);
-    const locks = held ? this.resolution.missingLocks(input) : [];
+    const needingApproval = this.ifNeedsApproval(evaluated);
+    if (needingApproval === undefined) return this.recordOrReplay(evaluated, { verdict });
+    const locks = this.resolution.missingLocks(input);
     if (locks.length > 0) return { missing: { locks } };
-    const outcome = held ? this.resolution.outcomeOf(held) : { verdict };
-    if (input.awaitsHold && held && isAllowed(outcome)) {
-      return { missing: { hold: true } };
-    }
-    // Only an allow grants access, so only an allow is rechecked before it is replayed.
-    const isStillValid = (before: Decided): boolean =>
-      before.decision !== 'allow' ||
-      // The earlier attempt has used up the confirmation, and nothing else stops the call.
-      (before.hook?.confirmation !== undefined && input.hookOutcome?.isUnconfirmed === true) ||
-      (held ? this.resolution.isRepeated(held, before) : verdict.result === 'allow');
-    let isReplay = true;
-    const record = (): Decided => {
-      isReplay = false;
-      return this.recording.record(input, outcome);
-    };
-    const decided = this.unit.once(input.idempotency, record, isStillValid);
-    return isReplay && input.hook ? { isReplay, ...decided } : decided;
+    const outcome = this.resolution.outcomeOf(needingApproval);
+    // The budget may still reject the call, which must not use up the approval or mandate.
+    if (input.awaitsHold && isAllowed(outcome)) return { missing: { hold: true } };
+    return this.recordOrReplay(evaluated, outcome);
   }
 
   /**
@@ -104,6 +99,7 @@ export class DecisionsDraft {
     return verdict.result === 'allow' ? this.recording.record(input, { verdict }) : undefined;
   }
 
+  /** Returns the indexes of the resources that are always denied, without recording a decision. */
   listDenied({ resources, ...asked }: ListDenied): number[] | { readonly missing: MissingInputs } {
     const input = this.normalize(asked);
     const missing = this.evaluation?.missingFacts(input);
@@ -120,23 +116,53 @@ export class DecisionsDraft {
     return hookSettingsOf(this.process.holder.active);
   }
 
+  /**
+   * Step 1. A hook's call also counts as a sign that the hook runs (`hooks/presence.ts`), which is
+   * written even if an input is missing.
+   */
   private evaluate(input: NormalizedDecide): Evaluated | { readonly missing: MissingInputs } {
     const { evaluation, confirmations } = this;
     if (input.gatewayToken !== undefined) {
       requireLiveGateway(this.state, input.caller.id, input.gatewayToken, this.unit.nowMs);
     }
-    this.requireOwn(input);
+    this.requireOwnPrincipal(input);
     if (input.hook) noteHook(this.unit, input.hook);
     if (!evaluation) return { input, verdict: denied({ code: 'no_policy' }), parties: [] };
     const missing = evaluation.missingFacts(input);
     if (missing !== undefined) return { missing };
     if (!input.hook) return evaluation.evaluate(input);
-    const isMandated = (held: Evaluated): boolean =>
-      isAllowed(this.resolution.byMandate({ policy: evaluation.policy, ...held }, false));
+    const isMandated = (evaluated: Evaluated): boolean =>
+      isAllowed(this.resolution.byMandate({ policy: evaluation.policy, ...evaluated }, false));
     return evaluateHook(input, input.hook, { evaluation, confirmations, isMandated });
   }
 
-  private held(evaluated: Evaluated): Held | undefined {
+  /** Records the outcome, or returns the decision stored under the request's idempotency key. */
+  private recordOrReplay(evaluated: Evaluated, outcome: Outcome): Decided {
+    const { input } = evaluated;
+    let isReplay = true;
+    const record = (): Decided => {
+      isReplay = false;
+      return this.recording.record(input, outcome);
+    };
+    const decided = this.unit.once(input.idempotency, record, (earlier) =>
+      this.mayReplay(earlier, evaluated),
+    );
+    return isReplay && input.hook ? { isReplay, ...decided } : decided;
+  }
+
+  /** Whether an earlier decision still applies. Only an allow grants access, and is rechecked. */
+  private mayReplay(earlier: Decided, evaluated: Evaluated): boolean {
+    if (earlier.decision !== 'allow') return true;
+    const { input, verdict } = evaluated;
+    // The earlier attempt has used up the user's confirmation, and nothing else stops the call.
+    if (earlier.hook?.confirmation !== undefined && input.hookOutcome?.isUnconfirmed) return true;
+    const needingApproval = this.ifNeedsApproval(evaluated);
+    if (needingApproval === undefined) return verdict.result === 'allow';
+    return this.resolution.isRepeated(needingApproval, earlier);
+  }
+
+  /** Returns the request as `Resolution` takes it, or undefined if it needs no approval. */
+  private ifNeedsApproval(evaluated: Evaluated): Held | undefined {
     if (evaluated.verdict.result !== 'needs_approval') return undefined;
     return this.evaluation && { policy: this.evaluation.policy, ...evaluated };
   }
@@ -145,17 +171,20 @@ export class DecisionsDraft {
     return normalizeCall(asked, this.process.holder.active);
   }
 
-  /** Throws if a device requests a decision for a principal that is not its own. */
-  private requireOwn(input: NormalizedDecide): void {
+  /** Throws if a device requests a decision for a principal of another device or user. */
+  private requireOwnPrincipal(input: NormalizedDecide): void {
     const { request, caller, credential } = input;
-    // A rejected credential is denied, and a valid one proves whom the agent acts for.
+    if (caller.type !== 'device') return;
+    // A rejected credential is denied anyway, and a valid one proves whom the agent acts for.
     if (credential && 'rejected' in credential) return;
-    if (caller.type === 'device' && agentOf(input)?.user === caller.user) return;
+    if (agentOf(input)?.user === caller.user) return;
+    // Without a policy, every request is denied.
     const policy = this.process.holder.active;
-    if (caller.type !== 'device' || policy?.isOwn(request.principal, caller) !== false) return;
+    if (!policy || policy.isOwn(request.principal, caller)) return;
     throw problemError(decisionProblems.principal_not_own);
   }
 
+  /** Writes the audit record of a newly loaded or rejected policy, at most once per batch. */
   notePolicy(): true {
     const outcome = this.process.holder.unaudited;
     if (outcome === undefined || this.noted !== undefined) return true;
@@ -166,6 +195,7 @@ export class DecisionsDraft {
   }
 }
 
+/** The handler of each write. `rows` names the stored rows that must be read before it runs. */
 export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   decide: (draft, input) => draft.decide(input),
   approve: (draft, input) => draft.approvals.settle(input, 'approved'),

@@ -1,7 +1,20 @@
 /**
- * Detects coding agents that run tools without their hook. Each hook call notes the time for its
- * session. A gateway reports when a session has had successful tool calls, and if no hook call came
- * in that period, the device or workload is flagged. A device's next hook call clears its flag.
+ * Detects coding agents that run tools without their hook, and so bypass the policy.
+ *
+ * Each hook call stores the time for its session (`noteHook`). A gateway sees tool results in a
+ * session's model calls, and reports them with the period in which the tools ran. If no hook call
+ * came in that period, the device or workload (a CI job's identity) is flagged
+ * (`flagUnlessHooked`).
+ *
+ * | Document kind        | Key              | Holds                  | Written by | Kept for |
+ * |----------------------|------------------|------------------------|------------|----------|
+ * | hook-session         | session          | time of last hook call | both       | 2 hours  |
+ * | flagged-hook-session | session          | that it was flagged    | a report   | 2 hours  |
+ * | missing-hook         | device and agent | the device's flag      | a report   | 7 days   |
+ * | missing-job-hook     | workload         | the workload's flag    | a report   | 1 day    |
+ *
+ * The last two are the flags that `missingHooks` lists. A device's next hook call deletes its flag.
+ * The second kind only marks a session, so that it is audited once.
  */
 
 import { fromJson } from '#runtime/json.js';
@@ -14,10 +27,11 @@ import type { HookSession, JobSession, MissingHook, ToolResults } from './contra
 const SESSION_KIND = 'hook-session';
 const MISSING_KIND = 'missing-hook';
 /**
- * The flag of a workload. It has its own kind, as release 1.5 expects a device in `MISSING_KIND`.
+ * A workload's flag has its own kind, because during a rolling upgrade a replica of release 1.5
+ * expects a device in every document of `MISSING_KIND`.
  */
 const MISSING_IN_JOB_KIND = 'missing-job-hook';
-/** Marks a session that was flagged. Unlike `wasFlagged`, no hook call can overwrite it. */
+/** A separate document, because a hook call can overwrite the session's own (`presenceKeys`). */
 const FLAGGED_KIND = 'flagged-hook-session';
 /** A session's time is rewritten at most this often. */
 const NOTED_EVERY_MS = 10_000;
@@ -35,40 +49,43 @@ const MISSING_LISTED_MAX = 100;
 interface SessionState {
   /** The time of the session's last hook call, or 0 if it has had none. */
   readonly hookAtMs: number;
-  /** Version 1.3 knows only this mark. */
+  /** The same mark as `FLAGGED_KIND`, for replicas of release 1.3, which know only this one. */
   readonly wasFlagged?: boolean;
 }
 
-export function sessionKey(of: HookSession): DocumentKey {
-  const owner = 'workload' in of ? `workload:${of.workload}` : `${of.device} ${of.agent}`;
-  return { kind: SESSION_KIND, id: `${owner} ${of.session}` };
+export function sessionKey(session: HookSession): DocumentKey {
+  const owner =
+    'workload' in session ? `workload:${session.workload}` : `${session.device} ${session.agent}`;
+  return { kind: SESSION_KIND, id: `${owner} ${session.session}` };
 }
 
-function missingKey(of: HookSession): RowKey {
-  if ('workload' in of) return newRow({ kind: MISSING_IN_JOB_KIND, id: of.workload });
-  return newRow({ kind: MISSING_KIND, id: `${of.device} ${of.agent}` });
+function missingKey(session: HookSession): RowKey {
+  if ('workload' in session) return newRow({ kind: MISSING_IN_JOB_KIND, id: session.workload });
+  return newRow({ kind: MISSING_KIND, id: `${session.device} ${session.agent}` });
 }
 
-function flaggedKey(of: HookSession): RowKey {
-  return newRow({ kind: FLAGGED_KIND, id: sessionKey(of).id });
+function flaggedKey(session: HookSession): RowKey {
+  return newRow({ kind: FLAGGED_KIND, id: sessionKey(session).id });
 }
 
 /**
- * The rows of `noteHook`. Every replica rewrites a session's time, so comparing it would make most
- * commits lock first. An outdated copy only causes a write that was not due yet.
+ * The rows that `noteHook` reads. Every replica rewrites a session's time, so a commit that
+ * required that row to be unchanged would often conflict, and have to lock it. The row is therefore
+ * overwritten without a check. An outdated copy only causes a write that was not due yet.
  */
-export function presenceKeys(of: HookSession): RowKey[] {
-  return [{ isOverwritten: true, ...sessionKey(of) }, missingKey(of)];
+export function presenceKeys(session: HookSession): RowKey[] {
+  return [{ isOverwritten: true, ...sessionKey(session) }, missingKey(session)];
 }
 
-export function noteHook(unit: OpenUnitOfWork, of: HookSession): true {
-  const state = stateOf(unit.document(sessionKey(of)));
+/** Stores the time of a hook call, and clears the device's flag. */
+export function noteHook(unit: OpenUnitOfWork, session: HookSession): true {
+  const state = stateOf(unit.document(sessionKey(session)));
   if (unit.nowMs - state.hookAtMs >= NOTED_EVERY_MS) {
-    put(unit, sessionKey(of), { ...state, hookAtMs: unit.nowMs });
+    putSession(unit, sessionKey(session), { ...state, hookAtMs: unit.nowMs });
   }
   // A workload has many runs, and one with a hook says nothing about the others.
-  const isCleared = !('workload' in of) && unit.document(missingKey(of)) !== undefined;
-  if (isCleared) unit.deleteDocument(missingKey(of));
+  const clearsFlag = !('workload' in session) && unit.document(missingKey(session)) !== undefined;
+  if (clearsFlag) unit.deleteDocument(missingKey(session));
   return true;
 }
 
@@ -78,30 +95,42 @@ export function hasRunHook(body: string | undefined, withinMs: number, nowMs: nu
 }
 
 /** The rows of `flagUnlessHooked`. */
-export function flagKeys(of: HookSession): RowKey[] {
-  return [sessionKey(of), missingKey(of), flaggedKey(of)];
+export function flagKeys(session: HookSession): RowKey[] {
+  return [sessionKey(session), missingKey(session), flaggedKey(session)];
 }
 
-export function flagUnlessHooked(unit: OpenUnitOfWork, { withinMs, ...of }: ToolResults): boolean {
-  const body = unit.document(sessionKey(of));
+/** Handles a gateway's report of tool results. Returns whether the session was flagged. */
+export function flagUnlessHooked(
+  unit: OpenUnitOfWork,
+  { withinMs, ...session }: ToolResults,
+): boolean {
+  const body = unit.document(sessionKey(session));
   const { nowMs } = unit;
   if (hasRunHook(body, withinMs, nowMs)) return false;
   const state = stateOf(body);
   // Audit once per session: another session's hook may clear the flag between reports.
-  const wasFlagged = state.wasFlagged || unit.document(flaggedKey(of)) !== undefined;
+  const wasFlagged = state.wasFlagged || unit.document(flaggedKey(session)) !== undefined;
   if (!wasFlagged) {
-    const repeated = unit.document(missingKey(of)) !== undefined;
+    const repeated = unit.document(missingKey(session)) !== undefined;
     // Each run is recorded, because one misconfigured job can keep its workload flagged for weeks.
-    if ('workload' in of) {
-      unit.evidence.record({ kind: 'job-hook.missing', by: SERVER, data: { ...of, repeated } });
+    if ('workload' in session) {
+      unit.evidence.record({
+        kind: 'job-hook.missing',
+        by: SERVER,
+        data: { ...session, repeated },
+      });
     } else if (!repeated) {
-      unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: of });
+      unit.evidence.record({ kind: 'hook.missing', by: SERVER, data: session });
     }
   }
-  put(unit, sessionKey(of), { ...state, wasFlagged: true });
-  unit.putDocument(flaggedKey(of), '{}', nowMs + SESSION_KEPT_MS);
-  const keptMs = 'workload' in of ? MISSING_IN_JOB_KEPT_MS : MISSING_KEPT_MS;
-  unit.putDocument(missingKey(of), JSON.stringify({ ...of, atMs: nowMs }), nowMs + keptMs);
+  putSession(unit, sessionKey(session), { ...state, wasFlagged: true });
+  unit.putDocument(flaggedKey(session), '{}', nowMs + SESSION_KEPT_MS);
+  const keptMs = 'workload' in session ? MISSING_IN_JOB_KEPT_MS : MISSING_KEPT_MS;
+  unit.putDocument(
+    missingKey(session),
+    JSON.stringify({ ...session, atMs: nowMs }),
+    nowMs + keptMs,
+  );
   return true;
 }
 
@@ -112,6 +141,7 @@ export async function missingHooks(store: Store): Promise<MissingHook[]> {
   return (await Promise.all(lists)).flat().map(({ body }) => fromJson(body) as MissingHook);
 }
 
+/** Returns the IDs of those job sessions that were flagged. */
 export async function flaggedSessions(
   store: Store,
   sessions: readonly JobSession[],
@@ -124,6 +154,6 @@ function stateOf(body: string | undefined): SessionState {
   return fromJson(body ?? '{"hookAtMs":0}') as SessionState;
 }
 
-function put(unit: OpenUnitOfWork, key: DocumentKey, state: SessionState): void {
+function putSession(unit: OpenUnitOfWork, key: DocumentKey, state: SessionState): void {
   unit.putDocument(key, JSON.stringify(state), unit.nowMs + SESSION_KEPT_MS);
 }

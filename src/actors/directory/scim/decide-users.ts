@@ -1,7 +1,15 @@
 /**
- * Decides the SCIM writes that create, change and delete users, inside the directory actor. One
- * commit stores the SCIM resource, binds its name to the identity (`identity-binding.ts`), and
- * deprovisions or reinstates the Halos user to match `active`.
+ * Decides the SCIM writes that create, change and delete users, inside the directory actor. It
+ * keeps three records in step:
+ *
+ * - The person is the SCIM resource, with its `id` and attributes (`draft.scim.people`).
+ * - The user is the Halos account that holds credentials, and is active or deprovisioned
+ *   (`draft.users`). Its key is the name: the person's `userName` in canonical form.
+ * - The binding ties a name to the person's IDs at the identity provider, so that a name cannot
+ *   pass to someone else unnoticed (`identity-binding.ts`).
+ *
+ * One commit binds the name, stores the person, and deprovisions or reinstates the user to match
+ * SCIM's `active`.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -28,8 +36,8 @@ const ATTRIBUTES_LENGTH_MAX = 32 * 1024;
 export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonInfo {
   const { scim, users, unit } = draft;
   const name = canonicalUser(person.userName);
-  const known = scim.people.named(name);
-  const isNew = known === undefined;
+  const existing = scim.people.named(name);
+  const isNew = existing === undefined;
   if (!isNew) {
     const user = users.get(name);
     const isReactivation = !user.active && !isByAdministrator(user) && person.active !== false;
@@ -38,23 +46,29 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
   requireBounded(person.attributes);
   const { nowMs } = unit;
   const stored: KnownPerson = {
-    ordinal: known?.ordinal ?? scim.people.takeOrdinal(),
-    id: known?.id ?? id,
+    ordinal: existing?.ordinal ?? scim.people.takeOrdinal(),
+    id: existing?.id ?? id,
     name,
     writtenName: person.userName,
     externalId: person.externalId ?? null,
-    createdAtMs: known?.createdAtMs ?? nowMs,
+    createdAtMs: existing?.createdAtMs ?? nowMs,
     changedAtMs: nowMs,
     attributes: person.attributes,
     removedAtMs: null,
   };
   const isActive = person.active ?? true;
-  const bound = bind(draft, { before: known, after: stored, isActive, isCreation: true, by });
+  const responseFields = bindName(draft, {
+    before: existing,
+    after: stored,
+    isActive,
+    isCreation: true,
+    by,
+  });
   if (isNew) {
     unit.evidence.record({ kind: 'user.provisioned', by, data: { user: name, id: stored.id } });
   }
   users.provision(name);
-  return { ...put(draft, stored, isActive, by), ...bound };
+  return { ...storePerson(draft, stored, isActive, by), ...responseFields };
 }
 
 /**
@@ -72,13 +86,21 @@ export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePer
   const { externalId = before.externalId } = change;
   const after = { ...before, name, writtenName, externalId, attributes };
   const isActive = change.active ?? before.removedAtMs === null;
-  const bound = bind(draft, { before, after, isActive, isCreation: false, by });
+  const responseFields = bindName(draft, { before, after, isActive, isCreation: false, by });
   if (name !== before.name) rename(draft, before, name, by);
-  return { ...put(draft, { ...after, changedAtMs: unit.nowMs }, change.active, by), ...bound };
+  return {
+    ...storePerson(draft, { ...after, changedAtMs: unit.nowMs }, change.active, by),
+    ...responseFields,
+  };
 }
 
-/** Binds the name, or throws `user_name_taken`. Returns overrides for the response's fields. */
-function bind(draft: CombinedDraft, claim: Claim): Partial<PersonInfo> {
+/**
+ * Binds the name to the person, or throws `user_name_taken`. If the stored record may now describe
+ * someone else, that person does not inherit its groups. Returns the fields of the response that
+ * this changes.
+ */
+function bindName(draft: CombinedDraft, claim: Claim): Partial<PersonInfo> {
+  // A person whom an earlier release stored may have no binding yet.
   seedPerson(draft, claim.before);
   const isNewcomer = mayBeNewUser(draft, claim);
   bindPerson(draft, claim);
@@ -99,7 +121,7 @@ function leaveGroups({ scim, unit }: CombinedDraft, { after, by }: Claim): void 
   }
 }
 
-/** Revokes everything issued under the old name, in the same commit. */
+/** Moves the user's status to the new name, and revokes everything issued under the old one. */
 function rename(
   { users, unit }: CombinedDraft,
   before: KnownPerson,
@@ -115,6 +137,7 @@ function rename(
   else users.carryOverDeprovisioning(name, user, by, 'Deprovisioned under their previous name.');
 }
 
+/** Deletes the person, and deprovisions the user under each of their linked names. */
 export function deletePerson(draft: CombinedDraft, { id, by }: DeleteEntry): void {
   const { scim, users, unit } = draft;
   const person = requirePerson(scim.people.get(id));
@@ -127,8 +150,8 @@ export function deletePerson(draft: CombinedDraft, { id, by }: DeleteEntry): voi
   scim.append('person-deleted', { ordinal: person.ordinal, atMs: unit.nowMs, wasActive });
 }
 
-/** Stores the user, and reinstates or deprovisions them if `active` is given. */
-function put(
+/** Stores the person, and reinstates or deprovisions the user if `active` is given. */
+function storePerson(
   draft: CombinedDraft,
   person: KnownPerson,
   active: boolean | undefined,
@@ -142,7 +165,9 @@ function put(
   } else if (active === false) {
     const reason = 'Deactivated by the SCIM client.';
     deprovisionAll(draft, { user: person.name, by, reason });
-    if (removedAtMs === null && person.createdAtMs !== unit.nowMs) scim.noteRemoval();
+    // Removals are counted to detect a mass removal. A person who is created inactive is none.
+    const isJustCreated = person.createdAtMs === unit.nowMs;
+    if (removedAtMs === null && !isJustCreated) scim.noteRemoval();
     removedAtMs ??= unit.nowMs;
   }
   const stored = withChangeTime(scim.people.get(person.id), { ...person, removedAtMs });

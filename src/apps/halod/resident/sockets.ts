@@ -1,6 +1,11 @@
 /**
- * The sockets on which idle resident processes listen. A process may serve only hooks that have the
- * same "surroundings" (`surroundingsOf`), so a socket's name is their checksum and a process ID.
+ * Names and lists the Unix sockets on which idle resident processes listen. A resident process is a
+ * background `halod` that keeps the hook's code loaded, so that a hook can hand its tool call over
+ * instead of compiling that code again (`resident.ts`).
+ *
+ * A resident process must decide exactly as the hook itself would. So it serves only hooks with the
+ * same "surroundings": the same code, user, file system and network. A socket is named `<checksum
+ * of the surroundings>-<process ID>.sock`, and a hook tries only those with its own checksum.
  */
 import { readdirSync, readlinkSync, statSync, unlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -23,9 +28,12 @@ export function startupVariables(): NodeJS.ProcessEnv {
 }
 
 /**
- * Describes all that one process cannot adopt from another: its code, user, root and namespaces. A
- * home that is mounted into a container shows the same sockets, but other files and another
- * network. `digest` identifies the code of `halod`.
+ * Returns this process's surroundings as a string to compare. They are what a resident process
+ * cannot take over from a hook for one call, as it does the working directory. `digest` identifies
+ * the code of `halod`.
+ *
+ * The root directory and the namespaces are included for containers. A container that mounts the
+ * user's home sees the host's sockets, but has other files and another network.
  */
 export function surroundingsOf(digest: string): string {
   const root = statSync('/');
@@ -53,7 +61,10 @@ export class ResidentSockets {
     return `${checksum(surroundings)}-${process.pid}.sock`;
   }
 
-  /** Lists the sockets in a fixed order, so that one process gets most calls and the others end. */
+  /**
+   * Lists the sockets for these surroundings, or all. The order is fixed, so that one process gets
+   * most calls, and the others stay idle and exit.
+   */
   names(surroundings?: string): string[] {
     const prefix = surroundings === undefined ? '' : `${checksum(surroundings)}-`;
     const all = attempt(() => readdirSync(this.folder)) ?? [];
