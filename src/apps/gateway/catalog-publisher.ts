@@ -42,6 +42,7 @@ export class CatalogPublisher {
   private readonly calls: ServerCalls;
   private readonly stopping = new AbortController();
   private timer: Timer | undefined;
+  /** What the last catalog was built from, to detect a change without building a new one. */
   private last: readonly unknown[] = [];
   private dueMs = 0;
   private health = { text: '', dueMs: 0 };
@@ -76,13 +77,14 @@ export class CatalogPublisher {
       };
     }
     const models = source.config.models.at(clock.wallMs());
-    const now = [source.config, models, problemOf(source), source.served.size, this.health.text];
-    if (now.every((one, at) => one === this.last[at]) && clock.monotonicMs() < this.dueMs) return;
-    this.last = now;
+    const inputs = [source.config, models, problemOf(source), source.served.size, this.health.text];
+    if (inputs.every((one, at) => one === this.last[at]) && clock.monotonicMs() < this.dueMs)
+      return;
+    this.last = inputs;
     const publication = publicationOf(source, models, listenUrl);
     let result = await this.publish(publication);
-    // An older server rejects newer fields with 422, so retry without them. Release 1.6 rejects
-    // `realName`.
+    // During a rolling upgrade, an older server rejects newer fields with 422. So retry without
+    // them: first without `realName`, which release 1.6 lacks, and then in the form of 1.0.
     const unnamed = publication.models.map((model) => ({ ...model, realName: undefined }));
     const hasRealNames = publication.models.some(({ realName }) => realName !== undefined);
     if (!result.isAway && result.status === 422 && hasRealNames) {
@@ -115,7 +117,9 @@ export class CatalogPublisher {
 }
 
 /** Marks an estimated price as a fallback price, because release 1.0.0 rejects `estimatedFrom`. */
-function forOlderServer(model: ReturnType<typeof described>): ReturnType<typeof described> {
+function forOlderServer(
+  model: ReturnType<typeof catalogEntryOf>,
+): ReturnType<typeof catalogEntryOf> {
   if (model.price?.estimatedFrom === undefined) return model;
   return { ...model, price: { ...model.price, source: 'fallback', estimatedFrom: undefined } };
 }
@@ -140,7 +144,7 @@ function publicationOf(source: Published, models: ModelTable, listenUrl: string)
     ),
     models: [...all.values()]
       .slice(0, CATALOG_LIMITS.models)
-      .map((model) => ({ ...described(model), used: served.has(model.name) || undefined })),
+      .map((model) => ({ ...catalogEntryOf(model), used: served.has(model.name) || undefined })),
     mcp: mcp.servers
       .slice(0, CATALOG_LIMITS.mcp)
       .map(({ name }) => ({ name, url: `${url}/mcp/${name}` })),
@@ -150,7 +154,7 @@ function publicationOf(source: Published, models: ModelTable, listenUrl: string)
   };
 }
 
-function described(model: Model) {
+function catalogEntryOf(model: Model) {
   const { name, provider, candidates, maxInputTokens, providerTools, rates, priceSource } = model;
   const { input, output, cacheRead } = rates ?? {};
   const { realName = name } = model;

@@ -190,6 +190,7 @@ export class Gateway {
     if (previous !== undefined) this.closeIfUnused(previous);
   }
 
+  /** Builds the model and MCP routes for one version of the configuration. */
   private generationOf(config: GatewayConfig): Generation {
     const { serverUrls: urls, token, limits, clock, random, log } = this.parts;
     const { admission, buffers, metrics, budgets: client } = this;
@@ -216,8 +217,8 @@ export class Gateway {
     const { drainMs } = config;
     const state = this.modelState;
     const journal = client.running as RunningCalls;
-    const own = { budgets: client, journal, shadow, secrets, state, drainMs };
-    const models = new ModelRoutes({ ...shared, ...own });
+    const forModels = { budgets: client, journal, shadow, secrets, state, drainMs };
+    const models = new ModelRoutes({ ...shared, ...forModels });
     const { clientClock = systemClock } = this.parts;
     const connections = new ConnectionClient({ url: urls, token }, clientClock, random);
     const mcp = new McpRoutes({

@@ -37,7 +37,7 @@ export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Cloc
     if (body === last && clock.monotonicMs() < dueMs) return;
     last = body;
     let status = await send(body);
-    // Release 1.5 rejects `checkedAt`.
+    // During a rolling upgrade, a server that is still on release 1.5 rejects `checkedAt`.
     if (status === 422 && report.prices?.checkedAt !== undefined) {
       const prices = { ...report.prices, checkedAt: undefined };
       status = await send(JSON.stringify({ ...report, prices }));

@@ -7,7 +7,8 @@
  *    server responds, the `onOutage` settings decide instead.
  * 3. `release` stops tracking the call.
  *
- * Until then, a kill, a revocation, a timeout or shutdown ends the pass, and with it the call.
+ * Until then, a kill, a revocation, a timeout or shutdown ends the pass, and with it the call. A
+ * hold is an amount that is reserved on a budget until the call's real cost is known.
  */
 
 import type { Admissions } from '#client/admissions/admission-client.js';
@@ -99,8 +100,10 @@ export class Admission {
   /** Resolves when the kill list has arrived and a server can admit calls. `close` rejects it. */
   readonly ready: Promise<void>;
   private isReady = false;
+  /** What was last known to be left of each budget, which limits spend during an outage. */
   private readonly balances: Balances;
   private readonly killRejections: KillRejections;
+  /** The credentials that a server has recently accepted, with their callers. */
   private readonly accepted: AcceptedCredentials;
   private readonly calls: RunningPasses;
   private closedBy: Rejection | undefined;
@@ -201,7 +204,8 @@ export class Admission {
     const first = await attempt(needs);
     if (first !== undefined) return first;
     const { appliesModelLists } = needs;
-    // Polls leave out the decision, because each would add an audit record.
+    // Polls leave out the policy decision, because each would add an audit record. It is requested
+    // once more when the hold has been granted.
     const poll = () => attempt({ hold: needs.hold, appliesModelLists });
     const grant = await this.waiting.until((busy as BudgetBusy).item, pass, isWanted, poll);
     if (grant === undefined) throw busy;
@@ -224,14 +228,14 @@ export class Admission {
     items: readonly Item[],
     resourceOf: (item: Item) => Resource,
   ): Promise<Set<Item>> {
-    const found = new Set<Item>();
+    const deniedItems = new Set<Item>();
     for (let first = 0; first < items.length; first += LISTED_MAX) {
-      const some = items.slice(first, first + LISTED_MAX);
-      const list = { action, resources: some.map(resourceOf) };
+      const batch = items.slice(first, first + LISTED_MAX);
+      const list = { action, resources: batch.map(resourceOf) };
       const { denied = [] } = await this.admit(pass, { list, appliesModelLists: true });
-      for (const index of denied) found.add(some[index] as Item);
+      for (const index of denied) deniedItems.add(batch[index] as Item);
     }
-    return found;
+    return deniedItems;
   }
 
   /** Stops tracking the pass, and ends its claims on balances. Idempotent. */
@@ -303,7 +307,8 @@ export class Admission {
     const sentBefore = this.balances.sent;
     let result: Admitted | NotAdmitted | undefined;
     if (isUp) result = await send({ ...checks, ...needs });
-    // A server on a full disk records revocations, so it is still asked about the credential.
+    // A server with a full disk cannot record decisions, but it still knows of revocations. So it
+    // checks the credential, and `onOutage` decides the rest.
     else if (isDiskFull) result = await client.admit(checks);
     if (result?.admitted) {
       this.accepted.add(key, result);

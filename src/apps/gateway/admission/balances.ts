@@ -36,7 +36,7 @@ interface Balance {
   /** All that this process has charged. */
   charged: number;
   /** Recent charges: the position of each in the usage queue, and `charged` before it. */
-  readonly unsent: { readonly place: number; readonly before: number }[];
+  readonly unsent: { readonly queuePosition: number; readonly chargedBefore: number }[];
 }
 
 /** One running call's share of the balances, or of an outage report. */
@@ -59,19 +59,22 @@ export class Balances {
     return counted + refused + lost;
   }
 
-  /** Adopts the usage that the server reported with an admission of these items. */
+  /**
+   * Updates the balances from the usage that the server reported with an admission of these items.
+   * `sentBefore` is the value of `sent` when that request began.
+   */
   learn(items: readonly HoldItem[], usage: readonly BudgetUse[], sentBefore: number): void {
     for (const { budget, period, limit, settled, resetAt } of usage) {
       const item = items.find((one) => one.budget === budget);
       if (item === undefined) continue;
       const balance = this.touch(keyOf(item));
       balance.period = period;
-      this.adopt(balance, { limit, settled, resetAt }, sentBefore);
+      this.applyReported(balance, { limit, settled, resetAt }, sentBefore);
     }
   }
 
   /**
-   * Adopts the usage in a denial, which also covers budgets that other callers share. The caller's
+   * Uses the usage in a denial, which also covers budgets that other callers share. The caller's
    * API key may have run out before this process started, so its balance is added if it is unknown.
    */
   learnDenial(refusedBy: readonly FullBudget[], sentBefore: number, apiKey?: string): void {
@@ -79,7 +82,8 @@ export class Balances {
       const { limit, used, held = 0, resetAt } = full;
       const balance =
         full.subject === apiKey ? this.touch(keyOf(full)) : this.balances.get(keyOf(full));
-      if (balance) this.adopt(balance, { limit, settled: used - held, resetAt }, sentBefore);
+      if (balance)
+        this.applyReported(balance, { limit, settled: used - held, resetAt }, sentBefore);
     }
   }
 
@@ -94,7 +98,7 @@ export class Balances {
     });
   }
 
-  /** Counts the items as held until the claim ends. */
+  /** Counts a running call's reserved amounts against the balances, until the claim ends. */
   claim(items: readonly HoldItem[]): Claim {
     const parts = items.flatMap((item) => {
       const balance = this.balances.get(keyOf(item));
@@ -117,8 +121,8 @@ export class Balances {
     this.renewIfDue(balance);
     const { unsent } = balance;
     const merged = unsent.length < UNSENT_MAX ? undefined : unsent.pop();
-    const place = this.sent + this.usage.counts.waiting;
-    unsent.push({ place, before: merged?.before ?? balance.charged });
+    const queuePosition = this.sent + this.usage.counts.waiting;
+    unsent.push({ queuePosition, chargedBefore: merged?.chargedBefore ?? balance.charged });
     balance.charged += amount;
     balance.spent += amount;
   }
@@ -128,22 +132,24 @@ export class Balances {
    * that were sent during the request, which gives a lower and an upper bound. Within those, this
    * process's own count decides.
    */
-  private adopt(
+  private applyReported(
     balance: Balance,
-    told: { limit: number; settled: number; resetAt: string | undefined },
+    reported: { limit: number; settled: number; resetAt: string | undefined },
     sentBefore: number,
   ): void {
     const { unsent, charged, period } = balance;
     const chargedAfter = (sent: number): number =>
-      charged - (unsent.find(({ place }) => place > sent)?.before ?? charged);
-    const least = told.settled + chargedAfter(this.sent);
-    const most = told.settled + chargedAfter(sentBefore);
-    balance.spent = Math.min(Math.max(balance.spent, least), most);
-    balance.limit = told.limit;
+      charged -
+      (unsent.find(({ queuePosition }) => queuePosition > sent)?.chargedBefore ?? charged);
+    const spentMin = reported.settled + chargedAfter(this.sent);
+    const spentMax = reported.settled + chargedAfter(sentBefore);
+    balance.spent = Math.min(Math.max(balance.spent, spentMin), spentMax);
+    balance.limit = reported.limit;
     // A denial does not name the period.
-    const usesReset = (period === '' || CALENDAR_PERIODS.has(period)) && told.resetAt !== undefined;
-    balance.renewsAtMs = usesReset ? Date.parse(told.resetAt ?? '') : this.afterPeriod(period);
-    const first = unsent.findIndex(({ place }) => place > sentBefore);
+    const usesReset =
+      (period === '' || CALENDAR_PERIODS.has(period)) && reported.resetAt !== undefined;
+    balance.renewsAtMs = usesReset ? Date.parse(reported.resetAt ?? '') : this.afterPeriod(period);
+    const first = unsent.findIndex(({ queuePosition }) => queuePosition > sentBefore);
     unsent.splice(0, first < 0 ? unsent.length : first);
   }
 

@@ -1,6 +1,7 @@
 /**
- * Implements `onOutage.codingAgents: auto`. While the policy only observes coding agents and lets
- * their tools run during an outage, their model calls must continue too.
+ * Implements `onOutage.codingAgents: auto`. In observe mode, the policy records what coding agents'
+ * tools do without blocking them, and can let them run during an outage. Their model calls must
+ * then continue too.
  *
  * The gateway polls the server for the mode, and caches which caller was allowed which model.
  * During an outage in observe mode, a coding agent may repeat such a call.

@@ -1,4 +1,10 @@
-/** Decides whether a call passes while Halos cannot admit it, as `onOutage` specifies. Pure. */
+/**
+ * Decides whether a call passes while no server can admit it, as `onOutage` specifies. No I/O.
+ *
+ * The call passes only if each check that it needs can be replaced by what the gateway already
+ * knows: the credential, the device's posture, the policy decision, and then the budgets. No hold
+ * can reserve its cost, so an allowed call is charged afterward.
+ */
 import type { AdmissionRequest, Identified } from '#client/admissions/admission-types.js';
 import { planHold } from '#client/admissions/hold-plan.js';
 import type { HoldItem } from '#client/gateway.js';
@@ -51,9 +57,9 @@ export function decideDuringOutage(
   if (unheld.length === 0) return { identified, unheld };
   if (!observed && !allowsUnbudgeted) return unavailable('budgets');
   // An application runs unattended, so its key's own limit holds even if other budgets fail open.
-  const isOfKey = ({ budget }: HoldItem): boolean =>
+  const isKeyBudget = ({ budget }: HoldItem): boolean =>
     identified.budgets.some(({ name, per }) => name === budget && per === 'key');
-  const exceeded = findExceeded(allowsUnbudgeted ? unheld.filter(isOfKey) : unheld);
+  const exceeded = findExceeded(allowsUnbudgeted ? unheld.filter(isKeyBudget) : unheld);
   return exceeded === undefined
     ? { identified, unheld }
     : allowanceUsed(exceeded, identified.keyLabel);

@@ -66,7 +66,10 @@ export class OutageReports {
     this.ticking = repeat(clock, TICK_MS, () => this.tick());
   }
 
-  /** Counts a call. Its estimated cost applies until its claim ends, in case the process dies. */
+  /**
+   * Counts a call with its estimated cost, which stands if the process dies. Ending the returned
+   * claim replaces the estimate with the real cost.
+   */
   add(caller: Caller, estimateMicrousd: number): Claim {
     const [pending, entry] = this.entryOf(caller);
     this.lastCallMs = this.options.clock.monotonicMs();
@@ -106,6 +109,7 @@ export class OutageReports {
     this.files.close();
   }
 
+  /** Returns the caller's entry and its report, and starts a new report if the newest is full. */
   private entryOf({ user, agent, device, workload, key }: Caller) {
     const { clock, random } = this.options;
     const name = JSON.stringify([user, agent, device, workload, key]);
@@ -139,7 +143,8 @@ export class OutageReports {
   }
 
   /**
-   * Adopts the reports of dead processes and, once the outage has ended, sends the finished ones.
+   * Runs twice a second. It takes over the report files of dead processes and, once the outage has
+   * ended, sends the reports whose calls have all finished.
    */
   private async tick(): Promise<void> {
     const { clock, outage } = this.options;

@@ -23,7 +23,9 @@ const STARTING_PERIOD_MS = 250;
 const EXTRA_PROBES = 9;
 /** The probes of one round start within this time, so that the last still has a second to end. */
 const ROUND_STARTS_MS = 2_000;
-/** A server of release 1.2 sends no `condition`, only these words. */
+/**
+ * A server that is still on release 1.2 sends no `condition`, and names a full disk in these words.
+ */
 const DISK_FULL_REASONS = [DISK_FULL, 'its disk is full'];
 
 export class OutageWatch {
@@ -45,6 +47,7 @@ export class OutageWatch {
     this.transport = new ServerTransport({ url }, clock);
   }
 
+  /** Reports a failed request, and starts probing unless that is already under way. */
   suspect(): void {
     if (this.isProbing) return;
     this.isProbing = true;

@@ -44,6 +44,7 @@ export function rejectsCredential({ code }: NotAdmitted): boolean {
   return code.endsWith('_killed') || CREDENTIAL_ERRORS.test(code);
 }
 
+/** Maps the server's `code` to the gateway's error. The second argument is what was requested. */
 export function rejectionOf(
   result: NotAdmitted,
   { decision: intent, hold }: Pick<AdmissionRequest, 'decision' | 'hold'>,
@@ -141,9 +142,13 @@ export class BudgetBusy extends Rejection {
 }
 
 /**
- * Returns the rejection for full budgets: `BudgetBusy` if only holds are in the way, a rate limit
- * if the call fits within a minute, and otherwise `insufficient_quota`. `hold` is the kind that was
- * denied; `cut` is a further hold of a running streamed response.
+ * Returns the rejection for full budgets:
+ * - `BudgetBusy` if only the holds (reserved amounts) of running calls are in the way;
+ * - a rate limit if the call fits within a minute;
+ * - otherwise `insufficient_quota`.
+ *
+ * `hold` is what was denied: the call's `maximum` cost, the first step of a `metered` call, or a
+ * further step, so that a running response is `cut`.
  */
 export function budgetExhausted(
   { refusedBy = [], items = [], keyLabel }: Pick<NotAdmitted, 'refusedBy' | 'items' | 'keyLabel'>,
@@ -196,6 +201,6 @@ function dollars(microusd: number): string {
  */
 function isOnlyTokenRevoked({ code, condition, detail }: NotAdmitted): boolean {
   if (condition !== undefined) return condition === 'token_revoked';
-  // Releases up to 1.6 tell the two apart only in words.
+  // A server that is still on release 1.6 or older sends no `condition`, so its message decides.
   return code === 'agent_token_revoked' && detail.startsWith('Token ');
 }

@@ -1,6 +1,7 @@
 /**
- * The passes of all running calls. A periodic sweep ends the calls that have run or been silent for
- * too long, and has the server authenticate the others again, with one request per credential.
+ * Keeps the `Pass` of each running call: the handle through which the call can be ended. A periodic
+ * sweep ends the calls that have run or been silent for too long. It also has the server
+ * authenticate the others again (a recheck), with one request per credential.
  */
 import { type Clock, delay, repeat, type Timer } from '#runtime/time/clock.js';
 import { Rejection } from '../errors.js';
@@ -55,7 +56,10 @@ export class RunningPasses {
     for (const passes of byCredential(due)) void this.options.recheck(passes);
   }
 
-  /** Resolves when each pass that is running now has been rechecked or has ended. */
+  /**
+   * Resolves when each pass that is running now has been rechecked or has ended, and when
+   * `earlier`, the previous such round, has finished too.
+   */
   async recheckAll(earlier: Promise<void> | undefined): Promise<void> {
     const isRunning = (pass: Pass): boolean => this.passes.has(pass) && !pass.hasEnded;
     const checks = byCredential(this.passes).map(async (passes) => {

@@ -1,7 +1,8 @@
 /**
- * Queues the calls that a budget rejects only because other calls' holds fill it. Holds usually
- * settle for less, so such a call waits instead of failing. Each budget and subject has one queue,
- * and only its first call polls, so the load on the server does not grow with the number of calls.
+ * Queues the calls that a budget rejects only because it is filled by holds, the amounts reserved
+ * for other running calls. Those calls usually cost less than they hold, so such a call waits
+ * instead of failing. Each budget and subject has one queue, and only its first call polls, so the
+ * load on the server does not grow with the number of calls.
  */
 import type { BudgetAmount } from '#client/gateway.js';
 import type { Clock } from '#runtime/time/clock.js';

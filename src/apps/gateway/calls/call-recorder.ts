@@ -56,8 +56,8 @@ export class CallRecorder {
   constructor(private readonly options: RecorderOptions) {}
 
   /**
-   * Queues the call's record; call it once. `settle` runs exactly once, and its usage is written
-   * with the record.
+   * Queues the call's record; call it once. `settle` charges the call's cost to its budgets. It
+   * runs exactly once, and the charge is saved in the same write as the record.
    */
   record(context: CallContext, facts: CallFacts, settle?: () => void): void {
     const record = this.draft(context, facts);
@@ -97,6 +97,9 @@ export class CallRecorder {
     };
   }
 
+  /**
+   * Returns the caller: from the admitted call's `pass`, or else from the credential's last call.
+   */
   private identify({ pass, presented, rejection }: CallContext): Identified | undefined {
     if (pass === undefined) {
       return rejection?.code === 'credential_missing'

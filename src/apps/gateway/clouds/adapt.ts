@@ -23,24 +23,26 @@ export interface Outgoing {
 }
 
 /** Returns the request for this provider. Its body must already have passed as a `JsonObject`. */
-export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
+export function adapted(original: Outgoing, settings: Adaptation): Outgoing {
   const { cloud, addBetas = [] } = settings;
-  const rewrites = rewritesFor(settings, given);
+  const rewrites = rewritesFor(settings, original);
   const { dropFields } = rewrites;
-  const headers = keptHeaders(given.headers, cloud, rewrites);
+  const headers = keptHeaders(original.headers, cloud, rewrites);
   // A route that takes no flags, such as Vertex's token count, gets none of these either.
   if (addBetas.length > 0 && !isListed(rewrites.dropHeaders, 'anthropic-beta')) {
     addFlags(headers, addBetas);
   }
   const isRenamed = cloud?.type === 'bedrock' && cloud.inferenceProfile !== undefined;
   const isEdited = cloud?.type === 'vertex' || isRenamed || dropFields.length > 0;
-  if (given.body === null || !isEdited) return { ...given, headers };
-  const body = new Fields(given.body);
+  if (original.body === null || !isEdited) return { ...original, headers };
+  const body = new Fields(original.body);
   for (const field of dropFields) body.drop(field.split('.'));
   const model = cloudModel(cloud, String(body.get('model')));
   body.set('model', model);
   const path =
-    cloud?.type === 'vertex' ? forVertex(cloud, given.path, headers, body, model) : given.path;
+    cloud?.type === 'vertex'
+      ? forVertex(cloud, original.path, headers, body, model)
+      : original.path;
   return { path, headers, body: body.bytes() };
 }
 
@@ -72,7 +74,7 @@ function keptFlags(header: string, { dropBetas, renameBetas }: AllRewrites): str
   return [...new Set(flags)].join(',') || undefined;
 }
 
-/** Merges the added flags into one `anthropic-beta` header, with the client's flags first. */
+/** Merges the added beta flags into one `anthropic-beta` header, with the client's flags first. */
 function addFlags(headers: string[], added: readonly string[]): void {
   const flags = [...added];
   for (let at = headers.length - 2; at >= 0; at -= 2) {

@@ -67,7 +67,7 @@ export function checkConnections(
   clock: Clock,
   isReal = false,
 ): Promise<Finding[]> {
-  const ofProvider = async (provider: Provider): Promise<Finding> => {
+  const checkProvider = async (provider: Provider): Promise<Finding> => {
     const target = targetOf(config, provider);
     const probe = isReal ? realProbe(target, provider) : emptyProbe(target);
     const outcome = await send(provider, probe, clock);
@@ -77,7 +77,9 @@ export function checkConnections(
         : providerVerdict(provider, target, outcome, isReal);
     return { name: provider.name, ...verdict };
   };
-  const ofServer = async (server: GatewayConfig['mcp']['servers'][number]): Promise<Finding> => {
+  const checkMcpServer = async (
+    server: GatewayConfig['mcp']['servers'][number],
+  ): Promise<Finding> => {
     if ('auth' in server) {
       const detail =
         'It acts as each user. To test its sign-in and see the scopes that it requests, run ' +
@@ -92,7 +94,10 @@ export function checkConnections(
       'error' in outcome ? unreachable(server, outcome.error) : serverVerdict(server, outcome);
     return { name: server.name, ...verdict };
   };
-  return Promise.all([...config.providers.map(ofProvider), ...config.mcp.servers.map(ofServer)]);
+  return Promise.all([
+    ...config.providers.map(checkProvider),
+    ...config.mcp.servers.map(checkMcpServer),
+  ]);
 }
 
 /** Formats one line for each finding. */
@@ -102,6 +107,10 @@ export function findingsText(findings: readonly Finding[]): string {
     .join('');
 }
 
+/**
+ * Interprets a provider's reply, in this order: out of credit, the expected result, denied access
+ * or an outage, and any other error. `isReal` means that the probe was a billed call.
+ */
 function providerVerdict(
   provider: Provider,
   target: Target,
@@ -131,7 +140,7 @@ function providerVerdict(
   }
   const summary = summaryOf(reply, error);
   const known = accessVerdict(provider, status, summary);
-  // A real call exists to prove that calls work.
+  // `--call` must prove that calls work, so for it even an `unsure` verdict is a failure.
   if (known !== undefined) return isReal ? { ...known, result: 'failed' } : known;
   const remedy = provider.cloud && !provider.adapt ? ADAPT_ADVICE : REJECTED_ADVICE;
   const advice = isReal && INVALID.includes(status) ? remedy : '';

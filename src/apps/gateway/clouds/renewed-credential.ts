@@ -40,7 +40,7 @@ interface CachedCredential {
 }
 
 export class RenewedCredential {
-  private held: CachedCredential | undefined;
+  private cached: CachedCredential | undefined;
   private renewing: Promise<void> | undefined;
   private failed: CredentialError | undefined;
   private pausedUntilMs = -Infinity;
@@ -57,11 +57,12 @@ export class RenewedCredential {
    * rejects it. Throws `CredentialError`.
    */
   async authorize(request: Unsigned, handlers: Handlers): Promise<[string[], Handlers]> {
-    const held = await this.current();
-    const added = await held.credential.headersFor(request, this.clock.wallMs());
-    return [[...request.headers, ...added], watching(handlers, held)];
+    const cached = await this.current();
+    const added = await cached.credential.headersFor(request, this.clock.wallMs());
+    return [[...request.headers, ...added], watching(handlers, cached)];
   }
 
+  /** Returns a usable credential. It starts a renewal if one is due, and waits only if it must. */
   private async current(): Promise<CachedCredential> {
     const nowMs = this.clock.monotonicMs();
     const before = this.usable();
@@ -74,14 +75,16 @@ export class RenewedCredential {
     }
     if (mustWait) await this.renewing;
     // If renewal fails, a rejected credential is still tried: the 403 may concern one model only.
-    const held = this.usable();
-    if (held === undefined) throw this.failed ?? this.errorOf(failure('expired'));
-    return held;
+    const cached = this.usable();
+    if (cached === undefined) throw this.failed ?? this.errorOf(failure('expired'));
+    return cached;
   }
 
   private usable(): CachedCredential | undefined {
-    const { held } = this;
-    return held !== undefined && this.clock.monotonicMs() < held.usableUntilMs ? held : undefined;
+    const { cached } = this;
+    return cached !== undefined && this.clock.monotonicMs() < cached.usableUntilMs
+      ? cached
+      : undefined;
   }
 
   /** Obtains a new credential, or stores the error in `failed`. Never rejects. */
@@ -92,9 +95,9 @@ export class RenewedCredential {
       timer = clock.schedule(() => reject(failure('timeout')), OBTAIN_MS);
     });
     try {
-      const wasRejected = this.held?.isRejected;
+      const wasRejected = this.cached?.isRejected;
       const obtaining = this.source.obtain(this.client, clock.wallMs());
-      this.held = this.heldOf(await Promise.race([obtaining, timeout]));
+      this.cached = this.withDeadlines(await Promise.race([obtaining, timeout]));
       this.failed = undefined;
       if (wasRejected) this.pausedUntilMs = clock.monotonicMs() + PAUSE_MS;
     } catch (error) {
@@ -105,7 +108,7 @@ export class RenewedCredential {
     }
   }
 
-  private heldOf(credential: Credential): CachedCredential {
+  private withDeadlines(credential: Credential): CachedCredential {
     const { token, expiresAtMs = Infinity } = credential;
     const nowMs = this.clock.monotonicMs();
     const leftMs = expiresAtMs - this.clock.wallMs();
@@ -122,13 +125,13 @@ export class RenewedCredential {
 }
 
 /** Wraps the handlers, so that status 401 or 403 marks the credential as rejected. */
-function watching(handlers: Handlers, held: CachedCredential): Handlers {
+function watching(handlers: Handlers, cached: CachedCredential): Handlers {
   return {
     onConnect: (abort) => handlers.onConnect?.(abort),
     onRequestSent: () => handlers.onRequestSent?.(),
     onResponseStarted: () => handlers.onResponseStarted?.(),
     onHeaders(status, raw, resume, text) {
-      if (status === 401 || status === 403) held.isRejected = true;
+      if (status === 401 || status === 403) cached.isRejected = true;
       const reported = status === 403 && isAwsRejection(raw) ? 401 : status;
       return handlers.onHeaders?.(reported, raw, resume, text) ?? true;
     },

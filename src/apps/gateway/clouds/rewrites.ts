@@ -18,7 +18,8 @@ import { FEATURES, type FeatureSettings, lackedFeatures } from './features.js';
 export interface Adaptation extends Rewrites {
   readonly cloud?: Cloud | undefined;
   /**
-   * True applies the cloud's whole table, false none of it, and undefined the `isHarmless` rows.
+   * Which of the cloud's rows in the table apply: all if true, none if false, and by default only
+   * those marked `isHarmless`.
    */
   readonly adapt?: boolean | undefined;
   /** Flags to send in `anthropic-beta`, in addition to the client's. */
@@ -87,6 +88,9 @@ export function isListed(entries: readonly string[], name: string): boolean {
   );
 }
 
+/**
+ * Returns the cloud's rows of the table, plus a row that drops the flag of each lacking feature.
+ */
 function rowsOf(settings: FeatureSettings): CloudRewrite[] {
   const { cloud } = settings;
   if (cloud === undefined) return [];

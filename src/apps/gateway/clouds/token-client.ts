@@ -7,13 +7,16 @@ import type { Clock } from '#runtime/time/clock.js';
 
 /** A token response has a few kilobytes. */
 const RESPONSE_BYTES_MAX = 1024 * 1024;
-/** Ends a request that is still open after `RenewedCredential` has stopped waiting for it. */
-const REQUEST_MS = 10_000;
+/**
+ * Limits the wait for the headers, and each pause within the body. It is no total deadline: it ends
+ * a silent request that is still open after `RenewedCredential` has stopped waiting for it.
+ */
+const SILENCE_MS = 10_000;
 
 const LIMITS = {
   maxResponseSize: RESPONSE_BYTES_MAX,
-  headersTimeout: REQUEST_MS,
-  bodyTimeout: REQUEST_MS,
+  headersTimeout: SILENCE_MS,
+  bodyTimeout: SILENCE_MS,
 };
 
 /**

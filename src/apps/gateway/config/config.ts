@@ -114,20 +114,20 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
   };
   const file = await parse(path, readSource, warnings);
   const keyFiles: KeyFile[] = [];
-  const secret = async (name: string, pick = onlySecret): Promise<KeyFile> => {
+  const readKeyFile = async (name: string, pick = onlySecret): Promise<KeyFile> => {
     const keyPath = resolve(dirname(path), name);
     const key = await readSecret(path, keyPath, pick, warnings);
     return { path: keyPath, key, read: () => readSecret(path, keyPath, pick, []) };
   };
-  const reloadable = async (name: string, pick = onlySecret): Promise<KeyFile> => {
-    const keyFile = await secret(name, pick);
+  const watchedKeyFile = async (name: string, pick = onlySecret): Promise<KeyFile> => {
+    const keyFile = await readKeyFile(name, pick);
     keyFiles.push(keyFile);
     return keyFile;
   };
   const files: SecretFiles = {
     directory: dirname(path),
-    key: reloadable,
-    line: (name) => reloadable(name, wholeLine),
+    key: watchedKeyFile,
+    line: (name) => watchedKeyFile(name, wholeLine),
   };
   const providers: Provider[] = [];
   for (const written of file.providers) providers.push(await providerOf(written, files));
@@ -136,7 +136,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     keyFiles.push(await googleCredentialsFile(cloud.credentialsFile));
   }
   const { prices, catalog } = await pricesOf(path, file, readSource, warnings);
-  const mcp = await mcpOf(file, secret, files);
+  const mcp = await mcpOf(file, readKeyFile, files);
   const entries = file.models.map(({ providers: listed, provider = '', ...written }) => {
     const servers = (listed ?? [{ name: provider }]).map(({ name, model }) => ({
       provider: providers.find((one) => one.name === name) as Provider,
@@ -171,7 +171,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     secretNotices: hideSecrets || (file.secretNotices ?? false),
     scanUserText: hideSecrets || (file.scanUserText ?? false),
     hideSecrets,
-    shadow: shadow ? shadowOf(shadow, await reloadable(shadow.jobTokenFile, firstToken)) : null,
+    shadow: shadow ? shadowOf(shadow, await watchedKeyFile(shadow.jobTokenFile, firstToken)) : null,
     keyFiles,
     sources,
     warnings: [...warnings, ...advice(file, models), ...withoutTls(providers, mcp.servers)],

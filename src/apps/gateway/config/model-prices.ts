@@ -77,7 +77,7 @@ export class ModelPrices {
       const names = catalogNames(provider, id);
       return catalog && names.some((pair) => exactPrice(catalog, ...pair)) ? id : undefined;
     }
-    if (this.written([`${provider.name}/${id}`, id])) return id;
+    if (this.inPriceFile([`${provider.name}/${id}`, id])) return id;
     if (catalog === undefined) return undefined;
     const seller = catalog.providerAt(provider.url);
     return (seller ? exactPrice(catalog, seller, id) : priceByName(catalog, id)) && id;
@@ -86,33 +86,36 @@ export class ModelPrices {
   /** Returns the model's own price: from the price file, or else from the catalog. */
   private listed(model: PricedModel): FoundPrice {
     const { provider, name, providerModel, isAlias, pattern } = model;
-    const own = ownName(model);
+    const nameAtProvider = ownName(model);
     const shared = isAlias ? [providerModel, name] : [name, providerModel];
-    const atProvider = (model.replaces ? [model.replaces, own, name] : [name]).map(
+    const atProvider = (model.replaces ? [model.replaces, nameAtProvider, name] : [name]).map(
       (one) => one && `${provider.name}/${one}`,
     );
-    const written = this.written([...atProvider, own, ...shared, pattern]);
+    const written = this.inPriceFile([...atProvider, nameAtProvider, ...shared, pattern]);
     const published = this.published(model);
     const rates = written ?? published?.entry;
     const priceSource = rates && (written ? 'file' : 'catalog');
     const isPartial = !written && published?.isPartial;
     const isOfOtherVersion =
-      !written && published && isOtherVersion(published.id, own ?? providerModel);
+      !written && published && isOtherVersion(published.id, nameAtProvider ?? providerModel);
     const contextWindow = published?.contextWindow;
     return { rates, priceSource, isPartial, isOfOtherVersion, contextWindow };
   }
 
-  private written(keys: readonly (string | undefined)[]): PriceEntry | undefined {
+  /** Returns the price file's entry for the first of these keys that has one. */
+  private inPriceFile(keys: readonly (string | undefined)[]): PriceEntry | undefined {
     return keys.map((key) => this.prices?.byModel.get(key ?? '')).find(Boolean);
   }
 
+  /** Returns the catalog's price under the first of the model's IDs that the catalog knows. */
   private published(model: PricedModel): PublishedPrice | undefined {
     const { provider, name, providerModel, isAutomatic } = model;
     const { catalog } = this;
     if (catalog === undefined || !isAutomatic || name.endsWith('*')) return undefined;
-    const own = ownName(model);
-    const isOwnListed = own && (provider.cloud || this.modelNamed(provider, own));
-    const ids = isOwnListed ? [own, providerModel] : [providerModel];
+    const nameAtProvider = ownName(model);
+    const isOwnListed =
+      nameAtProvider && (provider.cloud || this.modelNamed(provider, nameAtProvider));
+    const ids = isOwnListed ? [nameAtProvider, providerModel] : [providerModel];
     // With a `priceFactor`, the vendor's list price comes first.
     if (model.cloudId && provider.priceFactor === undefined) ids.unshift(model.cloudId);
     for (const id of ids) {
@@ -122,6 +125,9 @@ export class ModelPrices {
     return undefined;
   }
 
+  /**
+   * Looks up one ID under each seller that could list it: the model's maker, the cloud or the host.
+   */
   private publishedAs(
     catalog: PriceCatalog,
     provider: Provider,

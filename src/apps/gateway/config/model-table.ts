@@ -69,7 +69,7 @@ function vendorsOf({ name, servers }: Entry, catalog: PriceCatalog | undefined):
   });
 }
 
-/** Whether the table lists a pattern's match: its price and its ID are known, not guessed. */
+/** Whether a pattern's match is listed as a model: its price and ID are known, not guessed. */
 function isKnown({ price, fallback, estimatedFrom, provider, cloudId, providerModel }: Model) {
   const hasId = !usesCatalogIds(provider.cloud) || (cloudId ?? providerModel) !== undefined;
   return price !== undefined && !fallback && !estimatedFrom && hasId;
@@ -103,6 +103,10 @@ export class ModelTable extends Map<string, Model> {
   /** The table that `at` last built for another period. */
   private latest: ModelTable = this;
 
+  /**
+   * Builds the table. The price catalog is loaded only if an entry needs it. `update` is an
+   * installed catalog that replaces the bundled one.
+   */
   static async open(
     entries: readonly Entry[],
     prices: Prices | undefined,
@@ -121,7 +125,7 @@ export class ModelTable extends Map<string, Model> {
   }
 
   private constructor(
-    private readonly written: readonly Entry[],
+    private readonly configured: readonly Entry[],
     private readonly prices: Prices | undefined,
     undated: PriceCatalog | undefined,
     atMs: number,
@@ -141,11 +145,11 @@ export class ModelTable extends Map<string, Model> {
     };
     this.modelPrices = new ModelPrices(prices, catalog);
     this.bedrock = catalog && new BedrockCatalog(catalog);
-    this.named = new Map(written.map((entry) => [entry.name, entry]));
-    this.patterns = written
+    this.named = new Map(configured.map((entry) => [entry.name, entry]));
+    this.patterns = configured
       .filter(({ name }) => isPattern(name))
       .sort((one, other) => other.name.length - one.name.length);
-    const models = written.map((entry) => this.modelOf(entry));
+    const models = configured.map((entry) => this.modelOf(entry));
     this.declared = models.flatMap(perApi);
     for (const model of models) if (!isPattern(model.name)) this.set(model.name, model);
     this.aliases = new ModelAliases([...this.values()].flatMap(perApi));
@@ -162,7 +166,7 @@ export class ModelTable extends Map<string, Model> {
     const { fromMs, untilMs } = this.latest.period;
     if (atMs < fromMs || atMs >= untilMs) {
       this.latest = new ModelTable(
-        this.written,
+        this.configured,
         this.prices,
         this.catalog,
         atMs,
@@ -184,7 +188,7 @@ export class ModelTable extends Map<string, Model> {
   /** From now on, `at` returns tables with these prices. Running calls keep their table. */
   useDownload(download: CatalogData, atMs: number): void {
     if (isDeepStrictEqual(download, this.latest.download)) return;
-    this.latest = new ModelTable(this.written, this.prices, this.catalog, atMs, [...download]);
+    this.latest = new ModelTable(this.configured, this.prices, this.catalog, atMs, [...download]);
   }
 
   override get(name: string): Model | undefined {
@@ -202,8 +206,8 @@ export class ModelTable extends Map<string, Model> {
   unlistedWarnings(): string[] {
     return [...this.named.values()].flatMap(({ name, providerModel = name, servers }) =>
       servers.flatMap(({ provider, model: template }) => {
-        const own = ownName({ template, providerModel }) ?? providerModel;
-        const { unlisted } = this.bedrock?.find(provider.cloud, own) ?? {};
+        const nameAtProvider = ownName({ template, providerModel }) ?? providerModel;
+        const { unlisted } = this.bedrock?.find(provider.cloud, nameAtProvider) ?? {};
         const effect = usesCatalogIds(provider.cloud) ? 'does not' : 'may not';
         return unlisted
           ? [`${unlisted} The provider ${provider.name} ${effect} serve ${name}.`]
@@ -212,6 +216,7 @@ export class ModelTable extends Map<string, Model> {
     );
   }
 
+  /** Builds and caches the model for a name that only a pattern matches. */
   private resolve(requested: string): Model | undefined {
     const pattern = this.patterns.find((one) => matches(one, requested));
     if (pattern === undefined) return undefined;
@@ -250,6 +255,11 @@ export class ModelTable extends Map<string, Model> {
     return hasZero ? `${name}-0` : name;
   }
 
+  /**
+   * Builds an entry's model: one `Model` per provider, combined into one per API. `matched` is the
+   * pattern that the requested name matched. `isAlias` means that the provider gets the requested
+   * name, such as a dated one.
+   */
   private modelOf(entry: Entry, matched?: Entry, isAlias = false): Model {
     const all = entry.servers.map((server) => this.servedBy(server, entry, matched, isAlias));
     const [model, otherApi] = dialectsOf(entry).map((dialect) =>
@@ -259,46 +269,60 @@ export class ModelTable extends Map<string, Model> {
   }
 
   /**
-   * Returns the other model that a fallback provider serves, if it names one with its own price.
+   * Returns the name of the different model that a fallback provider serves for this entry, as when
+   * a Sonnet model replaces an Opus model. Undefined if it is the same model, or has no price of
+   * its own.
    */
   private otherModelOf({ provider, model: template }: Server, entry: Entry): string | undefined {
     const { name, providerModel = name, servers } = entry;
-    const own = ownName({ template, providerModel });
-    if (own === undefined || isPattern(name)) return undefined;
+    const nameAtProvider = ownName({ template, providerModel });
+    if (nameAtProvider === undefined || isPattern(name)) return undefined;
     const first = servers.find((one) => one.provider.dialect === provider.dialect);
     const preferred = ownName({ template: first?.model, providerModel }) ?? name;
     // A prefix, as in `us.*` or `groq/NAME`, only selects where the same model runs.
     const isSame = (one: string): boolean =>
-      isSameModel(one, own) || ['.', '/'].some((mark) => own.endsWith(mark + one));
+      isSameModel(one, nameAtProvider) ||
+      ['.', '/'].some((mark) => nameAtProvider.endsWith(mark + one));
     if ([name, providerModel, preferred].some(isSame)) return undefined;
-    const other = this.modelPrices.modelNamed(provider, own);
+    const other = this.modelPrices.modelNamed(provider, nameAtProvider);
     if (other === undefined) return undefined;
-    return this.named.has(own) ? own : this.undated(other, [provider.dialect]);
+    return this.named.has(nameAtProvider)
+      ? nameAtProvider
+      : this.undated(other, [provider.dialect]);
   }
 
   /**
    * Returns the model that the provider really runs. A cloud deployment's name says nothing of its
    * model, so the entry's name stands for it.
    */
-  private realNameOf(provider: Provider, name: string, providerModel: string, own = providerModel) {
-    const isPrefixed = ['.', '/'].some((mark) => own.endsWith(mark + providerModel));
+  private realNameOf(
+    provider: Provider,
+    name: string,
+    providerModel: string,
+    nameAtProvider = providerModel,
+  ) {
+    const isPrefixed = ['.', '/'].some((mark) => nameAtProvider.endsWith(mark + providerModel));
     const isModel = (id: string): boolean =>
       id === name ||
       provider.cloud === undefined ||
       MAKERS_NAME.test(parseModelName(id).key) ||
       this.modelPrices.modelNamed(provider, id) !== undefined;
-    return (isPrefixed ? [providerModel] : [own, providerModel]).find(isModel);
+    return (isPrefixed ? [providerModel] : [nameAtProvider, providerModel]).find(isModel);
   }
 
-  /** Builds the model as one of its providers serves it, with that provider's ID and price. */
+  /**
+   * Builds the model as one of its providers serves it. It finds the provider's name and ID for the
+   * model, and then the price: that of the replacing model if there is one, and a downloaded
+   * catalog price in preference to the installed one.
+   */
   private servedBy(server: Server, whole: Entry, matched?: Entry, isAlias = false): Model {
     const { servers: _, ...entry } = whole;
     const { name, providerModel = name } = entry;
     const { provider, model: template } = server;
-    const own = ownName({ template, providerModel });
+    const nameAtProvider = ownName({ template, providerModel });
     const { id: cloudId, unlisted }: Listing =
       (usesCatalogIds(provider.cloud) &&
-        this.bedrock?.find(provider.cloud, own ?? providerModel)) ||
+        this.bedrock?.find(provider.cloud, nameAtProvider ?? providerModel)) ||
       {};
     const pattern = matched ?? this.patterns.find((one) => matches(one, name));
     const requested = {
@@ -312,28 +336,28 @@ export class ModelTable extends Map<string, Model> {
       isAutomatic: pattern !== undefined || isPattern(name) || !entry.maxInputTokens,
     };
     const servedAs = this.otherModelOf(server, whole);
-    const other = servedAs && {
+    const replacement = servedAs && {
       ...requested,
-      template: own,
+      template: nameAtProvider,
       name: servedAs,
       providerModel: servedAs,
       replaces: name,
       pattern: this.patterns.find((one) => matches(one, servedAs))?.name,
       isAutomatic: true,
     };
-    const installed = this.modelPrices.find(other || requested);
-    const downloaded = this.downloadedPrices?.find(other || requested);
+    const installed = this.modelPrices.find(replacement || requested);
+    const downloaded = this.downloadedPrices?.find(replacement || requested);
     const found = downloaded?.priceSource === 'catalog' ? downloaded : installed;
     const { rates, priceSource, estimatedFrom } = found;
     const { contextWindow } = installed;
     const estimates = estimatesOf(found, this.prices?.estimates === true);
     return {
       ...entry,
-      ...(own !== undefined && { providerModel: own }),
+      ...(nameAtProvider !== undefined && { providerModel: nameAtProvider }),
       provider,
       cloudId,
       servedAs,
-      realName: this.realNameOf(provider, name, providerModel, own),
+      realName: this.realNameOf(provider, name, providerModel, nameAtProvider),
       unavailable: unlisted,
       maxInputTokens: entry.maxInputTokens ?? contextWindow ?? INPUT_TOKENS_DEFAULT,
       contextWindow: entry.maxInputTokens ?? contextWindow,
@@ -349,6 +373,10 @@ export class ModelTable extends Map<string, Model> {
   }
 }
 
+/**
+ * Returns which of the price's rates count as estimates. `fillsGaps` is the `estimates` setting of
+ * the price file.
+ */
 function estimatesOf(found: FoundPrice, fillsGaps: boolean): Estimates {
   const { estimatedFrom, priceSource, isPartial, isOfOtherVersion } = found;
   if (estimatedFrom !== undefined || isPartial) return 'all';

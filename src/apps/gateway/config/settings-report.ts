@@ -33,9 +33,11 @@ interface Version {
   /** The `Idempotency-Key` of all its attempts. */
   readonly key: string;
   readonly settings: readonly Setting[];
+  /** The Git commit that has these files, if there is one. */
   readonly commit: Promise<string | undefined>;
 }
 
+/** Starts polling the `current` configuration, until the returned timer is canceled. */
 export function reportSettings(
   current: () => GatewayConfig,
   access: ServerAccess,
@@ -59,15 +61,15 @@ export function reportSettings(
   const timer = repeat(clock, POLL_MS, () => {
     const config = current();
     const models = config.models.at(clock.wallMs());
-    const now = [config, models.download, ...config.keyFiles.map(({ key }) => key)];
-    if (now.some((one, at) => one !== last[at])) {
+    const inputs = [config, models.download, ...config.keyFiles.map(({ key }) => key)];
+    if (inputs.some((one, at) => one !== last[at])) {
       queue.add({
         key: Buffer.from(random.bytes(16)).toString('hex'),
         settings: gatewaySettings(config, models),
         commit: commitWith(writtenFiles(config.sources)),
       });
     }
-    last = now;
+    last = inputs;
     void queue.flush();
   });
   return {

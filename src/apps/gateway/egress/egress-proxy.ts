@@ -65,6 +65,7 @@ export class EgressProxy {
   private readonly server = createServer();
   private readonly watch = new ConnectionWatch(this.server, CONNECTION_TIMEOUTS);
   private readonly attempts = new Set<Attempt>();
+  /** The number of open tunnels of each caller's identity. */
   private readonly counts = new Map<string, number>();
 
   constructor(private readonly options: EgressOptions) {
@@ -120,6 +121,7 @@ export class EgressProxy {
     for (const { client } of this.attempts) client.destroy();
   }
 
+  /** Handles one CONNECT request to its end, and then releases, records and logs it. */
   private async serve(attempt: Attempt): Promise<void> {
     const { admission, metrics, clock, log } = this.options;
     const { client, request, requestId } = attempt;
@@ -186,6 +188,7 @@ export class EgressProxy {
     return runTunnel(client, upstream, pass);
   }
 
+  /** Resolves the host, and connects to an allowed address. A kill or a timeout aborts the wait. */
   private connect(attempt: Attempt, target: string, pass: Pass): Promise<Socket> {
     const { egress, resolve: resolver, limits, clock } = this.options;
     const colon = target.lastIndexOf(':');

@@ -1,4 +1,7 @@
-/** Copies bytes between a client and its destination until both finish or the pass ends. */
+/**
+ * Copies bytes between a proxy client and its destination, until both finish or the tunnel's `Pass`
+ * ends, as it does after a kill. Setting `pass.hasMoved` postpones the idle timeout.
+ */
 import type { OnReadOpts, Socket } from 'node:net';
 import type { Pass } from '../admission/pass.js';
 import type { Rejection } from '../errors.js';

@@ -41,12 +41,13 @@ export class FindingReports {
     const { waiting } = this;
     const key = keyOf(report);
     if (this.known.get(key)) return;
-    // Hidden secrets are counted apart, so that they never displace one that has leaked.
-    const alike = waiting.filter(({ hidden }) => hidden === report.hidden);
-    const own = alike.filter(
+    // A `hidden` secret was replaced before it reached the provider. Those are counted separately,
+    // so that they never displace one that has leaked.
+    const sameKind = waiting.filter(({ hidden }) => hidden === report.hidden);
+    const fromCaller = sameKind.filter(
       ({ user, agent }) => user === report.user && (user !== undefined || agent === report.agent),
     );
-    if (alike.length >= WAITING_MAX || own.length >= WAITING_PER_CALLER_MAX) {
+    if (sameKind.length >= WAITING_MAX || fromCaller.length >= WAITING_PER_CALLER_MAX) {
       this.counts.dropped += 1;
       return;
     }

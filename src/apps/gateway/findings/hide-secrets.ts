@@ -47,6 +47,10 @@ interface Occurrence extends Credential {
   readonly source: string | undefined;
 }
 
+/**
+ * Scans each text in order, and replaces its secrets with placeholders that contain `tag`. A
+ * password that only its context reveals, as in a URL, is also replaced wherever it recurs later.
+ */
 export function hideSecrets(body: JsonObject, tag: string): RedactedBody {
   const edits: StringEdit[] = [];
   const occurrences = new Map<string, Occurrence>();

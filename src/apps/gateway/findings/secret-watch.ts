@@ -1,11 +1,15 @@
 /**
- * Looks for credentials in what a call has sent to a provider. It only reads, and it scans after
- * the response.
+ * Looks for credentials in what a call has sent to a provider, and reports them. It changes
+ * nothing: `collect` picks the text before the call is forwarded, and `scan` reads it after the
+ * response.
  *
- * Clients resend their history, so it marks each scanned turn by its position and content, and
- * scans only what follows the last mark. A mark has the findings up to its turn, because the
- * history can go to another provider later. Bounds: the `CALL_…` limits for each call, and twice
- * `MARKS_KEPT` marks.
+ * Clients resend the whole conversation with each call. To avoid scanning it again, the last
+ * scanned turn (the client's input between two outputs of the model) gets a mark, keyed by its
+ * position and checked by its content. The next call is scanned only after that mark. A mark keeps
+ * the secrets found so far, because the history can go to another provider later, which is a new
+ * leak.
+ *
+ * Bounds: the `CALL_…` limits for each call, and twice `MARKS_KEPT` marks.
  */
 
 import { crc32 } from 'node:zlib';

@@ -1,7 +1,7 @@
 /**
  * Extracts the text that the secret scan reads from a request to Messages, Responses or Chat
- * Completions: what the client wrote, such as tool results and users' messages, grouped into turns.
- * It skips the model's own output, images and files.
+ * Completions: what the client wrote, such as tool results, users' messages and text documents,
+ * grouped into turns. It skips the model's own output, images and binary files such as PDFs.
  */
 import { INSTRUCTIONS, USER_MESSAGE } from '#client/secret-findings.js';
 import { isRecord } from '#runtime/json.js';
@@ -18,7 +18,7 @@ export interface Input extends StringPlace {
    * Where the text is from: a tool's name, which is untrusted, `USER_MESSAGE` or `INSTRUCTIONS`.
    */
   readonly source: string | undefined;
-  /** Never an image, a file or a signature. */
+  /** Never the encoded data of an image or a file, nor a signature. */
   readonly text: string;
 }
 
@@ -44,6 +44,10 @@ export function turnsOf({ parsed }: JsonObject, scope: Scope): Turn[] {
   return reader.turns;
 }
 
+/**
+ * Walks the messages of all three APIs alike. An assistant's message or a tool call ends the
+ * current turn. Tool calls are kept, to name the tool of a later result.
+ */
 class TurnReader {
   readonly turns: Turn[] = [];
   private readonly calls: Item[] = [];
@@ -110,6 +114,9 @@ class TurnReader {
     }
   }
 
+  /**
+   * Adds a block's text fields, and the text of a `document` block, which is under its `source`.
+   */
   private addFields(block: Item, source: string | undefined): void {
     for (const key of TEXT_FIELDS) this.add(block, key, source);
     const { source: document } = block;

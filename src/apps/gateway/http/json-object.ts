@@ -1,6 +1,9 @@
 /**
  * A JSON request body whose top-level fields can be replaced while all other bytes stay as they
  * are. It rejects what an upstream server might read differently than the gateway does.
+ *
+ * For example, it rejects a top-level key that appears twice, even in another letter case: the
+ * gateway could check one `model` while the provider runs the other.
  */
 import { isUtf8 } from 'node:buffer';
 import { closingQuote, fromJson } from '#runtime/json.js';
@@ -21,6 +24,7 @@ const OPEN_ARRAY = 0x5b;
 const CLOSE_ARRAY = 0x5d;
 /** The UTF-8 byte-order mark, read as Latin-1. */
 const BOM = '\xef\xbb\xbf';
+/** Matches a backslash or a character beyond printable ASCII, either of which needs decoding. */
 const NOT_PLAIN = /[^ -[\]-~]/;
 
 interface Field {

@@ -38,6 +38,10 @@ const BACKSLASH = 0x5c;
 const SHORT_ESCAPE_LENGTH = 2;
 const UNICODE_ESCAPE_LENGTH = 6;
 
+/**
+ * Returns the body with the replacements. Their offsets count characters of the parsed string, so
+ * `skip` converts them to offsets in the JSON text, where an escape is longer.
+ */
 export function withEditedStrings(body: JsonObject, edits: readonly StringEdit[]): Buffer {
   const byHolder = new Map<unknown, Map<unknown, StringEdit>>();
   for (const edit of edits) {

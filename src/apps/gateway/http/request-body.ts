@@ -1,6 +1,8 @@
 /**
  * Reads request bodies, and accounts for the memory that requests and buffered responses take. It
  * limits the size of one body, the share of one caller, and the total.
+ *
+ * A `Pass` represents one running call, and its `owner` is the user or workload that made it.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Pass } from '../admission/pass.js';

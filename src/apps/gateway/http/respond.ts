@@ -61,8 +61,10 @@ function send(
   headers: Readonly<Record<string, string>>,
 ): void {
   const { req: request } = response;
-  // After a request that offers an upgrade, as Java's default client does, Node drops the rest of
-  // the same read. An early response would let the client's next request arrive in that read.
+  // Some clients, such as Java's default one, offer an upgrade with each request. Node then
+  // discards whatever follows that request in the same socket read. If the response were sent
+  // before the body has arrived, the client's next request could be in that read, and be lost. So
+  // the response waits for the body, or closes the connection if the client may never send it.
   const isEarlyForOffer = request.headers.upgrade !== undefined && !request.complete;
   const mayWithholdBody = expectsContinue(request);
   if (isEarlyForOffer && mayWithholdBody) response.shouldKeepAlive = false;

@@ -38,13 +38,14 @@ export class StaleRetry implements UpstreamHandlers {
   onRequestSent(): void {
     // undici also calls this after a failed write, when the next try may have begun.
     if (this.hasFailed) return;
-    if (this.bodyBytes > KEPT_BYTES_MAX) this.drop();
-    if (this.repeat !== undefined) this.timer = systemClock.schedule(() => this.drop(), KEPT_MS);
+    if (this.bodyBytes > KEPT_BYTES_MAX) this.forgetRepeat();
+    if (this.repeat !== undefined)
+      this.timer = systemClock.schedule(() => this.forgetRepeat(), KEPT_MS);
     this.handlers.onRequestSent?.();
   }
 
   onResponseStarted(): void {
-    this.drop();
+    this.forgetRepeat();
     this.handlers.onResponseStarted?.();
   }
 
@@ -63,12 +64,12 @@ export class StaleRetry implements UpstreamHandlers {
   onError(error: Error): void {
     const { repeat } = this;
     this.hasFailed = true;
-    this.drop();
+    this.forgetRepeat();
     if (repeat !== undefined && lostUploadOf(error)?.isReused) repeat();
     else this.handlers.onError?.(error);
   }
 
-  private drop(): void {
+  private forgetRepeat(): void {
     this.timer?.cancel();
     this.repeat = undefined;
   }

@@ -39,7 +39,11 @@ export interface McpRelayParts {
   readonly onEnd: (rejection: Rejection | undefined) => void;
 }
 
-/** Aborts the upstream request when the pass ends or the client disconnects. */
+/**
+ * The undici handler for one request. `splitter` is set if the response is an event stream;
+ * otherwise `chunks` buffers it. The upstream request is aborted if the client disconnects, or if
+ * the call's `Pass` ends, as after a kill. Text is Latin-1, one character per byte.
+ */
 export class McpRelay implements Dispatcher.DispatchHandler {
   private abort: (() => void) | undefined;
   private isFinished = false;
@@ -47,6 +51,7 @@ export class McpRelay implements Dispatcher.DispatchHandler {
   private readonly headers: string[] = [];
   private splitter: EventSplitter | undefined;
   private readonly chunks: Buffer[] = [];
+  /** The size of the buffered body, or of the events that wait for the interceptor. */
   private bytes = 0;
   /** Keeps intercepted output in order. */
   private queue = Promise.resolve();

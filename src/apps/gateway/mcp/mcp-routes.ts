@@ -171,6 +171,11 @@ export class McpRoutes {
     }
   }
 
+  /**
+   * Authenticates, reads and validates one message, has it decided, and relays it. The call's
+   * `Pass` watches the server and the tool, so that a kill of either ends the call. The client's
+   * session ID is sealed: the server's own ID, bound to the caller.
+   */
   private async forward(call: Call): Promise<void> {
     const { admission, buffers, mcp } = this.options;
     const { route, request, response } = call;
@@ -352,6 +357,7 @@ function isListening({ request, message }: Call): boolean {
   return request.method === 'GET' || message?.method === 'subscriptions/listen';
 }
 
+/** Returns what the policy must decide. A mandate is an approval that was given in advance. */
 function intentOf({ route: { server }, request, message }: Call): Intent {
   const tool = message?.tool;
   if (tool === undefined) {

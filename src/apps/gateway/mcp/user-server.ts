@@ -108,6 +108,10 @@ export class UserServer {
     await Promise.all([...this.upstreams.values()].map((upstream) => upstream.close()));
   }
 
+  /**
+   * Has Halos admit the message, and returns the user's OAuth connection. `rejected` is the
+   * revision of a token that the MCP server has rejected, which makes Halos renew it.
+   */
   private async connectionOf(
     { pass, message }: UserCall,
     rejected?: string,

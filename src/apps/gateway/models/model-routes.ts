@@ -8,7 +8,8 @@
  * 5. Admit: have the policy decide, and hold the cost on the caller's budgets.
  * 6. Forward the call, relay the response and settle its cost (`Forwarder`).
  *
- * A stage can throw a `Rejection`. The call is then reported with what is known so far.
+ * A stage can throw a `Rejection`. The call is then reported with what is known so far. Its `Pass`
+ * ends it early if a kill covers the caller, or any target that was added with `pass.watch`.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -85,6 +86,7 @@ export class ModelRoutes {
     const { admission, buffers } = this.options;
     const { request } = received;
     let latest: ModelCall = received;
+    // Notes each stage that the call completes, so that a failure is reported with the latest.
     const reach = <Stage extends ModelCall>(stage: Stage): Stage => {
       latest = stage;
       return stage;
@@ -126,6 +128,7 @@ export class ModelRoutes {
     return bytes && new CallBody(bytes);
   }
 
+  /** Resolves the model. If it has a release (an experiment or rollout), that picks the variant. */
   private route(call: AuthenticatedCall, body: CallBody): RoutedCall {
     const { pass, endpoint } = call;
     const modelNamed = (name: unknown) => modelOf(name, endpoint, call.models);
@@ -187,6 +190,10 @@ export class ModelRoutes {
     return failover;
   }
 
+  /**
+   * Checks the caller's model lists, has the policy decide on each other model that the request
+   * names, and then requests the decision and the budget hold for the call itself.
+   */
   private async admit(call: SessionCall, failover: Failover): Promise<AdmittedCall> {
     const { pass, model, prompt } = call;
     const { request } = failover;
@@ -238,7 +245,8 @@ export class ModelRoutes {
     if (showsBudgets(request) && grant.usage) setBudgetHeaders(response, grant.usage);
     failover.first();
     pass.endIfKilled(failover.targets);
-    // With no provider left, the call keeps its choice from before the admission's new lists.
+    // The admission may have brought new model lists. If they exclude every provider, `failover`
+    // still has its earlier choice, which must be rejected here.
     const unlisted = modelRejection(call, failover.request, failover.request.model);
     if (unlisted !== undefined) pass.end(unlisted);
     if (!pass.hasEnded && !response.destroyed) return true;

@@ -41,6 +41,10 @@ export interface PriceStatus {
 
 export class PriceUpdates {
   private readonly path: string;
+  /**
+   * Identify the installed catalog and the download's source. A download applies only to the
+   * catalog that it was reviewed against, and a new source makes the next one due.
+   */
   private digests = { catalogDigest: '', sourceDigest: '' };
   private last: Download | undefined;
   private failure: { count: number; reason: string; retryAtMs: number } | undefined;

@@ -66,7 +66,11 @@ export class HookWatch {
     private readonly clock: Clock,
   ) {}
 
-  /** Looks for new tool results in a request, and reports them. Call it before forwarding. */
+  /**
+   * Looks for new tool results in a request; call it before forwarding. If enough results follow a
+   * recent mark, it reports the mark's age as `withinMs`, and moves the mark to the last result.
+   * Without a recent mark, it only sets one.
+   */
   observe(caller: Caller, session: string | undefined, body: JsonObject): void {
     const owner = session && hookOwnerOf(caller);
     if (!owner) return;

@@ -1,11 +1,11 @@
 /**
- * Finds the prompt, a message of the user, whose cap (`per: prompt`) a model call counts toward.
- * This is the call's root.
+ * A budget with `per: prompt` caps all model calls that one message of the user (a prompt) causes.
+ * This file finds the prompt that a call counts toward, which is called its root.
  *
- * Usually it is the prompt ID that the client sends. But coding agents also start turns without a
- * message of the user, with a new prompt ID or with none, for example when another agent sends a
- * message. A loop of these would never reach a cap, so such a turn counts toward the session's last
- * prompt.
+ * Usually the root is the prompt ID that the client sends. But coding agents also start turns
+ * without a message of the user, with a new prompt ID or with none, for example when another agent
+ * sends a message. If each got a fresh cap, a loop of them would never be stopped. So such a turn
+ * counts toward the session's last prompt.
  */
 import type { IncomingMessage } from 'node:http';
 import type { CallWithoutPromptId, RequestBody } from '#coding-agents/parts/gateway.js';
@@ -26,7 +26,7 @@ interface LastPrompt {
 }
 
 export class PromptChains {
-  /** The prompt that each ID counts toward. */
+  /** By session and ID, the root that was found at that ID's first call. */
   private readonly roots = new RecentMap<string, string>(ENTRIES_MAX);
   private readonly lastBySession = new RecentMap<string, LastPrompt>(ENTRIES_MAX);
 
@@ -46,12 +46,17 @@ export class PromptChains {
     return this.cached(session, id, () => {
       const isAutomatic = ALL_GATEWAY_PARTS.some((part) => part.isAutomaticTurn(headers, body));
       const root = (isAutomatic ? this.lastBySession.get(session)?.root : undefined) ?? id;
+      // A side thread runs next to the main conversation, and does not replace its last prompt.
       const isAside = ALL_GATEWAY_PARTS.some((part) => part.isSideThread?.(headers));
       if (isAutomatic || !isAside) this.lastBySession.set(session, { root, hasIds: true });
       return root;
     });
   }
 
+  /**
+   * Finds the root of a call without a prompt ID. The agent's adapter has classified the call by
+   * its body; `CallWithoutPromptId` describes each origin.
+   */
   private rootWithoutId(
     call: CallWithoutPromptId,
     session: string,
@@ -66,8 +71,9 @@ export class PromptChains {
       case 'user':
         return setLast(promptIdFrom(`${call.id}.${sessionId}`));
       case 'command':
-        // A typed command must pass after a stopped prompt, and a model must not get a cap for each
-        // command that it starts. The commands after one prompt therefore share a second cap.
+        // The user or the model may have started the command. The user's must work even if the last
+        // prompt has reached its cap, but the model must not get a fresh cap for each of its own.
+        // So all commands after one prompt share a second cap.
         return this.cached(session, promptIdFrom(call.id), () =>
           promptIdFrom(`commands.${last?.root ?? call.id}`),
         );
@@ -82,11 +88,14 @@ export class PromptChains {
       case 'results': {
         const id = promptIdFrom(`${call.id}.${sessionId}`);
         const first = this.cached(session, promptIdFrom(`results.${call.turn}`), () => id);
+        // If the ID has changed within the turn, the user has added a message: a new prompt.
         return id === first ? last?.root : setLast(id);
       }
       case 'continuation':
         return last?.root;
       case 'unknown':
+        // A client that sends prompt IDs would have sent one for the user's message. For any other
+        // client, this may be a new prompt that cannot be identified, so no cap applies.
         if (last?.hasIds) return setLast(last.root);
         this.lastBySession.delete(session);
         return undefined;

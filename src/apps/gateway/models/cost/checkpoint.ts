@@ -1,4 +1,10 @@
-/** Keeps a running call's cost on disk, so that the next process can settle it after a crash. */
+/**
+ * Keeps a running call's cost on disk, so that the next process can charge it after a crash.
+ *
+ * The journal of running calls stores a snapshot of each: its activity record, and the usage that
+ * would settle its holds (the amounts reserved on its budgets). A snapshot includes some output in
+ * advance, and is rewritten when the call outgrows it.
+ */
 import type { CallRecord } from '#client/calls/call-record.js';
 import type { RunningCall, RunningCalls, RunningSource } from '#client/usage/running-calls.js';
 import { inputTokens } from '#pricing/usage.js';

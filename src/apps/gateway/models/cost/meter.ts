@@ -62,12 +62,15 @@ export interface Metered {
 
 export class Meter {
   private source: Metered | undefined;
+  /** The sum of all holds, plus what is borrowed and minus what is lent. */
   private readonly held: Amounts;
   /** The first hold's items that grow with the output. */
   private readonly items: readonly HoldItem[];
   /** The holds after the first. */
   readonly further: Hold[] = [];
+  /** What this call has lent to others, which they lose again when it ends. */
   private readonly loans: [borrower: Meter, amounts: Amounts][] = [];
+  /** The output at which the cost is next compared with `held`. Infinite if it never is. */
   private checkAtTokens = Infinity;
   private isRequesting = false;
   private wasDenied = false;
@@ -85,6 +88,7 @@ export class Meter {
     return this.call.continued;
   }
 
+  /** Attaches a response. Only a streamed one is metered, because no other can be paused. */
   follow(source: Metered): void {
     this.source = source;
     const { isStream, isOutputLimited } = source.request;
@@ -141,11 +145,16 @@ export class Meter {
     return { microusd: microusd - this.held.microusd, tokens: tokens - this.held.tokens };
   }
 
+  /** Whether the holds fall short of the cost with `aheadTokens` more output. */
   private lacks(aheadTokens: number): boolean {
     const amounts = this.shortfall(aheadTokens);
     return this.items.some((item) => amounts[unitOf(item)] > 0);
   }
 
+  /**
+   * Requests a hold for the next step. After a denial it tries to borrow, and otherwise ends the
+   * call once the existing holds are used up.
+   */
   private async extend(): Promise<void> {
     const { budgets, admission, clock } = this.host;
     const lacking = this.shortfall(STEP_TOKENS + (this.wasDenied ? 0 : MARGIN_TOKENS));

@@ -1,6 +1,9 @@
 /**
  * Sizes the first hold of a model call, which reserves its cost on the caller's budgets, and
  * settles all of its holds with the actual charge when it ends.
+ *
+ * With `holds: maximum`, a call holds its worst case. With `holds: metered`, it holds an estimate,
+ * and a streamed call takes further holds step by step (`meter.ts`).
  */
 import type { Budgets, Hold, HoldItem } from '#client/gateway.js';
 import type { BudgetAmount } from '#client/usage/usage-batch.js';
@@ -54,6 +57,7 @@ export function firstHold(
     ttlSeconds: HOLD_TTL_SECONDS,
     metered,
   } as const;
+  // With `likelyHolds`, an unstreamed call may hold its likely cost instead of its whole limit.
   const likelyOutput = LIKELY_OUTPUT_TOKENS * request.choices;
   if (!isMetered || !likelyHolds || isStream || output <= likelyOutput) return { held, hold };
   const charge = estimate(likelyOutput);
@@ -88,9 +92,12 @@ export function settle(
 }
 
 /**
- * Divides the charge among a call's holds. The first takes all of it, so that a call belongs to the
- * calendar period in which it began. In a rolling period, what `further` holds covered stays with
- * them: it has counted since they were taken, and as the first one's excess it would count again.
+ * Divides the charge among a call's holds. For a calendar period, the first hold takes all of it,
+ * so that the call belongs to the period in which it began.
+ *
+ * For a rolling period, each `further` hold keeps the share that it covered. That share has counted
+ * against the window since the hold was taken. If it moved to the first hold, it would count again
+ * as new usage.
  */
 export function settlementsOf(
   { hold, unheld = [], budgets }: Grant,
@@ -105,10 +112,10 @@ export function settlementsOf(
   if (hold === undefined) {
     return [{ hold: undefined, usage: unheld.map(chargedTo).filter(({ amount }) => amount > 0) }];
   }
-  const first = hold.items.map(chargedTo);
+  const firstUsage = hold.items.map(chargedTo);
   const takeShare = ({ budget, subject, amount: held }: BudgetAmount): BudgetAmount => {
-    const at = first.findIndex((use) => use.budget === budget && use.subject === subject);
-    const use = first[at];
+    const at = firstUsage.findIndex((use) => use.budget === budget && use.subject === subject);
+    const use = firstUsage[at];
     const isRolling = budgets.some(({ name, rolling }) => rolling && name === budget);
     if (use === undefined || !isRolling) return { budget, subject, amount: 0 };
     const amount = Math.max(0, Math.min(held, use.amount - (hold.items[at]?.amount ?? 0)));
@@ -116,5 +123,5 @@ export function settlementsOf(
     return { budget, subject, amount };
   };
   const others = further.map(({ id, items }) => ({ hold: id, usage: items.map(takeShare) }));
-  return [{ hold: hold.id, usage: first }, ...others];
+  return [{ hold: hold.id, usage: firstUsage }, ...others];
 }

@@ -117,9 +117,9 @@ export class AttemptProgress {
   }
 
   /**
-   * Discounts the time in which the gateway is not reading from the provider's silence; call it
-   * about once a second. It does not restart the count, because a silent call also waits for
-   * further holds.
+   * Call it about once a second. While the gateway itself is not reading (`isBlocked`), the
+   * provider's silence does not count toward a stall. The count pauses instead of restarting,
+   * because a silent call is blocked now and then too, while it waits for more budget.
    */
   onSweep(isBlocked: boolean): void {
     const nowMs = this.clock.monotonicMs();
@@ -145,9 +145,9 @@ export class AttemptProgress {
   }
 
   /**
-   * Returns what the call costs if it ends now, with up to `aheadTokens` more output. A call that a
-   * budget has ended is charged as it was metered even if it is idle, or its retry would find
-   * capacity again.
+   * Returns what the call costs if it ends now, with up to `aheadTokens` more output. A stalled
+   * stream is charged only up to the provider's last data. But if a budget has ended the call, all
+   * its time is charged: otherwise the budget would have capacity again, and admit its retry.
    */
   cost(aheadTokens: number, isEndedByBudget: boolean): Charge {
     const isIdle = !isEndedByBudget && this.isIdle;
@@ -168,6 +168,7 @@ export class AttemptProgress {
     return this.isStalled && this.request.isStream && !this.reader.isComplete;
   }
 
+  /** Whether the provider probably bills the call. */
   private isBilled(isIdle: boolean): boolean {
     const { status, reader } = this;
     if (!this.isUploaded || this.request.endpoint.isFree) return false;

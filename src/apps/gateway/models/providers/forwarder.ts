@@ -59,7 +59,11 @@ export class Forwarder {
     }
   }
 
-  /** Runs one attempt. Resolves with undefined if the call moves to another provider. */
+  /**
+   * Runs one attempt. The relay calls `onCharge` once when the cost is known, which settles the
+   * budget holds and records the call, and then `onEnd`. Resolves with undefined if the call moves
+   * to another provider instead.
+   */
   private attempt(
     call: AdmittedCall,
     source: CallBody,

@@ -112,8 +112,8 @@ export class ReleaseCall {
 }
 
 /**
- * Returns the unit, whose hash selects the variant. It is never a token's ID, which renewal
- * changes.
+ * Returns the unit of assignment: the ID whose hash selects the variant, so that all its calls get
+ * the same one. It is never a token's ID, which changes with each renewal.
  */
 function unitOf(request: IncomingMessage, { device, user, workload, agent }: Caller): string {
   const given = request.headers['x-halo-unit'] as string | undefined;

@@ -1,6 +1,7 @@
 /**
- * Sends a sample of chat completions, with their responses, to `halo-shadow` after they end. The
- * queue is bounded, and never delays a call.
+ * Sends a sample of chat completions, with their responses, to `halo-shadow`, which replays them
+ * against a candidate model. Each becomes a job after its call has ended. The queue is bounded, and
+ * never delays a call.
  */
 
 import { Pool } from 'undici';

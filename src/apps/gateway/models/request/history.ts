@@ -1,8 +1,8 @@
 /**
  * Checks requests that rely on earlier messages which a provider has stored, because another
- * provider cannot serve them. The first turn of an Anthropic thread has the whole conversation, so
- * any provider can serve it. A later turn has only new messages, and `thread_not_found` makes its
- * client send all of them again.
+ * provider cannot serve them. A thread is such a stored conversation in Anthropic's API. Its first
+ * turn has the whole conversation, so any provider can serve it. A later turn has only the new
+ * messages, and the error `thread_not_found` makes its client send all of them again.
  */
 import { isRecord } from '#runtime/json.js';
 import { FEATURE_NAMES, FEATURES, supports } from '../../clouds/features.js';

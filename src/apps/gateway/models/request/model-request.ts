@@ -39,7 +39,7 @@ const UNLISTED_ADVICE =
   'If Bedrock has one, an administrator can run `halo prices update`, or set the model’s ' +
   'providerModel to its ID.';
 
-/** A request that is ready to be held and forwarded. */
+/** A request that is ready to have its cost reserved, and to be forwarded. */
 export interface ModelRequest {
   readonly endpoint: Endpoint;
   readonly model: Model;
@@ -108,6 +108,11 @@ export function modelOf(
   throw notFound('is not available', ` ${model.unavailable} ${UNLISTED_ADVICE}`);
 }
 
+/**
+ * Validates and edits the body, or throws a `Rejection`. In order, it rejects unsupported fields,
+ * checks the media and provider-run tools, applies the edits, computes the token bounds, and prices
+ * any other models that the request names.
+ */
 export function prepareRequest(
   body: JsonObject,
   endpoint: Endpoint,

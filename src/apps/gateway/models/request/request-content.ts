@@ -165,6 +165,7 @@ function isEnabled(setting: unknown): boolean {
   return setting !== undefined && !(isRecord(setting) && setting['enabled'] === false);
 }
 
+/** Walks messages and their content blocks (parts) recursively. */
 function visitParts(parts: unknown, content: Content): void {
   if (typeof parts !== 'object') return;
   for (const part of listOf(parts)) {
@@ -183,6 +184,10 @@ function visitParts(parts: unknown, content: Content): void {
   }
 }
 
+/**
+ * Records a part that is not inline: an image, a document or a reference to a stored item. An
+ * unknown type makes the input unbounded.
+ */
 function classify(part: Json, content: Content): void {
   const { type, role, source, file, image_url: image } = part;
   if (type === undefined || type === null) {

@@ -1,6 +1,9 @@
 /**
  * Passes an unstreamed response to the client. It is buffered, so that a kill can still replace it
  * with an error, unless it is large: then it passes as it arrives.
+ *
+ * `ending` charges the call and finishes the attempt. Its methods can end the call or make it fail
+ * over, so `ending.isFinished` is checked after them. Text is Latin-1, one character per byte.
  */
 import { parseJson } from '#runtime/json.js';
 import { Rejection } from '../../errors.js';
@@ -19,22 +22,22 @@ export class BodyRelay {
   /** `onPassing` is called when the body begins to pass, and so needs backpressure. */
   constructor(
     private readonly parts: RelayParts,
-    private readonly end: RelayEnd,
+    private readonly ending: RelayEnd,
     private readonly onPassing: () => void,
   ) {}
 
   push(chunk: Buffer): void {
-    const { end } = this;
+    const { ending } = this;
     const { host, call } = this.parts;
     this.chunks.push(chunk);
     this.bytes += chunk.length;
-    if (this.bytes > host.limits.responseBytes) end.cut(invalidResponse('too much data'));
-    if (end.isFinished) return;
+    if (this.bytes > host.limits.responseBytes) ending.cut(invalidResponse('too much data'));
+    if (ending.isFinished) return;
     if (this.large === undefined) this.buffer(chunk.length);
     const text = this.large?.push(joined(this.takeChunks()));
     if (!text) return;
     call.onText?.(text);
-    if (!end.isClientGone) call.response.write(text, 'latin1');
+    if (!ending.isClientGone) call.response.write(text, 'latin1');
   }
 
   complete(): void {
@@ -46,7 +49,7 @@ export class BodyRelay {
   keepAlive(): void {
     const { attempt, call, state } = this.parts;
     if (attempt.status >= 300 || attempt.respondingMs < SLOW_BODY_MS) return;
-    if (this.end.isClientGone) return;
+    if (this.ending.isClientGone) return;
     keepBodyAlive(call.response, attempt.status, state.headers, this.chunks);
   }
 
@@ -57,16 +60,17 @@ export class BodyRelay {
     return chunks;
   }
 
+  /** Accounts for a buffered chunk, and starts passing if the body is large or memory is short. */
   private buffer(length: number): void {
     const { host, call, attempt, state } = this.parts;
     const fits = host.buffers.fits(call.pass, length);
     const isLarge = this.bytes > host.limits.wholeResponseBytes;
     // An error is needed whole, to decide on a failover.
     const canPass =
-      attempt.status < 300 && state.transfer === 'buffered' && !this.end.hasStreamHeaders;
+      attempt.status < 300 && state.transfer === 'buffered' && !this.ending.hasStreamHeaders;
     host.buffers.add(call.pass, length);
     if (canPass && (isLarge || !fits)) this.beginPassing();
-    else if (isLarge && !fits) this.end.cut(invalidResponse('too much data'));
+    else if (isLarge && !fits) this.ending.cut(invalidResponse('too much data'));
   }
 
   private beginPassing(): void {
@@ -78,24 +82,24 @@ export class BodyRelay {
   }
 
   private completePassed({ outline, withheld }: LargeBody): void {
-    const { end } = this;
+    const { ending } = this;
     const { call, attempt } = this.parts;
     // A body without a declared length ends with its connection, even if that broke.
     if (outline.isUnfinished) {
-      end.fail(new Rejection('provider_disconnected', 'The provider ended the response early.'));
+      ending.fail(new Rejection('provider_disconnected', 'The provider ended the response early.'));
       return;
     }
     attempt.reader.takeBody(outline.text, outline.longStringBytes);
-    end.onResponseEnded(attempt.reader.error);
-    if (end.isFinished) return;
+    ending.onResponseEnded(attempt.reader.error);
+    if (ending.isFinished) return;
     call.onText?.(withheld);
-    end.charge();
+    ending.charge();
     call.response.end(withheld, 'latin1');
-    end.complete();
+    ending.complete();
   }
 
   private completeBuffered(): void {
-    const { end } = this;
+    const { ending } = this;
     const { call, attempt, state } = this.parts;
     const { response } = call;
     const { status, reader } = attempt;
@@ -103,15 +107,15 @@ export class BodyRelay {
     if (status < 300) reader.takeBody(text);
     const error =
       status < 300 ? reader.error : errorIn(parseJson(Buffer.from(text, 'latin1').toString()));
-    end.onResponseEnded(error);
-    if (end.isFinished) return;
-    if (end.hasStreamHeaders && error === undefined) {
-      end.cut(invalidResponse('a body instead of a stream'));
+    ending.onResponseEnded(error);
+    if (ending.isFinished) return;
+    if (ending.hasStreamHeaders && error === undefined) {
+      ending.cut(invalidResponse('a body instead of a stream'));
       return;
     }
     if (status < 300) call.onText?.(text);
-    end.charge();
-    if (end.hasStreamHeaders && error !== undefined) {
+    ending.charge();
+    if (ending.hasStreamHeaders && error !== undefined) {
       // An earlier attempt has already sent streaming headers, so the error must be an event.
       const { type, code } = error;
       const message = error.message || `The provider returned status ${status}.`;
@@ -123,6 +127,6 @@ export class BodyRelay {
       if (!response.headersSent) response.writeHead(status, state.headers);
       response.end(text, 'latin1');
     }
-    end.complete();
+    ending.complete();
   }
 }

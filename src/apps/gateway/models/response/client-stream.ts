@@ -12,8 +12,9 @@ const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
 /**
- * How long a thread's headers are withheld: below the minute after which proxies and load balancers
- * end a silent request by default.
+ * How long the headers are withheld for a call that continues a thread (a conversation that the
+ * provider stores). It is below the minute after which proxies and load balancers end a silent
+ * request by default.
  */
 const THREAD_SILENCE_MS = 45_000;
 /**
@@ -50,9 +51,10 @@ export class ClientStream {
   }
 
   /**
-   * Takes events, and returns what to write now. `isDecided`: the call stays with this provider.
+   * Takes events, and returns what to write now: nothing while they are withheld. `text` has them
+   * as they arrived, and `shown` as the client is to receive them.
    */
-  pass(text: string, shown: string, isDecided: boolean): string {
+  pass(text: string, shown: string, staysWithProvider: boolean): string {
     const { withheld } = this;
     if (withheld === undefined) {
       this.onText?.(text);
@@ -60,7 +62,7 @@ export class ClientStream {
     }
     withheld.text += text;
     withheld.shown += shown;
-    if (!isDecided && withheld.text.length <= WITHHELD_BYTES_MAX) return '';
+    if (!staysWithProvider && withheld.text.length <= WITHHELD_BYTES_MAX) return '';
     this.withheld = undefined;
     this.writeHead();
     return this.pass(withheld.text, withheld.shown, true);
@@ -73,7 +75,8 @@ export class ClientStream {
       if (head !== undefined) this.release();
       return;
     }
-    // A thread moves only if its client replays it, which takes an error status, not an event.
+    // Another provider lacks the stored thread, so the client must resend the whole conversation.
+    // Only an error status makes it do so, and no status can follow the headers.
     const needsStatus = this.request.continuesThread && elapsedMs < THREAD_SILENCE_MS;
     if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS && !needsStatus) this.writeHead();
     if (!response.headersSent || (head !== undefined && !this.canMove)) return;

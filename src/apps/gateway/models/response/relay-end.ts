@@ -20,7 +20,11 @@ import type { ClientStream } from './client-stream.js';
 import type { RelayHost, RelayOptions, RelayResult } from './relay-contract.js';
 import type { RelayState } from './relay-state.js';
 
-/** What the parts of one relay share. */
+/**
+ * What the classes of one relay share: the gateway's services (`host`), the client's request and
+ * response (`call`), the provider's progress (`attempt`), and the events that are withheld from the
+ * client while the call can fail over (`client`).
+ */
 export interface RelayParts {
   readonly host: RelayHost;
   readonly call: RelayOptions;
@@ -114,7 +118,7 @@ export class RelayEnd {
     this.cut(reason);
   }
 
-  /** Cuts off the call, because a kill, a budget or a time limit has ended its pass. */
+  /** Cuts off the call, because a kill, a budget or a time limit has ended it. */
   onPassEnded(reason: Rejection): void {
     if (reason.code === 'call_timeout' && !this.isFinished) this.giveUp();
     this.cut(reason);
@@ -156,6 +160,9 @@ export class RelayEnd {
     this.parts.call.onEnd({ ...this.result, rejection: undefined });
   }
 
+  /**
+   * How far the response has got, which decides whether the call can still fail over (`canMove`).
+   */
   private get delivery(): Delivery {
     const { state, attempt, client } = this.parts;
     const hasOutput = state.transfer === 'streamed' && attempt.reader.generatedBytes > 0;
@@ -164,6 +171,7 @@ export class RelayEnd {
     return { hasOutput, canMove, isUnanswered: attempt.isUnanswered };
   }
 
+  /** Does what `Failover` has decided: fail over, stay with the provider, or end with an error. */
   private takeStep(next: NextStep): void {
     this.parts.attempt.isBroken = this.delivery.hasOutput;
     if (next === 'fail-over') this.failOver();

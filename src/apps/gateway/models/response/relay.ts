@@ -22,6 +22,10 @@ import { StreamRelay } from './stream-relay.js';
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
 
+/**
+ * The undici handler of one attempt. An `onData` that returns false pauses the provider's response
+ * until `resume`: for a slow client, or while the meter waits for a further budget hold.
+ */
 export class Relay implements UpstreamHandlers, Metered, RelayResources {
   private readonly parts: RelayParts;
   private readonly end: RelayEnd;
@@ -175,6 +179,7 @@ export class Relay implements UpstreamHandlers, Metered, RelayResources {
     return transfer === 'streamed' || transfer === 'passed';
   }
 
+  /** For a streaming request whose response is not labeled as one: the first bytes decide. */
   private decideTransfer(chunk: Buffer): void {
     const start = chunk.toString('latin1').trimStart();
     if (EVENT_START.test(start)) this.beginStream();
@@ -192,6 +197,7 @@ export class Relay implements UpstreamHandlers, Metered, RelayResources {
     if (this.resume !== undefined) this.parts.call.response.on('drain', this.resume);
   }
 
+  /** Runs about once a second: checks for a stall, sends keep-alives, and advances the meter. */
   private sweep(): void {
     const { end } = this;
     const { attempt, call, client } = this.parts;

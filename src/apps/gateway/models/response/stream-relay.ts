@@ -1,6 +1,16 @@
 /**
- * Passes a provider's streamed response to the client, for `Relay`. The chunks of one read are cut
- * into complete events, masked, read for usage and errors, and sent in one write.
+ * Passes a provider's streamed response (server-sent events) to the client, for `Relay`. The chunks
+ * of one socket read are cut into complete events. The provider's key is masked in them, they are
+ * read for usage and errors, and they are sent in one write.
+ *
+ * It works with these objects, which belong to one provider's attempt at the call:
+ * - `call` has the HTTP response to the client.
+ * - `attempt.reader` parses the events, and knows the usage and whether the stream has ended.
+ * - `client` withholds events while the call could still fail over to another provider.
+ * - `ending` charges the call, and finishes the attempt.
+ *
+ * Bytes are handled as `latin1` text, with one character per byte. So a UTF-8 character that is
+ * split between two chunks passes unchanged.
  */
 import { Rejection } from '../../errors.js';
 import { EventSplitter } from '../../http/event-splitter.js';
@@ -10,17 +20,20 @@ import type { RelayEnd, RelayParts } from './relay-end.js';
 
 export class StreamRelay {
   private readonly splitter = new EventSplitter();
-  private bytes = 0;
+  private receivedBytes = 0;
   private isFlushDue = false;
 
-  /** `chunks` have already arrived. `onFlushed` is called after each write to the client. */
+  /**
+   * `chunks` have already arrived. `onFlushed` is called after chunks were processed, even if their
+   * events were withheld, so that `Relay` can pause or resume the provider's response.
+   */
   constructor(
-    private readonly parts: RelayParts,
-    private readonly end: RelayEnd,
+    private readonly relay: RelayParts,
+    private readonly ending: RelayEnd,
     private chunks: Buffer[],
     private readonly onFlushed: () => void,
   ) {
-    parts.client.begin(parts.attempt.status, parts.state.headers);
+    relay.client.begin(relay.attempt.status, relay.state.headers);
     this.flushSoon();
   }
 
@@ -29,40 +42,41 @@ export class StreamRelay {
     this.flushSoon();
   }
 
+  /** Processes the chunks that have arrived, and writes their events to the client. */
   flush(): void {
-    const { end } = this;
-    const { call, attempt, client, host } = this.parts;
-    const { response } = call;
+    const { ending } = this;
+    const { call, attempt, host } = this.relay;
     this.isFlushDue = false;
-    if (end.isFinished) return;
-    const isFirst = this.bytes === 0;
-    const events = this.takeChunks();
-    if (end.isFinished) return;
-    if (attempt.reader.hasEnded) end.charge();
+    if (ending.isFinished) return;
+    const isFirst = this.receivedBytes === 0;
+    const events = this.processChunks();
+    // An error event among them may have finished the attempt.
+    if (ending.isFinished) return;
+    if (attempt.reader.hasEnded) ending.charge();
     else call.onProgress();
-    if (events !== '' && !end.isClientGone) response.write(events, 'latin1');
-    else if (isFirst && !end.isClientGone && !client.canMove) response.flushHeaders();
+    if (!ending.isClientGone) this.write(events, isFirst);
     if (this.splitter.rest.length > host.limits.eventBytes) {
-      end.cut(invalidResponse('an event that is too large'));
+      ending.cut(invalidResponse('an event that is too large'));
     }
     // Also resumes a response whose last event arrived during a pause, so that its end is read.
     this.onFlushed();
   }
 
+  /** Handles the end of the provider's response, which is a failure without a final event. */
   complete(): void {
-    const { end } = this;
-    const { call, attempt } = this.parts;
-    const events = this.takeChunks();
+    const { ending } = this;
+    const { call, attempt } = this.relay;
+    const events = this.processChunks();
     // Some servers omit the empty line after their last event.
-    const rest = end.isFinished ? '' : this.takeEvents(this.splitter.rest);
-    if (end.isFinished) return;
+    const rest = ending.isFinished ? '' : this.processEvents(this.splitter.rest);
+    if (ending.isFinished) return;
     if (attempt.reader.isComplete) {
-      end.charge();
+      ending.charge();
       call.response.end(events + rest, 'latin1');
-      end.complete();
+      ending.complete();
     } else {
       if (events !== '') call.response.write(events, 'latin1');
-      end.fail(new Rejection('provider_disconnected', 'The provider ended the stream early.'));
+      ending.fail(new Rejection('provider_disconnected', 'The provider ended the stream early.'));
     }
   }
 
@@ -77,26 +91,40 @@ export class StreamRelay {
     process.nextTick(flushStream, this);
   }
 
-  private takeChunks(): string {
-    const text = joined(this.chunks).toString('latin1');
-    this.chunks = [];
-    this.bytes += text.length;
-    return this.takeEvents(this.splitter.push(text));
+  /** Writes events. Before the first event, it sends the headers, unless they are withheld. */
+  private write(events: string, isFirst: boolean): void {
+    const { call, client } = this.relay;
+    const isWithheld = client.canMove;
+    if (events !== '') call.response.write(events, 'latin1');
+    else if (isFirst && !isWithheld) call.response.flushHeaders();
   }
 
-  /** Returns the text to send to the client now. An error event may make the call fail over. */
-  private takeEvents(unmasked: string): string {
+  /** Processes the complete events in the chunks. The splitter keeps an incomplete last one. */
+  private processChunks(): string {
+    const text = joined(this.chunks).toString('latin1');
+    this.chunks = [];
+    this.receivedBytes += text.length;
+    return this.processEvents(this.splitter.push(text));
+  }
+
+  /**
+   * Reads events, and returns the text to send to the client now. An error event can make the call
+   * fail over or end, so the caller must check `ending.isFinished` afterward.
+   */
+  private processEvents(unmasked: string): string {
     if (unmasked === '') return '';
-    const { end } = this;
-    const { call, attempt, client } = this.parts;
+    const { ending } = this;
+    const { call, attempt, client } = this.relay;
     const { reader } = attempt;
     const events = call.mask.text(unmasked);
-    const shown = reader.takeEvents(events);
+    const eventsForClient = reader.takeEvents(events);
     attempt.onEvents();
     const hasOutput = reader.generatedBytes > 0;
-    if (hasOutput) end.onOutput();
-    if (reader.isComplete) end.onResponseEnded(reader.error);
-    return end.isFinished ? '' : client.pass(events, shown, hasOutput || reader.isComplete);
+    if (hasOutput) ending.onOutput();
+    if (reader.isComplete) ending.onResponseEnded(reader.error);
+    if (ending.isFinished) return '';
+    const staysWithProvider = hasOutput || reader.isComplete;
+    return client.pass(events, eventsForClient, staysWithProvider);
   }
 }
 
