@@ -39,7 +39,10 @@ const EXTRA_ATTEMPTS = 2;
  * admissions.
  */
 const BALANCED_EXTRA_ATTEMPTS = 11;
-/** The request fields that servers reject: up to release 1.4, up to 1.2, and in 1.0. */
+/**
+ * The request fields that older servers reject, one list each for releases up to 1.4, up to 1.2,
+ * and 1.0. A gateway meets such servers during a rolling upgrade.
+ */
 const NEWER_FIELDS = [
   ['appliesModelLists'],
   ['appliesModelLists', 'likely'],
@@ -139,6 +142,8 @@ export class AdmissionClient extends BudgetClient implements Admissions {
       // Without a second response the denial stands, so that it is not taken for an outage.
       if (second.result.admitted || !second.result.retryable) result = second.result;
     }
+    // An attempt without a response (`isInDoubt`) may have created the hold, which the caller would
+    // never settle.
     const budgets = result.budgets ?? last?.budgets;
     if (!result.admitted && isInDoubt && request.hold && budgets) {
       this.release({ id, items: planHold(budgets, request.hold).items });

@@ -1,7 +1,8 @@
 /**
  * Batches the admissions of one event-loop iteration into one HTTP request, for `AdmissionClient`.
- * Each admission gets its own result. If the server rejects a batch as invalid, its admissions are
- * sent singly, so that a bad one cannot fail the others.
+ * An admission asks the server whether one call may proceed, and each gets its own result. If the
+ * server rejects a batch as invalid, its admissions are sent singly, so that a bad one cannot fail
+ * the others.
  */
 import type { Clock } from '../../runtime/time/clock.js';
 import { unknownFieldsOf } from '../api/unknown-fields.js';
@@ -99,6 +100,9 @@ function isOutage(result: Admission): boolean {
   return result?.admitted === false && result.retryable && result.code !== 'overloaded';
 }
 
+/**
+ * Turns the failure of a whole request into an admission's result. `isAway`: no server responded.
+ */
 function failed(outcome: ServerResult | Unavailable): Attempt {
   if (outcome.isAway) {
     const result =

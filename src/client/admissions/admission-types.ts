@@ -1,4 +1,8 @@
-/** The request and the result of `POST /api/v1/admissions`. */
+/**
+ * The request and the result of `POST /api/v1/admissions`. With an admission, a gateway asks
+ * whether one call may proceed. The server authenticates the caller, has the policy decide, and
+ * places a hold, which reserves the call's cost on the caller's budgets.
+ */
 
 import type { FullBudget, HoldItem } from '../budgets/hold-types.js';
 import type { KillTarget } from '../kill-list/frames.js';

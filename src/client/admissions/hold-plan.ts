@@ -1,6 +1,7 @@
 /**
  * Selects the budgets that a model call is charged to, by their units and model patterns, and the
- * amount to hold on each. The server uses this for each admission, and gateways during an outage.
+ * amount to hold (reserve) on each. The server uses this for each call that it admits, and gateways
+ * during an outage. A budget's subject is whom it is charged to, such as the caller's user or team.
  */
 
 import { isSameModel, mostSpecific, parseModelName } from '../../policy/names/aliases.js';
@@ -19,6 +20,7 @@ export function planHold(budgets: readonly CallerBudget[], cost: CallCost): Hold
   const { model, aliases = [], amounts } = cost;
   const charged = budgets.filter(({ unit }) => amounts[unit] !== undefined);
   const names = charged.some(({ models }) => models) ? mostSpecific([model, ...aliases]) : [];
+  // `exact` are the budgets for the model's own name. `covering` adds those for its other names.
   const exact = charged.filter(({ models }) => models?.some((one) => matches(one, model)) ?? true);
   const covering = charged.filter(
     (budget) =>

@@ -1,4 +1,12 @@
-/** Retries a hold request with the same ID until it gets a response or times out. */
+/**
+ * Retries a hold request, which reserves an amount on budgets, until it gets a response or times
+ * out. Every attempt has the same ID, so the server creates at most one hold. `isAway` marks an
+ * attempt that no server responded to.
+ *
+ * `attemptServers` schedules the attempts: `turnMs` is how long one runs before the next overlaps
+ * it, and `pauseMs` is the wait after a failure. `budget` limits the extra attempts, and has
+ * nothing to do with spend.
+ */
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { usualTurnMs } from '../repeats/attempts.js';
@@ -57,6 +65,6 @@ export async function requestHold(
     isNextFree: (_count, hasFailed) => hasFailed,
   });
   // The ID belongs to a different hold, which must not be released.
-  const isOther = !outcome.isAway && outcome.body['code'] === 'hold_mismatch';
-  return { outcome, isInDoubt: (isInDoubt || isRunning) && !isOther };
+  const isOtherHold = !outcome.isAway && outcome.body['code'] === 'hold_mismatch';
+  return { outcome, isInDoubt: (isInDoubt || isRunning) && !isOtherHold };
 }

@@ -1,4 +1,8 @@
-/** Batches the holds that a gateway requests in one event-loop iteration into one request. */
+/**
+ * Batches the holds (reservations on budgets) that a gateway requests in one event-loop iteration
+ * into one request. If the batch fails for a reason that may concern only one hold, or an older
+ * server lacks the batch route, each hold is sent alone.
+ */
 
 import { fromJson } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
@@ -25,7 +29,7 @@ interface Waiting {
    */
   readonly hold: string;
   readonly withinMs: number;
-  readonly answered: (outcome: ServerResult | Unavailable) => void;
+  readonly resolve: (outcome: ServerResult | Unavailable) => void;
 }
 
 /** Like `ServerCalls`, never rejects. */
@@ -39,8 +43,8 @@ export class HoldRequests {
   ) {}
 
   sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
-    return new Promise((answered) => {
-      this.waiting.push({ hold, withinMs, answered });
+    return new Promise((resolve) => {
+      this.waiting.push({ hold, withinMs, resolve });
       if (this.waiting.length === 1) this.clock.afterTurn(() => this.send());
     });
   }
@@ -87,14 +91,14 @@ export class HoldRequests {
       });
       if (appliesToEveryHold(outcome)) {
         const result = outcome.isAway ? undefined : splitBatchResponse(outcome);
-        for (const [index, { answered }] of waiting.entries()) answered(result?.[index] ?? outcome);
+        for (const [index, { resolve }] of waiting.entries()) resolve(result?.[index] ?? outcome);
         return;
       }
       if (outcome.status === 404) this.unbatchedUntilMs = startMs + UNBATCHED_MS;
     }
     const spentMs = this.clock.monotonicMs() - startMs;
-    for (const { hold, withinMs, answered } of waiting) {
-      void this.sendSingle(hold, withinMs - spentMs).then(answered);
+    for (const { hold, withinMs, resolve } of waiting) {
+      void this.sendSingle(hold, withinMs - spentMs).then(resolve);
     }
   }
 }

@@ -1,8 +1,10 @@
 /**
  * Delivers call records, the entries of the activity log, to the server. They have their own queue,
- * route and capacity, so that they never delay or displace a settlement. Batches are sent in order,
- * each with the same ID until a server responds. A full queue condenses its older records into
- * totals, and drops batches only if that is not enough.
+ * route and capacity, so that they never delay or displace the usage that budgets count. The spool
+ * keeps them on disk meanwhile.
+ *
+ * Batches are sent in order, each with the same ID until a server responds. A full queue condenses
+ * its older records into totals, and drops batches only if that is not enough.
  */
 
 import { fromJson, isRecord } from '../../runtime/json.js';

@@ -5,6 +5,10 @@
  * States: connecting → open → waiting → connecting … Every failure leads to waiting; only `close`
  * stops the client, and the last list stays active. Waiting ends early when the machine resumes
  * from sleep or the token changes.
+ *
+ * Each frame is applied to the local `copy`, passed to `onEvent`, and then acknowledged, which
+ * tells the server that the gateway enforces that version. A tick each second detects sleep and
+ * silence, and sends a ping when one is due.
  */
 
 import type { Socket } from 'node:net';

@@ -1,6 +1,10 @@
 /**
  * A gateway's local copy of the kill list. It outlives connections: the last list stays active
  * during an outage, and its version never decreases within an epoch.
+ *
+ * The server sends three kinds of frames: a snapshot (the whole list, in pages), a delta and a
+ * heartbeat. An epoch names the history that versions belong to, so a new epoch can start at any
+ * version. A probe is a ping, or the request that opens the connection.
  */
 import { AliasIndex } from '../../policy/names/aliases.js';
 import { coveringTargets } from './covering-targets.js';
@@ -19,11 +23,11 @@ export type Outcome = 'changed' | 'current' | 'part' | 'known' | 'gap';
 
 /** Every `nowMs` parameter is on the monotonic clock. */
 export class KillListCopy {
-  private held = new Map<string, KillEntry>();
+  private kills = new Map<string, KillEntry>();
   /** The kills by their targets' other names. It is built on first use after each change. */
   private aliases: AliasIndex<KillEntry> | undefined;
   private partial:
-    | { readonly of: SnapshotFrame; readonly entries: Map<string, KillEntry> }
+    | { readonly firstPage: SnapshotFrame; readonly entries: Map<string, KillEntry> }
     | undefined;
   /** When the latest list update or heartbeat arrived, minus its reported age. */
   private updatedAt: Moment | undefined;
@@ -71,14 +75,14 @@ export class KillListCopy {
    * Expiry is evaluated locally, so a kill expires without a frame from the server.
    */
   find(kind: string, id: string, nowMs: number, wallMs: number): KillEntry | undefined {
-    if (this.held.size === 0) return undefined;
+    if (this.kills.size === 0) return undefined;
     const isActive = (one?: KillEntry): boolean => !!one && this.isActive(one, nowMs, wallMs);
-    const exact = this.held.get(targetKey({ kind, id }));
+    const exact = this.kills.get(targetKey({ kind, id }));
     if (isActive(exact)) return exact;
-    this.aliases ??= new AliasIndex(this.held.values());
+    this.aliases ??= new AliasIndex(this.kills.values());
     // The server trims killed IDs, so surrounding whitespace must not bypass a kill.
     for (const target of coveringTargets(kind, String(id).trim())) {
-      const entry = this.held.get(targetKey(target));
+      const entry = this.kills.get(targetKey(target));
       const found = isActive(entry)
         ? entry
         : this.aliases.find(target.kind, target.id).find(isActive);
@@ -88,7 +92,7 @@ export class KillListCopy {
   }
 
   entries(nowMs: number, wallMs: number): KillEntry[] {
-    return [...this.held.values()].filter((entry) => this.isActive(entry, nowMs, wallMs));
+    return [...this.kills.values()].filter((entry) => this.isActive(entry, nowMs, wallMs));
   }
 
   /**
@@ -102,18 +106,18 @@ export class KillListCopy {
   }
 
   private snapshot(frame: SnapshotFrame, now: Moment): Outcome {
-    const first = this.partial?.of ?? frame;
+    const first = this.partial?.firstPage ?? frame;
     if (first.epoch !== frame.epoch || first.version !== frame.version) return 'gap';
     const entries = this.partial?.entries ?? new Map<string, KillEntry>();
     for (const entry of frame.entries) entries.set(targetKey(entry), entry);
     if (frame.more) {
-      this.partial = { of: first, entries };
+      this.partial = { firstPage: first, entries };
       return 'part';
     }
     this.partial = undefined;
     if (frame.epoch === this.epoch && frame.version < this.version) return 'gap';
     const isNew = frame.epoch !== this.epoch || frame.version !== this.version;
-    this.held = entries;
+    this.kills = entries;
     this.aliases = undefined;
     this.epoch = frame.epoch;
     this.version = frame.version;
@@ -125,8 +129,8 @@ export class KillListCopy {
     if (this.partial !== undefined || this.version < 0) return 'gap';
     if (version <= this.version) return 'known';
     if (from !== this.version) return 'gap';
-    for (const target of lift) this.held.delete(targetKey(target));
-    for (const entry of set) this.held.set(targetKey(entry), entry);
+    for (const target of lift) this.kills.delete(targetKey(target));
+    for (const entry of set) this.kills.set(targetKey(entry), entry);
     this.aliases = undefined;
     this.version = version;
     this.updatedAt = now;

@@ -1,8 +1,11 @@
 /**
- * Sums the outcomes of a release's runs (experiments and rollouts), and sends them to the server
- * with the observations of `RunObserver`. Each run has one row of sums per reporter, a hash bucket
- * of units. Outcome reports are cumulative, so the next replaces a lost one, and memory stays at 64
- * rows per run however long a server is unreachable.
+ * Sums the outcomes of requests for a release's runs, and sends them to the server with the
+ * observations of `RunObserver`. A run is one experiment or rollout, and has two arms: the current
+ * value and the candidate.
+ *
+ * Units, such as sessions, are hashed into 64 buckets, called reporters. Each run has one row of
+ * sums per reporter. Reports are cumulative, so the next replaces a lost one, and memory stays at
+ * 64 rows per run however long a server is unreachable.
  */
 
 import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
@@ -100,7 +103,7 @@ export class OutcomeReports {
         .filter((row) => totalOf(row) > row.reported)
         .map((row) => () => this.send(row)),
       ...[...this.observing]
-        .filter(([, entry]) => this.hasUnsent(entry))
+        .filter(([, entry]) => this.prepareUnsent(entry))
         .map(
           ([run, entry]) =>
             () =>
@@ -121,7 +124,8 @@ export class OutcomeReports {
     return problem === undefined;
   }
 
-  private hasUnsent(entry: Observing): boolean {
+  /** Whether a body waits to be sent. If none does, it first builds one from new observations. */
+  private prepareUnsent(entry: Observing): boolean {
     if (entry.unsent !== undefined) return true;
     const taken = entry.observer.take();
     entry.unsent = taken && JSON.stringify({ id: this.newInstance(), ...taken });
@@ -130,7 +134,7 @@ export class OutcomeReports {
 
   private async sendObservations(run: string, entry: Observing): Promise<Failure | undefined> {
     // The second round sends what was observed while an earlier body was waiting.
-    for (let round = 0; round < 2 && this.hasUnsent(entry); round += 1) {
+    for (let round = 0; round < 2 && this.prepareUnsent(entry); round += 1) {
       const result = await this.calls.post(`/api/v1/runs/${encodeURIComponent(run)}/observations`, {
         body: entry.unsent ?? '',
         withinMs: CALL_TIMEOUT_MS,

@@ -1,6 +1,10 @@
 /**
- * Releases client for gateways: assigns units to values locally and reports their outcomes. See
- * docs/integrations/rollouts.md for an example.
+ * The SDK's client for releases. A release names a value, such as a model, that an experiment or a
+ * rollout (a run) can replace with a candidate. Each unit, such as a session, is assigned to one
+ * arm: the current value or the candidate.
+ *
+ * The client polls the configuration, assigns units locally, and reports their outcomes in the
+ * background. See docs/integrations/rollouts.md for an example.
  */
 import { type Random, systemRandom, uuidV7 } from '../../runtime/random.js';
 import { type Clock, repeat, systemClock, type Timer } from '../../runtime/time/clock.js';

@@ -1,7 +1,8 @@
 /**
- * A gateway's observations of a run other than metrics: the users for whom the candidate works or
- * fails, and the values or metrics that the gateway lacks. The server merges them to roll back an
- * obvious failure early.
+ * What a gateway observes of a run (an experiment or rollout that compares a candidate with the
+ * current value), other than its metrics: the users for whom the candidate works or fails, and the
+ * values or metrics that the gateway lacks. The server merges these to roll back an obvious failure
+ * early.
  */
 import { hash } from 'node:crypto';
 

@@ -4,7 +4,8 @@
  *
  * Only the newest attempt leads to another one, in two ways:
  * - It fails. The next one starts after a pause.
- * - It is silent for its turn. The next one overlaps it, because its work may be about to commit.
+ * - It is silent for its turn, the time in which it runs alone. The next one then overlaps it.
+ *   The silent one is not canceled, because its work may be about to commit.
  *
  * The first final result wins. The console shares this folder, so it uses nothing of Node.
  */
@@ -34,7 +35,10 @@ export interface Timers {
 export interface AttemptPlan<Result> {
   /** No attempt starts later than this after the first. */
   readonly withinMs: number;
-  /** Pays for the attempts after the first. Without one, they are all free. */
+  /**
+   * Limits the attempts after the first, across requests, so that retries cannot multiply the load.
+   * Each takes one token from it. Without a budget, they are all free.
+   */
   readonly budget?: AttemptBudget | undefined;
   /** Sends one attempt. It must end by the request's deadline, and never reject. */
   send(count: number): Promise<Result>;

@@ -1,8 +1,12 @@
 /**
  * Sends one API request for `halo`, `halod` or the console, and repeats it while Halos is
- * unavailable, because another attempt may reach a healthy replica. The route's `Repeat` class
- * (`route-repeats.ts`) decides whether attempts may overlap or follow one that is in doubt, and
- * `attempts.ts` schedules them.
+ * unavailable, because another attempt may reach a healthy replica. `attempts.ts` schedules the
+ * attempts. The route's `Repeat` class (`route-repeats.ts`) decides what is allowed:
+ *
+ * - `safe`: attempts may overlap.
+ * - `numbered`: attempts may overlap, but each carries its number, and only the newest counts.
+ * - `slow`: an attempt starts only after the previous one has failed.
+ * - `never`: as `slow`, but not after an attempt that is in doubt, which may have taken effect.
  */
 import { AttemptBudget } from './attempt-budget.js';
 import { FIRST_TURN_MS, runAttempts, type Timers, usualTurnMs } from './attempts.js';

@@ -1,8 +1,10 @@
 /**
- * A journal of the calls that are running, with what each would cost if the process died now. The
- * process that adopts a dead one's spool settles and records them.
+ * A journal of the calls that are running, with what each would cost if the process died now. After
+ * a crash, another process takes over the file, and settles the calls: it replaces the amounts that
+ * they hold on their budgets with that cost.
  *
- * A call's end is written before its settlement, and a journal is deleted before its calls are
+ * The file has one JSON line for each snapshot of a call, of which the last counts, and one for its
+ * end. A call's end is written before its settlement, and a journal is deleted before its calls are
  * settled. So a crash between two writes leaves a hold charged, but never charges a call twice.
  */
 
@@ -115,8 +117,8 @@ export class RunningCalls {
   }
 
   /**
-   * Serializes a call. The newer `billing` fields are separate, so that a gateway of release 1.1
-   * ignores them, and sends a record that its server accepts.
+   * Serializes a call. The newer `billing` fields are separate, in case of a rollback: a gateway of
+   * release 1.1 then ignores them, and sends a record that its server accepts.
    */
   private lineOf(source: RunningSource): string {
     const { call: whole, usage } = source.snapshot();

@@ -4,6 +4,10 @@
  *
  * A batch is open (accepts records) → due (full, or one second old) → answered. Without a response
  * it is requeued behind the others after a delay, so a permanently failing batch blocks none.
+ *
+ * A record charges an amount to a budget. The spool keeps each batch on disk until it is counted. A
+ * batch also carries the activity records of its calls, so that both are saved in one write. It
+ * hands those to `onCalls` when it is sealed (closed to further records).
  */
 
 import { fromJson } from '../../runtime/json.js';
@@ -73,6 +77,7 @@ export class UsageQueue {
   private readonly flushes: UsageFlushes;
   private tokenPoll: Timer | undefined;
   private isClosed = false;
+  /** Set while `addCall` runs `settle`, whose records must join the call's batch and its write. */
   private isInCall = false;
 
   constructor(private readonly options: UsageQueueOptions) {
@@ -320,6 +325,10 @@ export class UsageQueue {
     }, TOKEN_POLL_MS);
   }
 
+  /**
+   * Counts the server's response to a batch. Records for an unknown budget are requeued for a
+   * while, and other rejected ones are reported.
+   */
   private handleResponse(batch: UsageBatch, { status, body }: ServerResult): void {
     const { clock, spool } = this.options;
     const rejected = status === 200 ? recordErrorsIn(body) : rejectAllRecords(batch, body);

@@ -1,10 +1,11 @@
 /**
  * The spool: stores usage batches on disk, one file each, until the server has counted them. Once
  * written, a record survives a process crash and, except for the last moments, a machine crash.
- * Torn lines are skipped when a file is read.
+ * Another process then adopts the file (`spool-folder.ts`), and skips any torn line in it.
  *
- * Call records are first written into the file of their settlements, as lines that earlier releases
- * skip. When that batch is closed they move to a file of their own, and a last line says so.
+ * Call records, the entries of the activity log, are first written into the usage batch's `.jsonl`
+ * file, so that a crash keeps both or neither. An earlier release skips those lines after a
+ * rollback. When the batch is closed, they move to a `.calls` file, and a last line says so.
  */
 
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
@@ -208,9 +209,9 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const { plain, added } = splitForSpool((batch.calls ?? []).slice(savedCalls));
     const calls = plain.map((call) => `${CALL_START}${call}}`);
     const onWritten = (lines: number): void => {
-      const own = Math.min(lines, records.length - saved);
-      saved += own;
-      this.savedCalls.set(batch, savedCalls + Math.min(lines - own, calls.length));
+      const usageLines = Math.min(lines, records.length - saved);
+      saved += usageLines;
+      this.savedCalls.set(batch, savedCalls + Math.min(lines - usageLines, calls.length));
     };
     try {
       const descriptor = this.descriptorOf(batch);
