@@ -1,4 +1,8 @@
-/** Finds the settings and variables with which Claude Code would bypass Halos. */
+/**
+ * Finds the settings and variables with which Claude Code would bypass Halos, for `halod status`.
+ * They can be in the user's file, a project's files, or the managed (machine-wide) settings that an
+ * administrator installs.
+ */
 
 import { type Finding, problem } from '../finding.js';
 import { activeVariables, type OffSwitch } from '../off-switches.js';

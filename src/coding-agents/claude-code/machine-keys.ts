@@ -1,6 +1,7 @@
 /**
- * Validates a machine's own managed settings before `halod policy-helper` repeats them. The
- * helper's output replaces those settings, so it must include them.
+ * Validates a machine's own managed (machine-wide) settings for `halod policy-helper`. Claude Code
+ * runs that helper to get its managed settings. The output replaces the machine's own, so the
+ * helper must repeat them.
  *
  * Claude Code ignores an invalid value in a file, but does not start if its helper prints the same
  * value. So no type here may be looser than Claude Code's own.

@@ -1,6 +1,7 @@
 /**
  * Reads Claude Code's machine-wide (managed) settings in the same way as Claude Code. The policy
- * helper must repeat them, because its output replaces them.
+ * helper, a program that Claude Code runs to get its managed settings, must repeat them, because
+ * its output replaces them.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';

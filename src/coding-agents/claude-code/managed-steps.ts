@@ -1,6 +1,7 @@
 /**
  * Claude Code's part of the script from `halod setup --print --managed`. It installs the managed
- * settings, and the policy helper that adds a user's profile to them.
+ * (machine-wide) settings, and the policy helper: a program that Claude Code runs to get those
+ * settings plus the user's profile, the settings that Halos distributes from `profiles.yaml`.
  */
 
 import { shellWord } from '#command-line/program/shell-word.js';

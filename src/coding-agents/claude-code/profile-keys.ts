@@ -1,6 +1,10 @@
 /**
- * The keys of Claude Code's settings that a profile can have. Each has a type, a way to merge two
- * values, and whether it needs the consent of the machine's administrator: see
+ * The keys of Claude Code's settings that a profile can have. A profile is the set of settings that
+ * Halos distributes to a user's devices from `profiles.yaml`.
+ *
+ * Each key has a type, and a way to merge two values: for example, `all` joins lists. A `safe` key
+ * always applies. A key `withConsent` can widen access or run code, so it needs the consent of the
+ * machine's administrator. A `restricting` flag is safe only with the given value. See
  * `../profiles/key-rule.ts`.
  */
 import {

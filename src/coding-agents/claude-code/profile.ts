@@ -17,14 +17,14 @@ export const profile: ProfilePart = {
           message: `names ${name}, which works only if your gateway has a model of that name`,
         })),
     ),
-  impliedBy(given, { sandbox }) {
+  impliedBy(profileValue, { sandbox }) {
     const hasSandbox = isRecord(sandbox) && sandbox['enabled'] === true;
-    const isNewSandbox = given('sandbox.enabled') === true && !hasSandbox;
+    const isNewSandbox = profileValue('sandbox.enabled') === true && !hasSandbox;
     return {
       // By default, a sandboxed command runs without asking, so a new sandbox would also permit.
       ...(isNewSandbox && { sandbox: { autoAllowBashIfSandboxed: false } }),
       // By default, the list does not apply to the default model, which most users keep.
-      ...(given('availableModels') !== undefined && { enforceAvailableModels: true }),
+      ...(profileValue('availableModels') !== undefined && { enforceAvailableModels: true }),
     };
   },
 };

@@ -1,5 +1,7 @@
 /**
  * Tells whether Claude Code's sandbox is on and can start. If it cannot, commands run unconfined.
+ * The setting can come from the machine's managed settings, the user's `profile` (the settings that
+ * Halos distributes), a project, or the user's own file.
  */
 import { bubblewrapFault } from '../bubblewrap.js';
 import type { Sandbox } from '../parts/diagnosis.js';

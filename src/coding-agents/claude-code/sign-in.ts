@@ -1,7 +1,7 @@
 /**
  * Supports Claude Code's own sign-in to Halos, on a machine without `halod`. The machine's settings
- * name the server. After the sign-in, Claude Code fetches its profile from there, together with an
- * HTTP hook that sends each tool call to the server.
+ * name the server. After the sign-in, Claude Code fetches its profile (the user's settings from
+ * `profiles.yaml`) from there, together with an HTTP hook that sends each tool call to the server.
  */
 
 import { hash } from 'node:crypto';
@@ -28,8 +28,8 @@ export const signIn: SignInPart = {
     forceLoginMethod: 'gateway',
     forceLoginGatewayUrl: serverUrl,
   }),
-  settingsResponse(own, hook) {
-    const settings = withHook(withImplied(own), hook);
+  settingsResponse(profileSettings, hook) {
+    const settings = withHook(withImplied(profileSettings), hook);
     // Claude Code computes this value itself, and sends it in `If-None-Match`.
     const checksum = `sha256:${hash('sha256', JSON.stringify(settings, withSortedKeys), 'hex')}`;
     return { body: { uuid: checksum, checksum, settings }, entityTag: `"${checksum}"` };
@@ -38,13 +38,16 @@ export const signIn: SignInPart = {
   decisionOutput,
 };
 
-function withImplied(own: Settings): Settings {
-  const implied = profile.impliedBy?.((key) => valueIn(own, key.split('.')), {}) ?? {};
-  return settingsOf([...entriesOf(AGENT, implied).entries, ...entriesOf(AGENT, own).entries]);
+function withImplied(profileSettings: Settings): Settings {
+  const implied = profile.impliedBy?.((key) => valueIn(profileSettings, key.split('.')), {}) ?? {};
+  return settingsOf([
+    ...entriesOf(AGENT, implied).entries,
+    ...entriesOf(AGENT, profileSettings).entries,
+  ]);
 }
 
 /** Adds the hook, ahead of the profile's own hooks, and the settings that it requires. */
-function withHook(own: Settings, hook: HttpHook): Settings {
+function withHook(profileSettings: Settings, hook: HttpHook): Settings {
   const required = {
     permissions: { deny: [DENY_SAVED_SETTINGS] },
     env: { [HINT_HEADERS]: '1' },
@@ -52,11 +55,11 @@ function withHook(own: Settings, hook: HttpHook): Settings {
   };
   const combined = entriesOf(AGENT, required).entries.map(({ path, value, rule }) => ({
     path,
-    value: combine(rule, value, valueIn(own, path) ?? value),
+    value: combine(rule, value, valueIn(profileSettings, path) ?? value),
   }));
   const path = ['hooks', 'PreToolUse'];
-  const others = (valueIn(own, path) ?? []) as readonly unknown[];
-  return settingsOf([...combined, { path, value: [hookGroup(hook), ...others] }], own);
+  const others = (valueIn(profileSettings, path) ?? []) as readonly unknown[];
+  return settingsOf([...combined, { path, value: [hookGroup(hook), ...others] }], profileSettings);
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Configures Claude Code's telemetry to report a subscription seat's usage to Halos, unless that
- * telemetry already goes to another collector.
+ * Configures Claude Code's OpenTelemetry export to report usage to Halos, for a user on a Claude
+ * subscription (a seat), whose model calls bypass the gateway. Setup leaves the telemetry alone if
+ * it already goes to another collector. "Own" below means Halos's own settings.
  */
 import { dirname, join } from 'node:path';
 import type { Target, UsagePart } from '../parts/setup.js';

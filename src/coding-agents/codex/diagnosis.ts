@@ -1,4 +1,7 @@
-/** Finds the settings, profiles and sessions with which Codex would bypass Halos. */
+/**
+ * Finds the settings, sessions and configuration profiles (Codex's own named sets of settings) with
+ * which Codex would bypass Halos, for `halod status`.
+ */
 
 import { dirname, join } from 'node:path';
 import { type Finding, note, problem } from '../finding.js';

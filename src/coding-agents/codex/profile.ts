@@ -1,6 +1,10 @@
 /**
- * The keys that a profile can have for Codex: those of its `config.toml`, the `rules` of its
- * `requirements.toml`, and version bounds, which only Halos's gateway applies.
+ * The keys that a profile, the agent settings that Halos distributes, can have for Codex: those of
+ * its `config.toml`, the `rules` of its `requirements.toml`, and version bounds, which only Halos's
+ * gateway applies.
+ *
+ * A `safe` value always applies. Any other needs the consent of the machine's administrator. For
+ * `ordered`, the first list has the safe values. See `../profiles/key-rule.ts`.
  */
 
 import type { ProfilePart } from '../parts/profile.js';

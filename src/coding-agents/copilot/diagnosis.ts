@@ -51,13 +51,17 @@ export const diagnosis: DiagnosisPart = {
   },
 };
 
+/**
+ * Checks, in order, for a hook file with a byte order mark, a setting that turns off hooks, a hook
+ * inside the sandbox, and a providers file that overrides the gateway.
+ */
 async function overridesOf(
   { file, gatewayUrl, hasHook }: Installed,
   machine: Machine,
   directory: () => string,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const own = directoryOf(file);
+  const settingsDirectory = directoryOf(file);
   for (const source of hasHook ? [file, ...managedFiles(machine)] : []) {
     const bytes = await readFile(source).catch(() => undefined);
     if (!MARK_BYTES.includes(bytes?.[0])) continue;
@@ -69,7 +73,12 @@ async function overridesOf(
   const ofProject = projectDirectories(directory()).flatMap((root) =>
     PROJECT_FILES.map((name) => join(root, name)),
   );
-  const sources = [file, join(own, 'settings.json'), join(own, 'config.json'), ...ofProject];
+  const sources = [
+    file,
+    join(settingsDirectory, 'settings.json'),
+    join(settingsDirectory, 'config.json'),
+    ...ofProject,
+  ];
   for (const source of hasHook && !isManaged ? sources : []) {
     const text = await readFile(source).then(decodeText, () => '');
     if (!DISABLES_HOOKS.test(text)) continue;
@@ -82,7 +91,7 @@ async function overridesOf(
   ) {
     findings.push(problem(HOOK_IN_SANDBOX, isManaged ? REMOVE_OWN_HOOK : INSTALL_MANAGED_HOOK));
   }
-  const providers = join(own, 'providers.json');
+  const providers = join(settingsDirectory, 'providers.json');
   const listed = (await tableOrEmpty(providers))['providers'];
   if (gatewayUrl !== undefined && Array.isArray(listed) && listed.length > 0) {
     findings.push(problem(`${providers} overrides the settings for Halos.`, 'Remove it.'));

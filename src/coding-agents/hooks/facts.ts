@@ -2,8 +2,9 @@
  * Facts: what a device knows about an action beyond its command or path, such as whether a Git
  * command discards work. Rules read them from the request's context.
  *
- * A device omits the facts that have their default value. Releases have added facts, and 1.0 has
- * none, so the `without…` functions reduce an action to what an older release knows.
+ * A device omits the facts that have their default value. Devices and servers are upgraded
+ * separately, and an older server rejects facts that it does not know (release 1.0 knows none). So
+ * the `without…` functions reduce an action to what an older release knows.
  */
 
 /** Where a path can be. `above` is a directory that contains the project, or a job's own folder. */
@@ -99,7 +100,10 @@ export interface AccessFacts {
   readonly deletes: boolean;
   /** The delete includes everything below the path. */
   readonly recursive: boolean;
-  /** A command deletes or overwrites a file that Git cannot restore, and that is unchanged. */
+  /**
+   * A command deletes or overwrites a file that Git cannot restore, and that was last changed
+   * before the session began. It is also set if the device could not rule that out.
+   */
   readonly discardsWork: boolean;
   /**
    * Any tool deletes or replaces work that is not the session's, and that neither Git nor a build

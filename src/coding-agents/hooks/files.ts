@@ -35,7 +35,10 @@ interface Path {
   /** As `resolvePath` spells it. */
   readonly value: string;
   readonly computed: boolean;
-  /** If the path starts with an unknown part, and so can be anywhere: the rest of it. */
+  /**
+   * Set if the path starts with an unknown part, and so can be anywhere. It holds the rest: `/.ssh`
+   * for `$DIR/.ssh`.
+   */
   readonly tail?: string | undefined;
   /** The call only creates the path, as an empty directory. */
   readonly isNewDirectory?: boolean;
@@ -55,6 +58,10 @@ const STREAM = new RegExp(`^(?:(?:[A-Z]:)?${DEVICE}|[A-Z]:.*/(?:nul|NUL))$`);
 const AWS_KEY = /access_?key|(?:session|security)_?token|secret|password|\bA[KS]IA[A-Z\d]{16}/i;
 const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
+/**
+ * The `add…` methods take a path as the command wrote it (`Text`), resolve it in each possible
+ * directory (`Path`), and end in `addPath`, which adds the action with its facts.
+ */
 export class Files {
   /** The directories that the control flow can lead to. Only deletes and Git rely on these. */
   current: Directories;
@@ -65,6 +72,9 @@ export class Files {
   private directories: Directories;
   private readonly paths: DevicePaths;
   private readonly roots: Roots;
+  /**
+   * The keys of the actions added so far, to skip duplicates and to know what the call has touched.
+   */
   private readonly seen = new Set<string>();
 
   constructor(
@@ -241,6 +251,7 @@ export class Files {
     });
   }
 
+  /** Returns the directories that are current after changing to each of `steps` in turn. */
   private reached(steps: readonly Text[]): Path[] {
     const reached = steps.reduce((from, step) => byPath(this.guessed(step, from)), this.current);
     return [...reached.values()];
@@ -262,10 +273,11 @@ export class Files {
     if (place === 'temporary' || place === 'unknown') return {};
     // What an overwrite would replace on another share is unknown.
     if (this.paths.isForeign(value)) return { unrecoverable: true };
-    // File tools never report `discardsWork`, which takes a status of the repository.
-    const isNeeded =
+    // Computing `discardsWork` takes a Git status. A file tool's write, which has `content`, never
+    // reports it, and needs it only as a fallback for `isUnrecoverable`.
+    const needsGitStatus =
       loss !== 'content' || details.content === undefined || isUnrecoverable === undefined;
-    const discardsWork = isNeeded && (losesWork?.(value, loss) ?? false);
+    const discardsWork = needsGitStatus && (losesWork?.(value, loss) ?? false);
     const unrecoverable =
       isUnrecoverable?.(value, loss, details) ??
       (discardsWork && !looksGenerated(value, projectPath, loss === 'tree'));
@@ -290,14 +302,19 @@ export class Files {
     }
   }
 
+  /**
+   * Adds one action for the path, unless it is a duplicate, and one more for each usual spelling
+   * that rules may name instead.
+   */
   private addPath(action: Access, path: Path, facts: Partial<AccessFacts>): void {
     const { value, computed } = path;
     const plainKey = `${action} ${computed} ${value}${path.isNewDirectory ? '/' : ''}`;
-    const given = withoutDefaults(facts);
-    const key = plainKey + Object.keys(given).join();
+    const setFacts = withoutDefaults(facts);
+    const key = plainKey + Object.keys(setFacts).join();
     if (STREAM.test(value) || this.seen.has(key)) return;
     this.seen.add(key);
-    // A delete stands for the write of the same path, but a listing does not stand for a read.
+    // A later action without facts adds nothing, as with a write after a delete. But a read after a
+    // mere listing does.
     if (!facts.namesOnly) this.seen.add(plainKey);
     const inside = !computed && this.roots.projects.some((root) => isWithin(value, root));
     const located = withoutDefaults(this.locate(value, path));
@@ -305,22 +322,23 @@ export class Files {
     const moved = this.workspace.usualPaths?.(value).map((one) => this.paths.spelled(one)) ?? [];
     const usualPaths = [value, ...moved].map(usualSpelling);
     const isKeyless = action === 'file:read' && !computed && this.isKeyless(value, usualPaths);
-    const own = {
+    const pathAction = {
       action,
       resource: this.nameOf(value, path),
       inside,
       computed,
       ...located,
-      ...given,
+      ...setFacts,
       ...(isKeyless && { keyless: true }),
-      // The server would otherwise infer it, as it does for an older device.
+      // An explicit `false` is needed: older devices lack this fact, so the server infers a missing
+      // one from `discardsWork`.
       ...(facts.discardsWork && { unrecoverable: !!facts.unrecoverable }),
     };
-    this.actions.add(own);
+    this.actions.add(pathAction);
     for (const usual of usualPaths.filter((one) => one !== value)) {
       const { homePath, projectPath } = pathFacts(usual, this.roots);
       this.actions.add({
-        ...own,
+        ...pathAction,
         resource: this.nameOf(usual, path),
         ...(homePath && { homePath }),
         // A project in a hidden folder keeps the case of its own names, such as `Pods`.

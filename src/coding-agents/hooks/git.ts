@@ -3,6 +3,9 @@
  * remote branches a push changes. Earlier commands of the same call count, so
  * `git stash && git reset --hard` discards nothing. If in doubt, a command is assumed to discard
  * work.
+ *
+ * The same call can change what a later command finds, so `GitCommands` notes stashes, merges and
+ * branch switches. Everything else comes from `repositories`, which inspects the real repository.
  */
 import { ANY_BRANCH, type Facts } from './facts.js';
 import type { Change, Repositories, Text } from './files.js';
@@ -64,22 +67,22 @@ export class GitCommands {
   ) {}
 
   /**
-   * Returns a command's facts, with one entry for each branch of a push. `isOpen` means that more
-   * arguments are added at run time. `hasSucceeded` reports whether a later command runs only if
-   * this one succeeds.
+   * Returns a command's facts, with one entry for each branch of a push. `hasMoreArguments` means
+   * that more arguments are added at run time. `hasSucceeded` reports whether a later command runs
+   * only if this one succeeds.
    */
-  factsOf(args: readonly Text[], isOpen: boolean, hasSucceeded = () => false): Facts[] {
+  factsOf(args: readonly Text[], hasMoreArguments: boolean, hasSucceeded = () => false): Facts[] {
     const command = parsed(args);
-    if (command.name === 'push') return this.pushes(command, isOpen);
-    const discardsWork = this.discards(command, isOpen);
+    if (command.name === 'push') return this.pushes(command, hasMoreArguments);
+    const discardsWork = this.discards(command, hasMoreArguments);
     const first = command.operands[0]?.value ?? '';
     if (command.name === 'stash' && ['pop', 'apply'].includes(first)) this.hasUnstashed = true;
-    if (command.name === 'stash' && !isOpen) this.noteStash(command, hasSucceeded);
+    if (command.name === 'stash' && !hasMoreArguments) this.noteStash(command, hasSucceeded);
     if (command.name === 'merge') this.merges.set(first, hasSucceeded);
     if (command.name === 'switch' || (command.name === 'checkout' && !command.paths)) {
       const at = args.findIndex(({ value }) => VALUED[command.name]?.includes(value));
-      const isOwn = at > args.findIndex(({ value }) => value === command.name);
-      const branch = isOwn ? args[at + 1] : command.operands[0];
+      const createsBranch = at > args.findIndex(({ value }) => value === command.name);
+      const branch = createsBranch ? args[at + 1] : command.operands[0];
       this.switchedTo = branch?.computed === false ? branch.value : ANY_BRANCH;
     }
     return [{ discardsWork }];
@@ -99,11 +102,12 @@ export class GitCommands {
     this.stash = { directory, kinds, hasSucceeded };
   }
 
-  private discards(command: GitCommand, isOpen: boolean): boolean {
+  /** Whether the command destroys uncommitted changes, a stash, or commits of a deleted branch. */
+  private discards(command: GitCommand, hasMoreArguments: boolean): boolean {
     const { name, options, operands, paths } = command;
     const has = (...names: string[]): boolean => names.some((one) => options.has(one));
     const isForced = has('-f', '--force', '--discard-changes');
-    const all = isOpen ? [] : [...operands, ...(paths ?? [])];
+    const all = hasMoreArguments ? [] : [...operands, ...(paths ?? [])];
     const first = operands[0]?.value;
     // `--ours` and `--theirs` resolve a conflict.
     if (['checkout', 'restore'].includes(name) && has('--ours', '--theirs')) return false;
@@ -117,7 +121,7 @@ export class GitCommands {
       case 'switch':
         return isForced && this.hasChanges(command, ['tracked'], []);
       case 'checkout':
-        return this.checkoutDiscards(command, isOpen);
+        return this.checkoutDiscards(command, hasMoreArguments);
       case 'restore': {
         const isStaged = has('-S', '--staged');
         if (isStaged && !has('-W', '--worktree')) return false;
@@ -136,7 +140,7 @@ export class GitCommands {
         return first === 'drop' || first === 'clear';
       case 'branch': {
         const deletes = has('-D') || (isForced && has('-d', '--delete'));
-        return deletes && !has('-r', '--remotes') && this.losesCommits(command, isOpen);
+        return deletes && !has('-r', '--remotes') && this.losesCommits(command, hasMoreArguments);
       }
       case 'worktree': {
         if (first !== 'remove' || !isForced) return false;
@@ -151,17 +155,21 @@ export class GitCommands {
     }
   }
 
-  private checkoutDiscards(command: GitCommand, isOpen: boolean): boolean {
+  private checkoutDiscards(command: GitCommand, hasMoreArguments: boolean): boolean {
     const { options, operands } = command;
     const [first] = operands;
     const isPath = first && (FILE_LIKE.test(first.value) || this.location.exists(first));
     const paths = command.paths ?? operands.slice(isPath ? 0 : 1);
-    if (paths.length === 0 && !isOpen) {
+    if (paths.length === 0 && !hasMoreArguments) {
       const isForced = options.has('-f') || options.has('--force');
       return isForced && this.hasChanges(command, ['tracked'], []);
     }
     const hasSource = command.paths ? first !== undefined : paths.length < operands.length;
-    return this.hasChanges(command, [hasSource ? 'tracked' : 'modified'], isOpen ? [] : paths);
+    return this.hasChanges(
+      command,
+      [hasSource ? 'tracked' : 'modified'],
+      hasMoreArguments ? [] : paths,
+    );
   }
 
   /**
@@ -184,20 +192,24 @@ export class GitCommands {
     });
   }
 
-  private losesCommits({ steps, operands, paths = [] }: GitCommand, isOpen: boolean): boolean {
+  private losesCommits(
+    { steps, operands, paths = [] }: GitCommand,
+    hasMoreArguments: boolean,
+  ): boolean {
     if (steps && this.location.isTemporary(steps)) return false;
     const directories = steps && this.location.after(steps);
     const named = [...operands, ...paths];
-    if (!directories || isOpen || named.some(({ computed }) => computed)) return true;
+    if (!directories || hasMoreArguments || named.some(({ computed }) => computed)) return true;
     const branches = named.map(({ value }) => value).filter((one) => !this.merges.get(one)?.());
     if (branches.length === 0) return false;
     return directories.some((one) => this.repositories.losesCommits(one, branches));
   }
 
-  private pushes(command: GitCommand, isOpen: boolean): Facts[] {
+  /** Returns one entry for each remote branch that a push changes, and whether it is forced. */
+  private pushes(command: GitCommand, hasMoreArguments: boolean): Facts[] {
     const has = (...names: string[]): boolean => names.some((one) => command.options.has(one));
     const rewrites = has('-f', '--force', '--force-with-lease', '-d', '--delete', '--prune');
-    if (isOpen || has('--mirror', '--all', '--branches')) {
+    if (hasMoreArguments || has('--mirror', '--all', '--branches')) {
       return [{ branch: ANY_BRANCH, rewrites: rewrites || has('--mirror') }];
     }
     const refspecs = [...command.operands, ...(command.paths ?? [])].slice(1);

@@ -36,9 +36,9 @@ export function readingsOf(actions: readonly LocalAction[], directory: string): 
 
 function commandReadings(action: LocalAction): Readings {
   const args = argumentsOf(action);
-  const own = commandFacts(action.resource, args, () => '');
+  const fromText = commandFacts(action.resource, args, () => '');
   const inRepository = (isWorst: boolean): Facts => {
-    if (action.resource !== 'git' || own.dryRun) return {};
+    if (action.resource !== 'git' || fromText.dryRun) return {};
     const location = { after: () => ['.'], exists: () => false, isTemporary: () => false };
     const repositories = assumedRepositories(isWorst, isWorst ? undefined : '');
     const all = new GitCommands(location, repositories).factsOf(args, false);
@@ -47,8 +47,8 @@ function commandReadings(action: LocalAction): Readings {
     return isWorst ? { branch: '*', rewrites: all.some(({ rewrites }) => rewrites) } : {};
   };
   return {
-    best: { ...action, ...own, ...inRepository(false) },
-    worst: { ...action, ...own, ...inRepository(true), printed: true },
+    best: { ...action, ...fromText, ...inRepository(false) },
+    worst: { ...action, ...fromText, ...inRepository(true), printed: true },
   };
 }
 

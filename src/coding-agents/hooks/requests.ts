@@ -1,6 +1,10 @@
 /**
- * Turns a tool call's actions into policy requests. It also derives the facts that a device has not
- * sent, and lists the targets to which an approval is bound.
+ * Turns a tool call's actions into policy requests. An action is one thing that the call does, such
+ * as running a program or reading a file, and its facts, such as `discardsWork`, become the
+ * request's context.
+ *
+ * It also derives the facts that an older `halod` has not sent, and lists the targets (such as the
+ * Kubernetes context) to which an approval is bound.
  */
 
 import { hash } from 'node:crypto';

@@ -147,6 +147,11 @@ export function isDryRun(
   return SHORT_DRY_RUN.some((one) => subcommands.includes(one)) && has(/^-[a-df-zX]*n[a-zX]*$/);
 }
 
+/**
+ * Adds the program and each prefix of its operands: `git`, `git stash`, `git stash pop`. It reads
+ * the arguments twice, because an unknown option may or may not take a value. For a carrier,
+ * `starts` collects where the inner command may begin, which is then added recursively.
+ */
 function addSubcommands(
   name: string,
   args: readonly string[],

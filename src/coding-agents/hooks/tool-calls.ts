@@ -1,7 +1,8 @@
 /**
- * The entry point for analyzing a tool call: `localCall` turns it into the actions that policies
- * decide. The agent's adapter tells what kind of tool it is, such as a shell or a file read. A tool
- * of no known kind becomes a `tool:call`.
+ * The entry point for analyzing a coding agent's tool call: `localCall` turns it into the actions
+ * that policies decide, such as `shell:run` and `file:write`. The agent's adapter (`HOOK_PARTS`)
+ * tells what kind of tool it is, such as a shell or a file read. A tool of no known kind becomes a
+ * `tool:call`. The call's `arguments` are what an approver sees, and what an approval is bound to.
  */
 
 import { basename } from 'node:path';

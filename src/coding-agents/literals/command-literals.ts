@@ -1,7 +1,12 @@
 /**
- * Warns about the programs, commands and arguments in a rule that the hook never reports in that
- * spelling, and suggests a condition that works. `request-spelling.ts` explains the method. Each
- * `…Warning` function returns undefined for a sound literal.
+ * Warns about the programs, commands and arguments in a policy rule that the hook never reports in
+ * that spelling, and suggests a condition that works. For example, `Program::"npm publish"` matches
+ * nothing, because a program is only `npm`.
+ *
+ * A literal is a string in a Cedar rule. Its `parts` are the texts around a pattern's wildcards. To
+ * check one, it is typed as a sample call, with the word `FILLER` for each wildcard, and analyzed
+ * by the hook's own code (`samples.ts`). Each `…Warning` function returns undefined if the literal
+ * matches the result.
  */
 
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';

@@ -1,6 +1,11 @@
 /**
- * Warns about values that a rule expects of a fact, such as `place`, `sql` or `branch`, but that
- * the hook never reports. Each function returns undefined for a sound literal.
+ * Warns about values that a policy rule expects of a fact (a context field such as `place`, `sql`
+ * or `branch`), but that the hook never reports, such as the branch `origin/main`. Each function
+ * returns undefined for a sound value.
+ *
+ * A literal is a string in a Cedar rule. Its `parts` are the texts around a pattern's wildcards. To
+ * check one, it is typed as a sample call, with the word `FILLER` for each wildcard, and analyzed
+ * by the hook's own code (`samples.ts`).
  */
 import { hostPatternIn } from '#policy/request/resource-groups.js';
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';

@@ -2,6 +2,10 @@
  * Warns about a rule's literals that match some calls, but not the usual form of the call that they
  * describe. For example, `context.command == "docker push"` misses `docker push IMAGE`. A rule gets
  * no warning if it covers that form with another test.
+ *
+ * A literal is a string in a Cedar rule. Its `parts` are the texts around a pattern's wildcards. To
+ * check one, it is typed as a sample call, with the word `FILLER` for each wildcard, and analyzed
+ * by the hook's own code (`samples.ts`).
  */
 import { comparisonsOf, type Observation } from '#policy/analysis/observations.js';
 import type { ContextLiteral, LiteralUse } from '#policy/validation/request-spelling.js';

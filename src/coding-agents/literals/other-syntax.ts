@@ -1,11 +1,16 @@
 /**
  * Recognizes a rule's pattern that is written as a regular expression or as a permission rule of
  * Claude Code, and converts it for Cedar's `like`, whose only wildcard is `*`.
+ *
+ * For example, `git push:*` and `^git push.*` both mean `git push*`.
  */
 import { isKnownTool } from '../hooks/subcommands.js';
 import { FILLER, sampleCommands, valuesIn } from './samples.js';
 
-/** A program alone, an option, and the nested subcommand of a tool that has those. */
+/**
+ * Commands whose last word cannot contain a colon, so that a following `:*` must be Claude Code's
+ * syntax: a program alone, an option, and the nested subcommand of a tool such as `gh`.
+ */
 const COLONLESS_ENDS = [
   /^[\w-]+$/,
   /^[\w-]+ (?:.* )?--?[a-z][\w-]*$/i,

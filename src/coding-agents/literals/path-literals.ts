@@ -1,6 +1,10 @@
 /**
  * Warns about the paths in a rule that the hook never reports in that spelling, such as `~/.ssh` in
  * `context.path`, and suggests a condition that works.
+ *
+ * A literal is a string in a Cedar rule. Its `parts` are the texts around a pattern's wildcards. To
+ * check one, it is typed as a sample call, with the word `FILLER` for each wildcard, and analyzed
+ * by the hook's own code (`samples.ts`).
  */
 import type { ContextLiteral } from '#policy/validation/request-spelling.js';
 import { isRooted, isWindowsPath } from '../hooks/paths.js';

@@ -3,6 +3,9 @@
  *
  * Each agent implements `DiagnosisPart` in its `diagnosis.ts`, and `registry/diagnosis.ts` lists
  * them.
+ *
+ * In the comments below, "it" is the agent, and a profile is the set of settings that Halos
+ * distributes to the user's devices.
  */
 import type { Clock } from '#runtime/time/clock.js';
 import type { Finding } from '../finding.js';

@@ -1,6 +1,7 @@
 /**
- * What `halod hook` and `halod prompt` must know about a coding agent. The agent waits for them, so
- * this part must load neither a parser nor another part.
+ * The interface through which `halod hook` and `halod prompt` read one coding agent's events, and
+ * write the responses that it understands. The agent waits for those commands on every tool call,
+ * so an implementation must load neither a parser nor the agent's code for setup or diagnosis.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { AccessFacts } from '../hooks/facts.js';

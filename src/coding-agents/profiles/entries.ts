@@ -1,6 +1,8 @@
 /**
  * Splits a profile's nested settings for one agent into validated entries, one per key, and joins
- * entries into settings again. Merging and consent work on entries.
+ * entries into settings again. A profile is the set of agent settings that Halos distributes to a
+ * user's devices from `profiles.yaml`. For example, `{sandbox: {enabled: true}}` is one entry with
+ * the path `sandbox.enabled`, and the rule for that key.
  */
 import { isRecord } from '#runtime/json.js';
 import type { ProfileAgent } from '../names.js';

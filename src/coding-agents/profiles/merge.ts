@@ -1,4 +1,8 @@
-/** Merges layers of settings: a base and its teams, or a machine's own settings and a profile. */
+/**
+ * Merges layers of a coding agent's settings: the base of `profiles.yaml` and the user's teams,
+ * which gives the user's profile, or a machine's own settings and that profile. Each key's rule
+ * says how two values combine: for example, lists of denials add up, and the stricter flag wins.
+ */
 import { compareVersions, MAXIMUM_KEY, MINIMUM_KEY } from './client-version.js';
 import { combine } from './combine.js';
 import { type Entry, type Problem, type Settings, valueIn } from './entries.js';
@@ -79,11 +83,11 @@ function conflictOf(
 export function tighten(settings: Settings, owner: string, entries: readonly Entry[]): Merged {
   // One bound can conflict with the other, even if the profile does not set both.
   const bounds = Object.entries(VERSION_RULES).map(([key, rule]) => ({ path: [key], rule }));
-  const own = [...bounds, ...entries]
+  const existing = [...bounds, ...entries]
     .map(({ path, rule }) => ({ path, rule, value: valueIn(settings, path) }))
     .filter(({ value }) => value !== undefined);
   const merged = mergeLayers([
-    { name: owner, entries: own },
+    { name: owner, entries: existing },
     { name: 'the profile', entries },
   ]);
   const isChanged = ({ path, value }: Entry): boolean =>

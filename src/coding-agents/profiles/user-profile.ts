@@ -1,6 +1,6 @@
 /**
- * Computes a user's profile: the base of one version of `profiles.yaml`, merged with the settings
- * of the user's teams.
+ * Computes a user's profile, the coding agent settings that their devices get: the base of one
+ * version of `profiles.yaml`, merged with the settings of the user's teams.
  */
 import { hash } from 'node:crypto';
 import { PROFILE_AGENTS, type ProfileAgent, perAgent } from '../names.js';
@@ -17,7 +17,10 @@ export interface ProfileVersion {
 export interface Membership {
   /** In the order of `teams.yaml`. */
   readonly teams: readonly string[];
-  /** These teams keep their restrictions, but add nothing that needs consent. */
+  /**
+   * These teams keep their restrictions, but add nothing that a machine's administrator must
+   * consent to, such as a hook or a permission.
+   */
   readonly unconfirmed?: readonly string[];
 }
 

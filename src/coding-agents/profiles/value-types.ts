@@ -1,6 +1,7 @@
 /**
- * The types of the values in a profile. They are plain functions, because `halod` validates with
- * them on each start of a client, and must not load a library for that.
+ * The types of the values in a profile, the coding agent settings that Halos distributes. They are
+ * plain functions, because `halod` validates with them on each start of a client, and must not load
+ * a library for that.
  */
 import { isRecord } from '#runtime/json.js';
 

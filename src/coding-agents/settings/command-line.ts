@@ -1,4 +1,8 @@
-/** Writes the shell commands in a coding agent's settings, and reads them back. */
+/**
+ * Writes the shell commands in a coding agent's settings, and reads them back. A portable command
+ * names the `halod` launcher through `$HOME`, so that a settings file can be shared between
+ * machines, as with dotfiles.
+ */
 import { shellWord } from '#command-line/program/shell-word.js';
 import { cmdWord, windowsLine } from '#command-line/program/windows-word.js';
 import type { Target } from '../parts/setup.js';

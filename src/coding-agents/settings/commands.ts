@@ -1,4 +1,8 @@
-/** The `halod` commands that setup writes into a coding agent's settings. */
+/**
+ * The `halod` commands that setup writes into a coding agent's settings: the one that prints a
+ * gateway token, and the hooks for tool calls and prompts. `Target` describes the setup, and has a
+ * `workload` in a CI job. A direct hook is one that the agent starts without a shell.
+ */
 
 import type { Target } from '../parts/setup.js';
 import { commandLine } from './command-line.js';

@@ -1,4 +1,9 @@
-/** Changes values in a TOML file, and keeps every comment and every other line as it is. */
+/**
+ * Changes values in a TOML file, and keeps every comment and every other line as it is.
+ *
+ * The file is split into statements (a table header, or a key with its value), and only those at a
+ * changed path are rewritten. The result is parsed again, and rejected unless it equals `wanted`.
+ */
 import { stringify } from 'smol-toml';
 import { isSame, isTable, type Table, valueAt } from './table.js';
 import {

@@ -32,6 +32,7 @@ const RENAMED: Readonly<Record<string, string>> = {
   pushd: 'pushd',
 };
 
+/** One command of the line, with its redirections. */
 interface Step {
   readonly words: string[];
   readonly redirects: [operator: string, target: string][];
@@ -85,6 +86,7 @@ function stepsIn(source: string): Step[] {
   return steps;
 }
 
+/** Reads the commands in order, and tracks the variables that `set` and `for` assign. */
 class Reader {
   private readonly variables = new Map<string, Value>();
   /** The arguments of the previous command, if it is piped into this one. */

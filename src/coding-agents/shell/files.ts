@@ -102,7 +102,10 @@ interface Output {
   readonly isOnlyShown: boolean;
 }
 
-/** Adds the file actions of one simple command to `files`. */
+/**
+ * Adds the file actions of one simple command to `files`. It first classifies the program by the
+ * tables above, then adds a read, write or delete for each operand, and last the target of a copy.
+ */
 export function addFilesOf(
   program: string,
   args: readonly Text[],

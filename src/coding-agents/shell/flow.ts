@@ -1,8 +1,10 @@
 /**
- * Follows a script's control flow, to know the variables and working directories of each command.
- * `Script` visits the syntax tree through `Flow`, which holds the current state. A subshell's
- * changes are discarded. After a branch, both what was true before it and what it changed are
- * possible.
+ * Follows a shell script's control flow without running it, to know the variables and working
+ * directories that each command can have. `Script` visits the syntax tree through `Flow`, which
+ * holds the current state.
+ *
+ * A subshell's changes are discarded. After a branch, both what was true before it and what it
+ * changed are possible: after `if …; then cd a; fi`, a command may run in either directory.
  */
 
 import type { AndOr, Command, SyntaxNode } from 'unbash';
@@ -201,7 +203,11 @@ export class Flow implements Scope {
     }
   }
 
-  /** Visits commands that `&&`, `||` or a plain separator joins. */
+  /**
+   * Visits commands that `&&`, `||` or a plain separator joins. After `&&`, the previous command is
+   * known to have succeeded. After any other operator, the state after each earlier command is
+   * `possible`.
+   */
   chain<Node extends object>(
     commands: readonly Node[],
     operators: readonly string[],

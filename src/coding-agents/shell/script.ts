@@ -38,7 +38,7 @@ import { embeddedCommands, innerOf, isEnvironmentSetup } from './wrappers.js';
 
 /** Bounds the work for scripts that run variables, each of which can run others in turn. */
 const NESTED_LENGTH_MAX = 16 * 1024 * 1024;
-/** What starting to read a nested script counts as. */
+/** The least that one nested script counts toward `NESTED_LENGTH_MAX`, however short it is. */
 const NESTED_LENGTH_MIN = 4 * 1024;
 
 /** A replacement for a range of the source. */
@@ -48,7 +48,9 @@ interface Edit {
   readonly text: string;
 }
 
-/** The state that a wrapper passes to the command inside it. */
+/**
+ * The context of one command, which a wrapper such as `sudo` passes on to the command inside it.
+ */
 interface Outer {
   /** Identifies the command in a chain. */
   readonly key: object;
@@ -65,6 +67,11 @@ interface Outer {
   readonly operands?: (args: readonly Argument[]) => readonly Argument[] | undefined;
 }
 
+/**
+ * Reads one piece of source. `state` is shared by all nested scripts of a tool call: it collects
+ * the `actions`, and tracks paths (`files`), variables and branches (`flow`), and where output goes
+ * (`pipe`). `isComputed` means that part of the source is known only at run time.
+ */
 export class Script {
   private readonly edits: Edit[] = [];
   /** The here-documents that a shell runs. They are commands, so an approver must see them. */
@@ -72,7 +79,7 @@ export class Script {
 
   constructor(
     private readonly source: string,
-    private readonly found: ReadingState,
+    private readonly state: ReadingState,
     private readonly depth: number,
     private readonly isComputed: boolean,
   ) {}
@@ -92,7 +99,7 @@ export class Script {
 
   /** Like `scan`, for the source of another shell. */
   scanAs(language: Language, mayRunVariables = this.isComputed): string {
-    const { files, flow, pipe } = this.found;
+    const { files, flow, pipe } = this.state;
     const runner: Runner = {
       files,
       flow,
@@ -106,20 +113,21 @@ export class Script {
         );
       },
       unknown: () => this.unknown(),
-      spend: (script) => this.spend(script),
+      spend: (script) => this.countNested(script),
     };
     if (language === 'powershell') return readPowerShell(this.source, runner, mayRunVariables);
     readCmd(this.source, runner, this.isComputed);
     return this.source;
   }
 
+  /** Visits a node and its children, through `pipe` and `flow`, which track their context. */
   private visit(node: SyntaxNode): void {
     if (node.type === 'Script' && node.source !== undefined) {
       // Its positions refer to the text between backticks, without the escapes.
       this.nested({ value: node.source, computed: false }, { depth: this.depth });
       return;
     }
-    const { flow, pipe } = this.found;
+    const { flow, pipe } = this.state;
     if (node.type === 'Script' && 'errors' in node && node.errors?.length) this.unknown();
     else if (node.type === 'Redirect') this.redirect(node);
     else if (node.type === 'HereDoc') this.hide(node);
@@ -136,10 +144,11 @@ export class Script {
 
   /** Expands a simple command's words, adds its actions, and applies its assignments. */
   private command(node: Command): void {
-    const { flow } = this.found;
+    const { flow } = this.state;
     if (node.name?.text === ELIDED) return;
-    if (this.found.misreading?.isContent(node)) return;
-    const misreading = this.depth === 0 ? this.found.misreading : undefined;
+    if (this.state.misreading?.isContent(node)) return;
+    // `misreading` is set if the source may really be PowerShell (`misread.ts`).
+    const misreading = this.depth === 0 ? this.state.misreading : undefined;
     misreading?.note(node);
     const args = misreading?.argumentsOf(node) ?? node.args;
     const words: Argument[] = [];
@@ -161,15 +170,19 @@ export class Script {
   }
 
   private valuesOf(word: CommandArgument): Argument[] {
-    const { flow, misreading } = this.found;
+    const { flow, misreading } = this.state;
     return valuesOf(word, flow).map((one) => misreading?.shown(one) ?? one);
   }
 
-  /** Adds the actions of a command whose words are expanded, and those of any command inside it. */
+  /**
+   * Adds the actions of a command whose words are expanded. A plain command gets its facts and file
+   * actions. For a wrapper, the command or script inside it is read first. Commands that run over
+   * SSH, or that are embedded as in `find -exec`, follow.
+   */
   private run([name, ...args]: readonly Argument[], outer: Outer): void {
     if (name === undefined) return;
     requireDepth(outer.depth);
-    const { actions, files, flow } = this.found;
+    const { actions, files, flow } = this.state;
     const program = programOf(name);
     const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
     const computed = outer.computed || [name, ...args].some((word) => word.computed);
@@ -223,7 +236,7 @@ export class Script {
   }
 
   private runShell(inner: Exclude<Inner, { command: unknown }>, outer: Outer): void {
-    const { files } = this.found;
+    const { files } = this.state;
     if ('readsScript' in inner) this.runInput(outer, inner.language);
     else {
       if (inner.directory !== undefined) files.current = files.enter(inner.directory);
@@ -232,7 +245,7 @@ export class Script {
   }
 
   private runRemote({ host, command, runsInput }: RemoteCall, outer: Outer): void {
-    const { actions, pipe, nested } = this.found;
+    const { actions, pipe, nested } = this.state;
     const own = readingState(REMOTE_WORKSPACE, new RemoteActions(host, actions));
     const there = { ...outer, remote: { ...own, pipe, nested } };
     if (runsInput && this.inputsOf(outer).length > 0) this.runInput(there);
@@ -251,7 +264,7 @@ export class Script {
    */
   private factsOf(name: Argument, args: readonly Argument[], outer: Outer): Facts[] {
     const program = programOf(name);
-    const { flow, git, pipe, targets } = this.found;
+    const { flow, git, pipe, targets } = this.state;
     const inputs = (): string[] => this.inputsOf(outer).map(({ value }) => value);
     const input = (): string => [pipe.upstream, ...inputs()].join(';');
     const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
@@ -280,7 +293,7 @@ export class Script {
   /** Adds a command's file actions, and applies its change of directory. */
   private addEffects(program: string, args: readonly Argument[], outer: Outer): void {
     const { key, isOpen } = outer;
-    const { files, flow, pipe } = this.found;
+    const { files, flow, pipe } = this.state;
     addFilesOf(program, args, files, pipe);
     const deletion = isOpen ? deletionOf(program, args) : undefined;
     if (deletion !== undefined) files.addDelete(pipe.paths(flow), deletion === 'tree');
@@ -304,7 +317,7 @@ export class Script {
     const computed = outer.computed || words.some((word) => word.computed);
     const text = this.nested({ value, computed }, outer, language);
     if (text === value) return;
-    const whole = bound(text, { value, computed }, this.source.slice(first.pos, last.end));
+    const whole = withDigest(text, { value, computed }, this.source.slice(first.pos, last.end));
     this.edits.push({ pos: first.pos, end: last.end, text: `'${whole.replaceAll("'", "'\\''")}'` });
   }
 
@@ -318,12 +331,13 @@ export class Script {
       if (document === undefined || inputs.length > 1) continue;
       this.scripts.add(document.pos);
       const { pos, end, text: written } = document.body;
-      if (text !== input.value) this.edits.push({ pos, end, text: bound(text, input, written) });
+      if (text !== input.value)
+        this.edits.push({ pos, end, text: withDigest(text, input, written) });
     }
   }
 
   private inputsOf({ redirects, input }: Outer): readonly Text[] {
-    const { flow } = this.found;
+    const { flow } = this.state;
     if (input !== undefined) return input;
     return redirects.flatMap((one): Text[] => {
       if (one.type === 'HereString') return one.target ? valuesOf(one.target, flow) : [];
@@ -340,31 +354,34 @@ export class Script {
     language?: Language,
   ): string {
     requireDepth(depth + 1);
-    if (language !== undefined || remote !== undefined) this.spend(value);
-    const script = new Script(value, remote ?? this.found, depth + 1, computed || this.isComputed);
+    if (language !== undefined || remote !== undefined) this.countNested(value);
+    const script = new Script(value, remote ?? this.state, depth + 1, computed || this.isComputed);
     return language === undefined ? script.scan() : script.scanAs(language);
   }
 
-  private spend(script: string): void {
-    this.found.nested.length += Math.max(script.length, NESTED_LENGTH_MIN);
-    if (this.found.nested.length <= NESTED_LENGTH_MAX) return;
+  /** Counts a nested script toward the call's limit, and throws once that is exceeded. */
+  private countNested(script: string): void {
+    this.state.nested.length += Math.max(script.length, NESTED_LENGTH_MIN);
+    if (this.state.nested.length <= NESTED_LENGTH_MAX) return;
     throw new UnusableCall('it runs too many nested scripts: simplify it');
   }
 
+  /** Returns the argument, or a placeholder if it contains file content that was summarized. */
   private edited(arg: Argument): Argument {
     const isEdited =
       /<<|\*\*\* |@['"]\r?\n/.test(arg.value) && this.edits.some(({ pos }) => pos === arg.pos);
     return isEdited ? { ...arg, value: ELIDED } : arg;
   }
 
+  /** Adds the file reads and writes of a redirection. */
   private redirect({ operator, target }: Redirect): void {
     for (const path of target ? this.valuesOf(target) : []) {
       const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
       if (isDescriptor || path.value === ELIDED || /^[<>]\(/.test(path.value)) continue;
-      if (/^&?>[|&]?$/.test(operator)) this.found.files.addOverwrite(path);
-      else if (operator.includes('>')) this.found.files.add('file:write', path);
-      const printed = this.found.pipe.isPrinted;
-      if (operator.includes('<')) this.found.files.add('file:read', path, { printed });
+      if (/^&?>[|&]?$/.test(operator)) this.state.files.addOverwrite(path);
+      else if (operator.includes('>')) this.state.files.add('file:write', path);
+      const printed = this.state.pipe.isPrinted;
+      if (operator.includes('<')) this.state.files.add('file:read', path, { printed });
     }
   }
 
@@ -381,26 +398,28 @@ export class Script {
 
   /** Not every use of a variable is resolved, so a path that is assigned to one counts as read. */
   private mayBeRead(word: Word): void {
-    for (const text of valuesOf(word, this.found.flow)) addIfPath(text, this.found.files);
+    for (const text of valuesOf(word, this.state.flow)) addIfPath(text, this.state.files);
   }
 
   /** Whether a job pipes a download into this shell, as in `curl URL | sh`, to install a tool. */
   private isDownloadInJob(): boolean {
-    const { flow, pipe } = this.found;
+    const { flow, pipe } = this.state;
     return flow.workspace.job !== undefined && DOWNLOAD.test(pipe.upstream);
   }
 
+  /** Adds a run of the unknown program, which stands for code that cannot be read in advance. */
   private unknown(isDownload = false): void {
     const subcommands = isDownload && { subcommands: [DOWNLOADED_SCRIPT] };
-    this.found.actions.add({ ...runOf(UNKNOWN_PROGRAM, [], true), ...subcommands });
+    this.state.actions.add({ ...runOf(UNKNOWN_PROGRAM, [], true), ...subcommands });
   }
 }
 
 /**
- * Binds an approval to a script's substitutions. `text` derives from `source`, in which they are
- * elided, so a digest of the `written` original is appended.
+ * Returns a nested script's summarized `text`. If the script has substitutions such as `$(…)`,
+ * `text` has only placeholders for them, so two different scripts could look alike and share an
+ * approval. A digest of the `written` original is then appended.
  */
-function bound(text: string, source: Text, written: string): string {
+function withDigest(text: string, source: Text, written: string): string {
   return source.computed ? `${text}\n# ${summaryOf(written)}\n` : text;
 }
 

@@ -49,7 +49,8 @@ export function shellCall(
   requireSize(command, COMMAND_BYTES_MAX);
   // The source may have no command, only comments or assignments. `:` is the shell's no-op.
   const all = actions.length > 0 ? actions : [runOf(':', [], false)];
-  // The server would otherwise take a text such as `grep MODE=fast` for an unreported variable.
+  // For older devices, the server searches the command for `NAME=value` that no action reports. An
+  // explicit empty `variables` keeps it from misreading a text such as `grep MODE=fast`.
   const seemsToAssign = unreportedVariables(all, command).length > 0;
   return {
     actions: all.map((one) =>
@@ -59,6 +60,7 @@ export function shellCall(
   };
 }
 
+/** Reads the source in each language that it may have, and combines the actions. */
 function readingOf(source: string, workspace: Workspace, language: ShellLanguage): Reading {
   if (language === 'powershell')
     return read(source, workspace, (script) => script.scanAs(language));

@@ -1,4 +1,8 @@
-/** What PowerShell and `cmd` have in common: variables, paths, and how they are started. */
+/**
+ * What the analyses of PowerShell and `cmd` commands have in common: the well-known environment
+ * variables, the spelling of paths and programs, and finding the script in a command such as `pwsh
+ * -Command …` or `cmd /c …`.
+ */
 import type { Text, Workspace } from '../hooks/files.js';
 import { windowsFolder } from '../hooks/paths.js';
 import type { Inner } from './inner.js';
@@ -81,12 +85,14 @@ export function wordsIn(line: string): string[] {
 /** What `pwsh`, `powershell` or `cmd` runs. Undefined for a script file or another program. */
 export function innerOfWindowsShell(program: string, args: readonly Argument[]): Inner | undefined {
   const name = program.toLowerCase();
-  if (name === 'cmd') return ofCmd(args);
-  return /^(?:powershell|pwsh(?:-preview)?)$/.test(name) ? ofPowerShell(name, args) : undefined;
+  if (name === 'cmd') return scriptOfCmd(args);
+  return /^(?:powershell|pwsh(?:-preview)?)$/.test(name)
+    ? scriptOfPowerShell(name, args)
+    : undefined;
 }
 
 /** Returns the script after `/c`, `/k` or `/r`. Without those, `cmd` reads standard input. */
-function ofCmd(args: readonly Argument[]): Inner | undefined {
+function scriptOfCmd(args: readonly Argument[]): Inner | undefined {
   // Git Bash needs `//c`, because it takes `/c` for a drive.
   const option = /^(?:\/{1,2}[a-z](?::\w+)?)*?\/{1,2}[ckr]/i;
   const at = args.findIndex(({ value }) => option.test(value));
@@ -108,7 +114,7 @@ function ofCmd(args: readonly Argument[]): Inner | undefined {
 }
 
 /** Finds the script among PowerShell's options, which can be abbreviated. */
-function ofPowerShell(program: string, args: readonly Argument[]): Inner | undefined {
+function scriptOfPowerShell(program: string, args: readonly Argument[]): Inner | undefined {
   const language = 'powershell';
   let directory: Argument | undefined;
   const run = (script: readonly Argument[]): Inner =>

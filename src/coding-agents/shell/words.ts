@@ -1,6 +1,9 @@
 /**
  * Expands POSIX shell words, as far as their values are known before the command runs. The part
  * that is not known, such as a command's output, makes the result `computed`.
+ *
+ * A computed word can have `guesses`, the forms that it may take. `$DIR/build` has the guess
+ * `/build`, because the variable may be empty.
  */
 import type { Assignment, CommandArgument, ParameterExpansionPart, Word, WordPart } from 'unbash';
 import { ARGS_MAX, PATH_LENGTH_MAX, UnusableCall } from '../hooks/actions.js';

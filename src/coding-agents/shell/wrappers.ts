@@ -94,7 +94,7 @@ function afterDashes(name: string): [string, Wrapper] {
 
 /** Returns the command or script that the program runs, or undefined if it is not a wrapper. */
 export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
-  if (SHELLS.has(program)) return ofShell(args);
+  if (SHELLS.has(program)) return scriptOfShell(args);
   const plainName = program.slice(1);
   if (program.startsWith('g') && GNU_PROGRAMS.has(plainName)) {
     return {
@@ -104,7 +104,7 @@ export function innerOf(program: string, args: readonly Argument[]): Inner | und
   }
   if (program === 'eval') return { script: args };
   if (program === 'trap') return { script: args.slice(0, 1).filter(isOperand) };
-  if (program === 'source' || program === '.') return ofScriptFile(args[0]);
+  if (program === 'source' || program === '.') return scriptOfFile(args[0]);
   const at = args.findIndex(({ value }) => ['-c', '--command', '-S'].includes(value));
   const isScript = (program === 'flock' && at === 1) || (program === 'npx' && at === 0);
   if (isScript || (program === 'su' && at >= 0)) {
@@ -180,12 +180,12 @@ function firstValued(options: string, valued: readonly string[]): string {
   return at === options.length - 1 ? `-${options[at]}` : '';
 }
 
-function ofShell(args: readonly Argument[]): Inner | undefined {
+function scriptOfShell(args: readonly Argument[]): Inner | undefined {
   let hasScript = false;
   for (let at = 0; at < args.length; at += 1) {
     const value = args[at]?.value ?? '';
     if (!/^[-+]/.test(value)) {
-      return hasScript ? { script: args.slice(at, at + 1) } : ofScriptFile(args[at]);
+      return hasScript ? { script: args.slice(at, at + 1) } : scriptOfFile(args[at]);
     }
     if (value === '--version' || value === '--help') return undefined;
     if (/^-[a-z]*s/.test(value)) break;
@@ -196,7 +196,7 @@ function ofShell(args: readonly Argument[]): Inner | undefined {
 }
 
 /** Returns a script on standard input if `file` is a stream. An ordinary file is not inspected. */
-function ofScriptFile(file: Argument | undefined): Inner | undefined {
+function scriptOfFile(file: Argument | undefined): Inner | undefined {
   return /^(?:<\(|\/dev\/stdin$)/.test(file?.value ?? '') ? { readsScript: true } : undefined;
 }
 

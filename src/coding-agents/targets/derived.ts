@@ -1,6 +1,7 @@
 /**
- * Derives the facts `readOnly` and `targets` on the server, from a command's text. A current
- * `halod` sends them only for a command that has a target, and releases up to 1.3 never do.
+ * Derives two facts about a command on the server, from its text: `readOnly`, and `targets`, the
+ * names of what it is aimed at, such as a cluster. A current `halod` sends them only for a command
+ * that has a target, and one of release 1.3 or older never does.
  */
 import { ARGS_MAX, type LocalAction } from '../hooks/actions.js';
 import { UNKNOWN } from '../hooks/facts.js';

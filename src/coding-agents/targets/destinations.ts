@@ -1,7 +1,10 @@
 /**
- * The fact `destinations`: the hosts, applications and other names that a command is aimed at. It
- * is separate from `targets`, so that rules on that fact decide as before. An unknown name is left
- * out, because most hosts are not production.
+ * Derives `destinations`, a fact that policy rules can test: the hosts, applications and other
+ * names that a command is aimed at, such as `host=db.example.com` for `psql -h db.example.com`.
+ *
+ * The fact `targets` has clusters, cloud profiles and stages, and `?` for an unknown one. Here an
+ * unknown name is left out instead, because most hosts are not production. The two are separate, so
+ * that these names do not affect rules on `targets`.
  */
 import { DESTINATION_KIND, TARGET_NAMES_MAX, VARIABLE_LENGTH_MAX } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
@@ -59,7 +62,7 @@ export function destinationsOf(written: Invocation, context: CommandContext): st
   const all = [
     ...context.selected,
     ...(connects ? connectionsOf(invocation, context.variable) : []),
-    ...(LOCAL.has(program) ? [] : ofVariables(invocation, context)),
+    ...(LOCAL.has(program) ? [] : addressesInVariables(invocation, context)),
     ...namesOf(invocation, context),
   ];
   const isUsable = (entry: string): boolean =>
@@ -82,7 +85,7 @@ export function platformBehindRunner({ program, args }: Invocation): Invocation 
  * Returns the addresses in variables, as in `DATABASE_URL=… prisma db push`. A build only embeds an
  * address, but a test can use it.
  */
-function ofVariables(invocation: Invocation, { variables }: CommandContext): string[] {
+function addressesInVariables(invocation: Invocation, { variables }: CommandContext): string[] {
   const addresses = entriesOf(variables).filter(([name]) => isAddressVariable(name));
   if (addresses.length === 0) return [];
   const isDevelopment = scriptOf(invocation).purpose === 'development';
@@ -119,7 +122,7 @@ function namesOf(invocation: Invocation, { path }: CommandContext): string[] {
       : operandsOf(args, (option) => /^-[hUuP]$/.test(option))
           .map(({ value }) => value)
           .filter((word) => PLAIN_WORD.test(word));
-  return ofScript(invocation, path);
+  return scriptNamesOf(invocation, path);
 }
 
 function resourcesOf({ program, args }: Invocation): string[] {
@@ -135,7 +138,8 @@ function resourcesOf({ program, args }: Invocation): string[] {
   return [...names, ...buckets.slice(-1), ...wordsOf(positional)];
 }
 
-function ofScript(invocation: Invocation, path: string): string[] {
+/** Returns the words of a project's script or task, unless it seems to run only on the device. */
+function scriptNamesOf(invocation: Invocation, path: string): string[] {
   const { program, args } = invocation;
   const { purpose, isOfProject } = scriptOf(invocation);
   if (purpose === 'development' || program === 'source' || program === '.') return [];

@@ -1,6 +1,7 @@
 /**
- * Whether a job's Docker or Podman command may reach a daemon on another machine. The starter rules
- * let a job remove containers and reset their databases, which is safe only on its own daemon.
+ * Decides whether a CI job's Docker or Podman command may reach a daemon on another machine. The
+ * starter policy lets a job remove containers and reset their databases, which is safe only on the
+ * job's own daemon. An option, a variable or a Docker context can select another.
  */
 import { hash } from 'node:crypto';
 import { parseObject } from '#runtime/json.js';

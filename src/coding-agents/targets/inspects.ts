@@ -1,6 +1,8 @@
 /**
- * The fact `inspects`: the command only queries its destination. Unlike `readOnly`, it follows
- * what is sent there, such as a remote command or a statement. Anything unknown may be a change.
+ * Derives `inspects`, a fact that policy rules can test: the command only queries the host,
+ * database or application that it connects to. Unlike `readOnly`, it follows what is sent there,
+ * such as a remote command or an SQL statement. `ssh web uptime` inspects, and `ssh web reboot`
+ * does not. Anything unknown may be a change.
  */
 import { forEachChild, parse, type SyntaxNode } from 'unbash';
 import type { Text } from '../hooks/files.js';

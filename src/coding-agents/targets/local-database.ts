@@ -1,6 +1,7 @@
 /**
- * The fact `localDatabase`: whether any database that a job's command reaches is the job's own. One
- * sign of another database is enough to deny that, in the command, its variables or a `.env` file.
+ * Derives `localDatabase`, a fact that policy rules can test in a CI job: whether every database
+ * that a command can reach is the job's own, on loopback or in a service container. One sign of
+ * another database makes it false, in the command, its variables or a `.env` file.
  */
 import { UNKNOWN } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
@@ -63,6 +64,7 @@ export class LocalDatabases {
   private readonly hasServices: boolean;
   /** The hosts that the variables name. */
   private readonly hosts: readonly string[];
+  /** The settings may select a deployed environment, or cannot be inspected. */
   private readonly isDeployed: boolean;
 
   constructor(settings: DatabaseSettings) {
@@ -88,17 +90,17 @@ export class LocalDatabases {
       ...optionArguments(args, HOST_OPTIONS).map((one) => (one.computed ? UNKNOWN : one.value)),
       ...args.flatMap(hostsOfArgument),
     ];
-    if (!named.every((host) => this.isOwn(host))) return false;
+    if (!named.every((host) => this.isJobHost(host))) return false;
     // A client uses no other settings once it is given its host.
     if (isClient && named.length > 0) return true;
-    if (this.isDeployed || !this.hosts.every((host) => this.isOwn(host))) return false;
+    if (this.isDeployed || !this.hosts.every((host) => this.isJobHost(host))) return false;
     const names = words.filter((word) => !word.includes(' '));
     if (names.some((word) => DEPLOYED.test(word))) return false;
     // A client can also take its host from a file of its own, so it needs a sign of being local.
     return !isClient || this.hosts.length > 0 || words.some((word) => TEST_NAME.test(word));
   }
 
-  private isOwn(host: string): boolean {
+  private isJobHost(host: string): boolean {
     const isSocket = host === '' || host.startsWith('/');
     return isSocket || LOOPBACK.test(host) || (this.hasServices && SERVICES.has(host));
   }

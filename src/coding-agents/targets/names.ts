@@ -49,8 +49,8 @@ const NAME = /^[\p{L}\p{N}_][^\p{Cc}{}]*$/u;
 /** Returns a command's targets. Undefined if it has none, whatever is selected on the device. */
 export function targetNames(invocation: Invocation, selection: Selection): string[] | undefined {
   const found = toolOf(invocation.program)
-    ? ofTool(invocation, selection)
-    : ofScript(invocation, selection);
+    ? toolTargets(invocation, selection)
+    : scriptTargets(invocation, selection);
   const names = found?.filter(Boolean).map((one) => (isName(one) ? one : UNKNOWN));
   return names && fitting([...new Set(names)], TARGET_NAMES_MAX);
 }
@@ -70,7 +70,7 @@ export function fitting(names: string[], countMax: number): string[] {
   return names.length <= countMax ? names : [UNKNOWN, ...names.slice(0, countMax - 1)];
 }
 
-function ofTool({ program, args: all }: Invocation, selection: Selection): string[] {
+function toolTargets({ program, args: all }: Invocation, selection: Selection): string[] {
   const { sources = [], options = [] } = toolOf(program) ?? {};
   const args = ownArguments(all);
   const stages = entriesOf(selection.variables).filter(
@@ -100,7 +100,11 @@ function namesInOption(args: readonly Text[], option: string): string[] {
     .filter((step) => step !== '.' && step !== '..' && step !== '~');
 }
 
-function ofScript(invocation: Invocation, selection: Selection): string[] | undefined {
+/**
+ * Returns the names in a script's variables, options and operands. A deployment or migration also
+ * gets those that it inherits, and a deployment that names none gets the device's defaults.
+ */
+function scriptTargets(invocation: Invocation, selection: Selection): string[] | undefined {
   const { program, args } = invocation;
   if (LOCAL.has(program)) return undefined;
   const script = scriptOf(invocation);
@@ -116,7 +120,7 @@ function ofScript(invocation: Invocation, selection: Selection): string[] | unde
   ];
   const options = [...OPTIONS, ...(program === 'rails' ? ['-e'] : [])];
   const named = [
-    ...entries.flatMap(([name, value]) => ofVariable(name, value, script, selection)),
+    ...entries.flatMap(([name, value]) => variableTargets(name, value, script, selection)),
     ...(readsArguments && script.purpose !== 'development' ? optionValues(args, options) : []),
   ].filter((one) => one === UNKNOWN || isName(one));
   const all = [...named, ...script.words];
@@ -129,7 +133,7 @@ function ofScript(invocation: Invocation, selection: Selection): string[] | unde
   return [...all, ...inherited, ...(script.purpose === 'deployment' ? selection.defaults() : [])];
 }
 
-function ofVariable(
+function variableTargets(
   name: string,
   value: string,
   { purpose }: Script,

@@ -1,6 +1,10 @@
 /**
- * Collects the facts about where a command is aimed, and whether it can change anything there:
- * `targets`, `destinations`, `readOnly` and `inspects`.
+ * Collects the facts that tell a policy where a command is aimed, and whether it can change
+ * anything there:
+ * - `targets`: clusters, cloud profiles and stages, such as `prod`;
+ * - `destinations`: hosts and applications;
+ * - `readOnly`: the command changes nothing at its target;
+ * - `inspects`: what it sends to its destination only reads.
  */
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
 import { destinationsOf } from './destinations.js';

@@ -1,6 +1,8 @@
 /**
- * The fact `readOnly`: the command changes nothing at its target. It follows from the verbs that
- * each tool uses by convention, and whatever is unknown may be a change.
+ * Derives `readOnly`, a fact that policy rules can test: the command changes nothing at its target,
+ * such as its cluster or cloud account. `kubectl get` is read-only, and `kubectl delete` is not. It
+ * follows from the verbs that each tool uses by convention, and whatever is unknown may be a
+ * change.
  */
 import type { Text } from '../hooks/files.js';
 import { operandsOf, ownArguments, wordSet } from './options.js';

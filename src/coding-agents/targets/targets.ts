@@ -75,6 +75,11 @@ interface Switch {
   readonly values: readonly string[];
 }
 
+/**
+ * Sees the commands of one tool call in order. `flow` has their variables, and tells which earlier
+ * commands must have succeeded. `possible` calls the method that is named after each kind of
+ * target, such as `kubeContext` or `awsProfile`.
+ */
 export class Targets {
   private readonly switches: Switch[] = [];
   /** What each file that was read selects. */

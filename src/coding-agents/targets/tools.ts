@@ -1,10 +1,13 @@
-/** The known cloud and cluster tools: where each finds its target, and its conventions. */
+/**
+ * The known cloud and cluster tools, such as `kubectl` and `terraform`: where each finds its target
+ * (the cluster, account or workspace that it acts on), and which of its verbs only read.
+ */
 
 import type { Target } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
 import { operandsOf, wordSet } from './options.js';
 
-/** Something that a device selects for its commands. */
+/** A kind of target that a device selects for its commands, such as the Kubernetes context. */
 export type Source = Target | 'namespace' | 'gcloudProject';
 
 export interface Tool {

@@ -61,10 +61,10 @@ export class Commands {
     }
     if (bound !== undefined) return this.runCmdlet(cmdlet, bound, position);
     // An alias of a known cmdlet that does not bind is the program of that name.
-    const own = bind(cmdlet, []) ? name : cmdlet;
-    const renamed = Object.hasOwn(RENAMED, own) ? RENAMED[own] : undefined;
+    const programName = bind(cmdlet, []) ? name : cmdlet;
+    const renamed = Object.hasOwn(RENAMED, programName) ? RENAMED[programName] : undefined;
     const words = args.flatMap(wordsOf);
-    const output = this.runProgram({ ...program, value: renamed ?? own }, words, position);
+    const output = this.runProgram({ ...program, value: renamed ?? programName }, words, position);
     if (FILTERS.test(cmdlet)) return position.input ?? output;
     if (cmdlet === 'get-command') return words.slice(0, 1);
     if (cmdlet === 'new-temporaryfile') return [temporaryFile()];

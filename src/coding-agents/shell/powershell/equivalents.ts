@@ -16,6 +16,7 @@ export interface Equivalent {
   readonly output?: readonly Value[];
 }
 
+/** One call of a cmdlet. `bound` has its arguments by parameter name. */
 export interface Call {
   readonly bound: Bound;
   /** Undefined for the first command of a pipeline. */
@@ -30,6 +31,7 @@ const OTHER_DRIVE = /^(?:variable|function|alias|cert|wsman):/i;
 const PIPED_PATH =
   /^(?:(?:remove|get|copy|move|rename)-item|get-c\w+|clear-content|\w+-path|comp.*)$/;
 
+/** Tries each group of cmdlets in turn. Each function returns undefined for another group's. */
 export function equivalentOf(cmdlet: string, call: Call): Equivalent {
   const { bound, input } = call;
   const given = bound.get('path') ?? (PIPED_PATH.test(cmdlet) ? input : undefined);
@@ -37,10 +39,10 @@ export function equivalentOf(cmdlet: string, call: Call): Equivalent {
   const isDrive = paths?.some(({ value }) => /^[a-z]{3,}:/i.test(value));
   return (
     (isDrive ? onDrive(cmdlet, paths ?? []) : undefined) ??
-    ofChange(cmdlet, paths ?? [], call) ??
-    ofRead(cmdlet, paths, call) ??
-    ofPath(cmdlet, paths ?? [], call) ??
-    ofMachine(cmdlet, call)
+    fileChangeOf(cmdlet, paths ?? [], call) ??
+    fileReadOf(cmdlet, paths, call) ??
+    pathCommandOf(cmdlet, paths ?? [], call) ??
+    otherCommandOf(cmdlet, call)
   );
 }
 
@@ -79,7 +81,7 @@ function onDrive(cmdlet: string, paths: readonly Value[]): Equivalent | undefine
   return { words: isOpen && !isHarmless ? ['printenv'] : ['printenv', ...names] };
 }
 
-function ofChange(cmdlet: string, paths: Value[], call: Call): Equivalent | undefined {
+function fileChangeOf(cmdlet: string, paths: Value[], call: Call): Equivalent | undefined {
   const { bound, files, input } = call;
   const flag = (name: string, option: string): string[] => (bound.has(name) ? [option] : []);
   const selected = isFiltered(bound) ? paths.map(narrowed) : paths;
@@ -134,7 +136,11 @@ function creationOf(cmdlet: string, parents: Value[], { bound, files }: Call): E
   return { words, output };
 }
 
-function ofRead(cmdlet: string, given: Value[] | undefined, call: Call): Equivalent | undefined {
+function fileReadOf(
+  cmdlet: string,
+  given: Value[] | undefined,
+  call: Call,
+): Equivalent | undefined {
   const { bound, input } = call;
   const paths = given ?? [];
   switch (cmdlet) {
@@ -170,7 +176,7 @@ function ofRead(cmdlet: string, given: Value[] | undefined, call: Call): Equival
   }
 }
 
-function ofPath(cmdlet: string, paths: Value[], { bound }: Call): Equivalent | undefined {
+function pathCommandOf(cmdlet: string, paths: Value[], { bound }: Call): Equivalent | undefined {
   switch (cmdlet) {
     case 'set-location':
       return { words: ['cd', ...(paths.length > 0 ? [either(paths)] : [])], output: [] };
@@ -196,7 +202,7 @@ function ofPath(cmdlet: string, paths: Value[], { bound }: Call): Equivalent | u
   }
 }
 
-function ofMachine(cmdlet: string, { bound, input }: Call): Equivalent {
+function otherCommandOf(cmdlet: string, { bound, input }: Call): Equivalent {
   const all = (name: string): readonly Value[] => bound.get(name) ?? [];
   const option = (name: string, flag: string) => pathsOf(all(name)).flatMap((one) => [flag, one]);
   switch (cmdlet) {

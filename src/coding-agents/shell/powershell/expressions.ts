@@ -1,6 +1,8 @@
 /**
  * Parses PowerShell's expressions, as one layer of the parser (`parser.ts`). Precedence is ignored,
  * since it does not change which commands run.
+ *
+ * `sees` tests the source at the current position, and `take` also consumes the match.
  */
 import { literal, literalOf, type Node } from './syntax.js';
 import { TextParser } from './texts.js';

@@ -1,6 +1,9 @@
 /**
  * Tells whether the output of a PowerShell pipeline's commands reaches the model, for the facts
  * `printed` and `environment`. `../output.ts` does the same for POSIX shells.
+ *
+ * A stage is one command of a pipeline. `Get-Content .env | Select-String KEY` shows the file, but
+ * with `Measure-Object` as its last stage it does not.
  */
 import { areHarmlessNames, printsInput } from '../output.js';
 import { cmdletOf } from './cmdlets.js';

@@ -1,6 +1,8 @@
 /**
  * Parses PowerShell's pipelines, and the arguments and redirections of their commands, as one layer
  * of the parser (`parser.ts`).
+ *
+ * `sees` tests the source at the current position, and `take` also consumes the match.
  */
 import { ExpressionParser, NUMBER, PREFIX } from './expressions.js';
 import {

@@ -110,7 +110,10 @@ class Reader {
     return text + this.source.slice(at);
   }
 
-  /** Whether a statement starts with a value that another shell supplies. */
+  /**
+   * Whether a statement starts with a variable that PowerShell does not define. A calling shell
+   * would replace it, as in `pwsh -c "$SCRIPT"`, so it can be any command.
+   */
   private isForeign(node: Node | Command | string | undefined): boolean {
     if (node === undefined || typeof node === 'string') return false;
     if (node.type === 'chain') return node.pipelines.some((one) => this.isForeign(one));
@@ -291,6 +294,10 @@ class Reader {
     return [either(outputs)];
   }
 
+  /**
+   * Reads each stage with the previous one's output as its input. Only the stages from the last one
+   * that hides its input (`lastSink`) onward reach the model.
+   */
   private pipeline(node: Pipeline): Values {
     const { pipe } = this.runner;
     const { stages } = node;

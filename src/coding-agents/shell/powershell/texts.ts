@@ -1,6 +1,9 @@
 /**
  * Parses PowerShell's strings, here-strings, bare words and variables, as one layer of the parser
  * (`parser.ts`). PowerShell also accepts typographic quotes.
+ *
+ * A here-string (`@"…"@`) is called a document below. `sees` tests the source at the current
+ * position, and `take` also consumes the match.
  */
 import { Scanner } from './scanner.js';
 import { type Group, literal, type Node, type TextNode } from './syntax.js';

@@ -1,4 +1,8 @@
-/** The values of PowerShell expressions, as far as they are known before the command runs. */
+/**
+ * The values of PowerShell expressions, as far as they are known before the command runs. A value
+ * is a known text, or it is `computed` at run time. A computed value may still have `guesses` of
+ * its form, or be one of a few `options`, as after `if ($x) { $a = 'b' }`.
+ */
 import { UnusableCall } from '../../hooks/actions.js';
 import type { Text } from '../../hooks/files.js';
 import { guessesOf, known, unknown } from '../variables.js';

@@ -1,11 +1,19 @@
-/** The variables of a PowerShell script, as far as its control flow lets us know them. */
+/**
+ * Tracks the variables of a PowerShell script during static analysis. Nothing is run: the reader
+ * walks the script once and records here what each variable may hold at that point.
+ *
+ * A variable holds a list of values, which are the items of a PowerShell array: one for a scalar,
+ * and none for `$null`. A value is `known` text, `unknown` if only a run would tell, or `either` if
+ * it is one of several alternatives, as after an `if`.
+ */
 import type { Workspace } from '../../hooks/files.js';
 import { known, unknown } from '../variables.js';
 import { environmentVariable } from '../windows.js';
 import { applied } from './operators.js';
 import { either, type Value } from './values.js';
 
-/** Variables beyond these limits are unknown, which bounds the cost of `$a += $a` and branches. */
+// These limits bound the cost of `$a += $a` and of branches. Further variables, except predefined
+// ones, and larger values are unknown.
 const VARIABLES_MAX = 128;
 const ITEMS_MAX = 128;
 const VALUE_LENGTH_MAX = 4_096;
@@ -16,19 +24,22 @@ const ASSIGNMENT =
   /\$\{?(?:(?:global|script|local|private):)?([\w:]+)\}?(\s*(?:[-+*/%]|\?\?)?=|\+\+|--)/g;
 
 export class Variables {
-  /** Never changed in place, so that a branch can keep the earlier state without a copy. */
-  private all: ReadonlyMap<string, readonly Value[]> = new Map();
+  /** By lowercase name. Never changed in place, so a branch keeps the earlier state for free. */
+  private assigned: ReadonlyMap<string, readonly Value[]> = new Map();
 
   constructor(private readonly workspace: Workspace) {}
 
   get(name: string): readonly Value[] {
-    return this.all.get(name === 'psitem' ? '_' : name) ?? this.given(name);
+    return this.assigned.get(name === 'psitem' ? '_' : name) ?? this.initialValue(name);
   }
 
   /** Whether the name can only be PowerShell's own variable, and not that of a calling shell. */
   isOwn(name: string): boolean {
     return (
-      this.isPredefined(name) || this.all.has(name) || name.includes(':') || AUTOMATIC.test(name)
+      this.isPredefined(name) ||
+      this.assigned.has(name) ||
+      name.includes(':') ||
+      AUTOMATIC.test(name)
     );
   }
 
@@ -36,11 +47,11 @@ export class Variables {
     // After `$home = 'dist'` fails, the script continues with the real home directory.
     if (READ_ONLY.test(name)) return;
     // The few predefined variables are always tracked, or they would keep their initial values.
-    const isFull = this.all.size >= VARIABLES_MAX;
-    if (isFull && !this.all.has(name) && !this.isPredefined(name)) return;
+    const isFull = this.assigned.size >= VARIABLES_MAX;
+    if (isFull && !this.assigned.has(name) && !this.isPredefined(name)) return;
     const isLarge =
       values.length > ITEMS_MAX || values.some(({ value }) => value.length > VALUE_LENGTH_MAX);
-    this.all = new Map(this.all).set(name, isLarge ? [unknown(`$${name}`)] : values);
+    this.assigned = new Map(this.assigned).set(name, isLarge ? [unknown(`$${name}`)] : values);
   }
 
   forget(name: string): void {
@@ -54,11 +65,11 @@ export class Variables {
   forgetAssigned(source: string): void {
     for (const [, name = '', operator = ''] of source.toLowerCase().matchAll(ASSIGNMENT)) {
       const later = unknown(`$${name}`);
-      if (this.all.has(name)) {
+      if (this.assigned.has(name)) {
         const isAppended = operator.endsWith('+=');
         this.set(name, isAppended ? applied('+', this.get(name), [later]) : [later]);
       } else if (this.isPredefined(name)) {
-        this.set(name, [either([...this.given(name), later], `$${name}`)]);
+        this.set(name, [either([...this.initialValue(name), later], `$${name}`)]);
       }
     }
   }
@@ -67,10 +78,10 @@ export class Variables {
    * Runs `work` for code that may not run. Afterward, the earlier and later values are possible.
    */
   branch(work: () => void): void {
-    const before = this.all;
+    const before = this.assigned;
     work();
-    for (const [name, values] of this.all) {
-      const earlier = before.get(name) ?? this.given(name);
+    for (const [name, values] of this.assigned) {
+      const earlier = before.get(name) ?? this.initialValue(name);
       // An array that only grew, such as one of arguments, keeps its order.
       const hasGrown = earlier.length > 0 && earlier.every((one, at) => one === values[at]);
       if (!hasGrown) this.set(name, [either([...earlier, ...values], `$${name}`)]);
@@ -87,11 +98,11 @@ export class Variables {
 
   /** Whether the variable has a known value before the script assigns it, as `$pwd` has. */
   private isPredefined(name: string): boolean {
-    return this.given(name).every(({ computed }) => !computed);
+    return this.initialValue(name).every(({ computed }) => !computed);
   }
 
   /** Returns the value that a variable has before the script assigns it. */
-  private given(name: string): Value[] {
+  private initialValue(name: string): Value[] {
     const { home } = this.workspace;
     if (name.startsWith('env:')) return [environmentVariable(name.slice(4), this.workspace)];
     switch (name) {
