@@ -60,7 +60,7 @@ export class CedarPolicy implements Policy {
   readonly rules: readonly Rule[];
   private readonly declared: DeclaredTexts;
   private readonly entities: RequestEntities;
-  private readonly known = new ResultCache<Verdict>();
+  private readonly verdicts = new ResultCache<Verdict>();
   private readonly classes: RequestClasses;
   private readonly server: ServerContext;
   private readonly evaluator: QueryEvaluator;
@@ -150,17 +150,17 @@ export class CedarPolicy implements Policy {
     const fullQuery = hasGrants
       ? { ...withPosture, grants: grantsOf(this.ownersOf(withPosture.principal)) }
       : withPosture;
-    const shared = this.classes.of(fullQuery);
-    const sharedName = shared === undefined ? undefined : nameOf(shared);
-    const known = sharedName === undefined ? undefined : this.known.get(sharedName);
-    if (known !== undefined) return known;
-    const ownName = nameOf(this.classes.exactKey(fullQuery));
-    const before = this.known.get(ownName);
-    if (before !== undefined) return before;
+    const requestClass = this.classes.of(fullQuery);
+    const classKey = requestClass === undefined ? undefined : nameOf(requestClass);
+    const ofClass = classKey === undefined ? undefined : this.verdicts.get(classKey);
+    if (ofClass !== undefined) return ofClass;
+    const exactKey = nameOf(this.classes.exactKey(fullQuery));
+    const ofQuery = this.verdicts.get(exactKey);
+    if (ofQuery !== undefined) return ofQuery;
     this.evaluations += 1;
     const verdict = this.evaluator.tryEvaluate(fullQuery);
     if (verdict === undefined) return ENGINE_MISSING;
-    this.known.set(isRequestSpecific(verdict) ? ownName : (sharedName ?? ownName), verdict);
+    this.verdicts.set(isRequestSpecific(verdict) ? exactKey : (classKey ?? exactKey), verdict);
     return verdict;
   }
 
@@ -180,6 +180,10 @@ export class CedarPolicy implements Policy {
     return { ...query, excepted, ignored: [...ignored, ...forbids] };
   }
 
+  /**
+   * Whether no other time or arguments could change a denial. A rule `isVariable` if it reads
+   * either of them.
+   */
   alwaysDenies(...all: Parameters<Policy['decide']>): boolean {
     const { result, rules, cause } = this.decide(...all);
     if (result !== 'deny' && result !== 'confirm') return false;

@@ -1,5 +1,6 @@
 /**
- * Has the Cedar engine evaluate one query, and turns its response into a verdict.
+ * Has the Cedar engine evaluate one query (a request plus what the server knows), and turns the
+ * response into a verdict. The engine gets only a slice: the policies whose scope can match.
  *
  * Cedar knows only allow and deny. If a matching permit has `@approval` or `@confirm`, an allow
  * becomes `needs_approval` or `confirm`. Any error of the evaluation is a denial.
@@ -34,7 +35,10 @@ export const ENGINE_MISSING = denied({
 });
 
 export class QueryEvaluator {
-  /** Request shapes that have passed schema validation. */
+  /**
+   * The shapes (types and field names, without values) of requests that have passed schema
+   * validation. Another request of the same shape skips it.
+   */
   private readonly shapes = new BoundedCache<string, true>(SHAPES_MAX);
   private readonly faults: RequestFaults;
 
@@ -105,10 +109,10 @@ export class QueryEvaluator {
     if (decision === 'deny') {
       return rules.length > 0 ? this.byRules('deny', rules) : denied({ code: 'no_policy_permits' });
     }
-    const binding = rules.filter((id) => !query.excepted?.includes(id));
-    const needingApproval = binding.filter((id) => this.ready.approvals.has(id));
+    const withoutExcepted = rules.filter((id) => !query.excepted?.includes(id));
+    const needingApproval = withoutExcepted.filter((id) => this.ready.approvals.has(id));
     if (needingApproval.length > 0) return this.byRules('needs_approval', needingApproval);
-    const unconfirmed = binding.filter((id) => this.ready.confirmations.has(id));
+    const unconfirmed = withoutExcepted.filter((id) => this.ready.confirmations.has(id));
     if (unconfirmed.length > 0) return this.byRules('confirm', unconfirmed);
     return this.byRules('allow', rules);
   }

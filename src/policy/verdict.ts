@@ -32,7 +32,10 @@ export interface Verdict {
   readonly exceptions?: readonly UsedException[];
   /** The device is too old to report the facts that decide whether the rules apply. */
   readonly isGuess?: true;
-  /** Why the mandate that the request names does not allow it, such as `mandate_expired`. */
+  /**
+   * Why the mandate (an approval given in advance) that the request names does not allow it, such
+   * as `mandate_expired`.
+   */
   readonly mandateFault?: string;
   /** For a call with several actions that need approval: the verdict of each. */
   readonly parts?: readonly Verdict[];

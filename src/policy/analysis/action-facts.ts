@@ -1,6 +1,9 @@
 /**
  * Extracts from a schema what decisions need to know about its actions and entity types, such as
  * which context values the server supplies. It runs once, when a policy is validated.
+ *
+ * An `entityKey` is an entity as text, such as `Action::"deploy"`. A type is plain if it has only
+ * strings, integers, booleans, and records and sets of those.
  */
 
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';

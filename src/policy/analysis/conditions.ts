@@ -17,8 +17,8 @@ export function conditionsOf({ conditions }: PolicyJson): Conditions {
   const folding = new Folding();
   let all = ALWAYS;
   for (const { kind, body } of conditions) {
-    const one = folding.number(body);
-    all = folding.both(all, kind === 'when' ? one : -one);
+    const one = folding.numberOf(body);
+    all = folding.and(all, kind === 'when' ? one : -one);
   }
   if (all === ALWAYS) return 'always';
   if (all === -ALWAYS) return 'never';
@@ -31,7 +31,8 @@ const PARTIES: readonly unknown[] = ['principal', 'resource'];
 
 /**
  * Value numbering with constant folding: identical expressions get the same number, and constant
- * ones get the number of their value.
+ * ones get the number of their value. `true` is 1, and `!x` is the negative of x's number. So `a &&
+ * !a` is recognized as false by comparing two numbers.
  */
 class Folding {
   private readonly numbers = new Map<string, number>();
@@ -44,13 +45,13 @@ class Folding {
     return this.partyReaders.has(Math.abs(number));
   }
 
-  both(left: number, right: number): number {
+  and(left: number, right: number): number {
     if (left === -ALWAYS || right === -ALWAYS || left === -right) return -ALWAYS;
     if (left === ALWAYS || left === right) return right;
-    return right === ALWAYS ? left : this.named('&&', [left, right]);
+    return right === ALWAYS ? left : this.intern('&&', [left, right]);
   }
 
-  number(expression: unknown): number {
+  numberOf(expression: unknown): number {
     const [[operator, operands] = ['', '']] = Object.entries(expression as object);
     if (operator === 'Value') return this.literal(operands);
     if (operator === 'Var') return this.variable(operands);
@@ -59,7 +60,7 @@ class Folding {
     );
     const constant = this.constant(operator, parts);
     if (constant !== undefined) return constant;
-    const number = this.named(`${operator} ${Object.keys(parts).join()}`, Object.values(parts));
+    const number = this.intern(`${operator} ${Object.keys(parts).join()}`, Object.values(parts));
     if (operator === 'Set') this.members.set(number, Object.values(parts));
     return number;
   }
@@ -76,22 +77,22 @@ class Folding {
       case '!':
         return -arg;
       case '&&':
-        return this.both(left, right);
+        return this.and(left, right);
       case '||':
-        return -this.both(-left, -right);
+        return -this.and(-left, -right);
       case 'if-then-else':
         if (yes === no) return yes;
-        return -this.both(-this.both(condition, yes), -this.both(-condition, no));
+        return -this.and(-this.and(condition, yes), -this.and(-condition, no));
       case '==':
         return left === right ? ALWAYS : areDifferent ? -ALWAYS : undefined;
       case '!=':
-        return -(this.constant('==', parts) ?? this.named('== left,right', [left, right]));
+        return -(this.constant('==', parts) ?? this.intern('== left,right', [left, right]));
       case 'in':
         return left === right || this.members.get(right)?.includes(left) ? ALWAYS : undefined;
       case 'contains':
         return this.members.get(left)?.includes(right) ? ALWAYS : undefined;
       case 'like':
-        return pattern === this.named('["Wildcard"]', []) ? ALWAYS : undefined;
+        return pattern === this.intern('["Wildcard"]', []) ? ALWAYS : undefined;
       case '<':
       case '>':
         return left === right ? -ALWAYS : undefined;
@@ -106,23 +107,26 @@ class Folding {
 
   /** An expression, or a name or a pattern that belongs to the operator. */
   private operand(operand: unknown): number {
-    return isRecord(operand) ? this.number(operand) : this.named(JSON.stringify(operand), []);
+    return isRecord(operand) ? this.numberOf(operand) : this.intern(JSON.stringify(operand), []);
   }
 
   private literal(value: unknown): number {
     if (typeof value === 'boolean') return value ? ALWAYS : -ALWAYS;
-    const number = this.named(`Value ${JSON.stringify(value)}`, []);
+    const number = this.intern(`Value ${JSON.stringify(value)}`, []);
     this.literals.add(number);
     return number;
   }
 
   private variable(name: unknown): number {
-    const number = this.named(`Var ${String(name)}`, []);
+    const number = this.intern(`Var ${String(name)}`, []);
     if (PARTIES.includes(name)) this.partyReaders.add(number);
     return number;
   }
 
-  private named(kind: string, parts: readonly number[]): number {
+  /**
+   * Returns the number of this operator with these operands, and assigns a new one on first use.
+   */
+  private intern(kind: string, parts: readonly number[]): number {
     const name = `${kind} ${parts.join()}`;
     const known = this.numbers.get(name);
     if (known !== undefined) return known;

@@ -4,6 +4,9 @@
  * input on each request.
  *
  * Only `.`, `has`, `in` and tags dereference an entity. No operator extracts a member from a set.
+ *
+ * For example, `resource.owner in Team::"sre"` follows the attribute `owner` for one step, so the
+ * engine needs the owner's entity too.
  */
 
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';

@@ -33,6 +33,10 @@ const CODE = /^[^:]*\.cedar/i;
 /** Describes how the hidden parts of a setting differ; undefined if they do not. */
 export type CompareHidden = (before: string, after: string) => string | undefined;
 
+/**
+ * Compares the settings by name. A secret shows only a placeholder, so its fingerprints are
+ * compared instead.
+ */
 export function differenceOf(
   earlier: readonly Setting[],
   later: readonly Setting[],

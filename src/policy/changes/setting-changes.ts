@@ -1,4 +1,8 @@
-/** Reads what a `config.changed` record changed: whom it concerns, and how to describe it. */
+/**
+ * Reads a `config.changed` audit record, which lists the settings that changed in a policy or
+ * configuration file. It finds the users and teams that a change concerns, and describes it in one
+ * line, such as `teams.yaml: teams[red].users: added ann`.
+ */
 
 export const CONFIG_CHANGED = 'config.changed';
 

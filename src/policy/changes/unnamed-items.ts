@@ -1,6 +1,8 @@
 /**
- * Matches the items of lists that have no names, whose settings are named by position. Otherwise,
- * removing one item would appear to change every item after it.
+ * Prepares two versions of a configuration for comparison (`difference.ts`). A list item without a
+ * name is known by its position, as in `rules[2].seconds`, so removing one item would appear to
+ * change every item after it. This file pairs each item with its earlier version by content, and
+ * renames the earlier settings to the new positions.
  */
 import type { Setting } from './settings.js';
 

@@ -6,6 +6,9 @@
  * A class is identified by the request's action and parties, and by how each value compares with
  * the literals and patterns of the applicable policies. For example, if they only test
  * `amount < 100`, all amounts below 100 share a class.
+ *
+ * The parties are the principal and the resource. A request's kind is its action, its parties (by
+ * type only, unless a policy names them) and their groups. The kind decides which policies apply.
  */
 import type { Json } from '#audit/format/canonical-json.js';
 import { applicablePolicies } from '../analysis/scopes.js';
@@ -83,10 +86,10 @@ export class RequestClasses {
     const reachable = resourceId === null ? null : attrs;
     const reads = this.readsFor(JSON.stringify(kind), query);
     if (reads === null) return undefined;
-    const seen = reads.map((read) => classifyValue(read, { context, resource: attrs }));
-    const given = grants?.map(({ kind: of, item }) => [of, item]) ?? null;
+    const valueClasses = reads.map((read) => classifyValue(read, { context, resource: attrs }));
+    const grantedItems = grants?.map(({ kind: of, item }) => [of, item]) ?? null;
     const { ignored = null, excepted = null } = query;
-    return [...kind, shape, reachable, given, posture, ignored, excepted, ...seen];
+    return [...kind, shape, reachable, grantedItems, posture, ignored, excepted, ...valueClasses];
   }
 
   /**

@@ -53,7 +53,10 @@ export class RestartingEngine {
     this.instance = this.withSlices(cedar);
   }
 
-  /** A slice is valid only until the engine crashes. */
+  /**
+   * Returns a slice: the policies that can apply to a request, loaded into the engine
+   * (`slices.ts`). It is valid only until the engine crashes.
+   */
   sliceOf(marks: ReadonlySet<string>, ignored?: readonly string[]): Slice {
     return this.run(({ slices }) => slices.of(marks, ignored));
   }
@@ -65,7 +68,7 @@ export class RestartingEngine {
   }
 
   private run<Result>(operation: (instance: Instance) => Result): Result {
-    this.instance ??= this.next();
+    this.instance ??= this.restart();
     try {
       return operation(this.instance);
     } catch (cause) {
@@ -80,7 +83,7 @@ export class RestartingEngine {
     }
   }
 
-  private next(): Instance {
+  private restart(): Instance {
     const nowMs = this.environment.clock.monotonicMs();
     if (nowMs - this.restartedAtMs < ENGINE_PERIOD_MS) {
       throw new EngineMissing('The policy engine crashed and has not restarted yet.');
@@ -97,8 +100,8 @@ export class RestartingEngine {
 
   private withSlices(cedar: Cedar): Instance {
     const { policies, index } = this.ready;
-    const hold = (name: string, text: string): void => loadPolicies(cedar, name, text);
-    return { cedar, slices: new Slices(policies, index, hold) };
+    const load = (name: string, text: string): void => loadPolicies(cedar, name, text);
+    return { cedar, slices: new Slices(policies, index, load) };
   }
 }
 

@@ -1,6 +1,9 @@
 /**
  * Policy slicing. The engine evaluates every policy it is given, at about 4 µs each, so it receives
  * only those that can apply to a request. The decision is the same.
+ *
+ * A slice is such a subset, parsed and stored in the engine under a name. A request's marks, such
+ * as `principal in Team::"sre"`, select its policies through `index`.
  */
 
 import type { Guard } from '../analysis/guarded-arguments.js';
@@ -56,9 +59,10 @@ export function idIn({ policies }: Slice, place: string): string {
 /** An LRU cache of the slices of one policy version, built on demand. */
 export class Slices {
   /** Keyed by policy numbers, such as `3,17`. Most recently used last. */
-  private readonly held = new Map<string, Slice>();
+  private readonly cached = new Map<string, Slice>();
+  /** The engine's names of evicted slices, which new slices reuse. */
   private readonly freeNames: string[] = [];
-  /** The number of policies in `held`, plus one per slice. */
+  /** The number of policies in `cached`, plus one per slice. */
   private size = 0;
   /** The slice with all policies. It does not count toward `size`. */
   private whole: Slice | undefined;
@@ -66,7 +70,7 @@ export class Slices {
   constructor(
     private readonly policies: readonly ScopedPolicy[],
     private readonly index: ReadonlyMap<string, readonly number[]>,
-    private readonly hold: (name: string, text: string) => void,
+    private readonly load: (name: string, text: string) => void,
   ) {}
 
   /**
@@ -78,10 +82,10 @@ export class Slices {
       (number) => !ignored.includes(this.policies[number]?.id ?? ''),
     );
     const key = numbers.join();
-    const known = this.held.get(key);
+    const known = this.cached.get(key);
     if (known !== undefined) {
-      this.held.delete(key);
-      this.held.set(key, known);
+      this.cached.delete(key);
+      this.cached.set(key, known);
       return known;
     }
     const isFull = this.size + numbers.length >= CACHED_POLICIES_MAX;
@@ -95,24 +99,24 @@ export class Slices {
     }
     this.evict(numbers.length);
     const policies = numbers.flatMap((number) => this.policies[number] ?? []);
-    const slice = this.build(this.freeNames.pop() ?? `${this.held.size}`, policies);
-    this.held.set(key, slice);
+    const slice = this.build(this.freeNames.pop() ?? `${this.cached.size}`, policies);
+    this.cached.set(key, slice);
     this.size += policies.length + 1;
     return slice;
   }
 
   private evict(count: number): void {
-    for (const [key, { name, policies }] of this.held) {
+    for (const [key, { name, policies }] of this.cached) {
       if (this.size + count < CACHED_POLICIES_MAX) return;
-      this.hold(name, '');
+      this.load(name, '');
       this.freeNames.push(name);
-      this.held.delete(key);
+      this.cached.delete(key);
       this.size -= policies.length + 1;
     }
   }
 
   private build(name: string, policies: readonly ScopedPolicy[]): Slice {
-    this.hold(name, textOf(policies));
+    this.load(name, textOf(policies));
     return { name, policies, reach: jointReach(policies.map(({ reach }) => reach)) };
   }
 }

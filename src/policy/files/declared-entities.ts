@@ -22,6 +22,7 @@ export function checkDeclared(
   entities: readonly DeclaredEntity[],
 ): PolicyIssue[] {
   const faults: PolicyIssue[] = [];
+  // A failed check gives no location, so the list is halved until the entity at fault is found.
   const bisect = (some: readonly DeclaredEntity[]): void => {
     const [first] = some;
     if (first === undefined || faults.length >= FAULTS_MAX) return;

@@ -9,8 +9,9 @@ export const TRIAL_SUFFIX = '.trial';
 const TRIAL_PARTS = /^([^.].*)\.cedar[._-]([a-z]+)(?:\.txt)?[\s.]*$/i;
 
 /**
- * The name under which a file that looks like a trial is read. It differs from `path` if the file
- * is misnamed or in a subdirectory. Undefined for all other files.
+ * A trial is a file `NAME.cedar.trial`, whose rules are evaluated without being enforced. Returns
+ * the name that a file which looks like one must have. It differs from `path` if the file is
+ * misnamed or in a subdirectory. Undefined for all other files.
  */
 export function trialFileName(path: string): string | undefined {
   const [, stem, suffix = ''] = TRIAL_PARTS.exec(path.slice(path.lastIndexOf('/') + 1)) ?? [];

@@ -89,7 +89,7 @@ class Reader {
   read(): HalosFile {
     const root = this.yaml.root();
     if (root !== undefined && root !== null) this.root(root);
-    for (const entity of this.entities.values()) this.ancestors(entity);
+    for (const entity of this.entities.values()) this.checkAncestors(entity);
     const { approvalTtlMs, timeZone, actAsUser, requireUseForTools } = this;
     const { mode, onOutage } = this.hooks;
     const byMode = mode === 'observe' ? 'allow' : 'deny';
@@ -98,7 +98,8 @@ class Reader {
     return { approvalTtlMs, timeZone, actAsUser, requireUseForTools, hooks, entities };
   }
 
-  private ancestors({ uid, parents, place }: DeclaredEntity): void {
+  /** Reports a cycle among an entity's parents, or too many ancestors. */
+  private checkAncestors({ uid, parents, place }: DeclaredEntity): void {
     const own = entityKey(uid);
     const seen = new Set<string>();
     const next = parents.map(entityKey);

@@ -95,6 +95,10 @@ export class NameCheck {
     this.formerGroups = new Set(observed?.formerGroups);
   }
 
+  /**
+   * A name that is not known is `unknown` if Halos would know it, as it knows every team, or if it
+   * is a typo of a known name. Otherwise it is `unverified`.
+   */
   check(reference: NameReference): NameResult {
     if (this.isKnown(reference)) return { status: 'known' };
     if (this.isConclusive(reference))

@@ -45,7 +45,10 @@ export function withArguments(
   return { ...request, context: seen, ...(misfits.length > 0 && { misfits }) };
 }
 
-/** Copies values by their declared types. A value that does not fit is left out and noted. */
+/**
+ * Copies values by their declared types. A misfit, a value that lacks its declared type, is left
+ * out and noted.
+ */
 class ArgumentReader {
   readonly misfits: Misfit[] = [];
   private valuesLeft = VALUES_MAX;

@@ -1,6 +1,7 @@
 /**
- * Finds the other names under which a policy's files mention a requested model or tool, for
- * `../alias-rules.ts`.
+ * Finds the other names under which a policy's files mention a requested model or tool, so that
+ * `../alias-rules.ts` can apply their restrictions too. For example, a forbid on `claude-opus-4`
+ * must also stop `claude-opus-4-20250514`.
  */
 
 import { fromJson } from '#runtime/json.js';

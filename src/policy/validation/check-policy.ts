@@ -139,8 +139,9 @@ export function uncheckedPolicy(message: string): CheckedPolicy {
 const NO_SCHEMA: PolicyFile = { name: SCHEMA_FILE, text: '' };
 
 /**
- * Runs every check, and precomputes what decisions need. Undefined if any issue is an error. Throws
- * `CedarCrash`.
+ * Runs every check, and precomputes what decisions need. It parses the files, validates the rules
+ * against the schema, checks the declared entities, and then looks for rules that cannot do what
+ * they appear to. Undefined if any issue is an error. Throws `CedarCrash`.
  */
 function readyPolicy(
   cedar: Cedar,

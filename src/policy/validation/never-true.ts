@@ -44,13 +44,14 @@ export class NeverTrue {
     if (typeof expression !== 'object' || expression === null) return;
     for (const [operator, operands] of Object.entries(expression)) {
       if (typeof operands !== 'object' || operands === null) continue;
-      yield* this.ofParties(operator, operands);
-      yield* this.ofRequest(operator, operands);
+      yield* this.partyMistakes(operator, operands);
+      yield* this.actionAndContextMistakes(operator, operands);
       for (const operand of Object.values(operands)) yield* this.inExpression(operand);
     }
   }
 
-  private *ofParties(operator: string, operands: Operands): Generator<string> {
+  /** Warns if the principal or resource is compared with an entity or type that it never is. */
+  private *partyMistakes(operator: string, operands: Operands): Generator<string> {
     const { left, right, entity_type: tested = '' } = operands;
     for (const party of PARTIES) {
       if (left?.Var !== party && right?.Var !== party) continue;
@@ -73,7 +74,10 @@ export class NeverTrue {
     }
   }
 
-  private *ofRequest(operator: string, { left, right, attr = [] }: Operands): Generator<string> {
+  private *actionAndContextMistakes(
+    operator: string,
+    { left, right, attr = [] }: Operands,
+  ): Generator<string> {
     if (left?.Var === 'action' && (operator === '==' || operator === 'in')) {
       for (const key of literalsIn(right).map(entityKey)) {
         if (this.actions.some(({ keys }) => keys.has(key))) continue;

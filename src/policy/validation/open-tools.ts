@@ -34,7 +34,11 @@ interface McpRule {
   readonly isOneTool: boolean;
 }
 
-/** Returns the warnings for a policy without `mcp.requireUseForTools`. */
+/**
+ * Returns the warnings for a policy without `mcp.requireUseForTools`. They concern rules on
+ * `mcp:use` alone: a plain permit (strictness 0) if the server's tools are permitted more widely,
+ * and a restricting rule if no equally strict rule covers the tools.
+ */
 export function rulesWithOpenTools(
   policies: readonly SourcePolicy[],
   schema: RuleActions,

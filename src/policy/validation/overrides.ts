@@ -2,6 +2,9 @@
  * Finds permits that appear to be exemptions. The strictest matching rule decides, so a permit
  * lifts nothing. Rules are compared by their form: one covers another if the other repeats or
  * narrows its scope, and has all of its conditions.
+ *
+ * A scope is encoded as marks: strings such as `principal in Team::"sre"`
+ * (`../analysis/scopes.ts`).
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { PARTIES, type RuleAction, type RuleActions } from '../analysis/rule-actions.js';
@@ -97,11 +100,11 @@ export class Overrides {
         other.exact.every((key, at) => key === undefined || key === (rule.exact[at] ?? key)),
     );
     if (overlapping.some((other) => exempts(other, rule))) return undefined;
-    const own = new Set(quotedIn(rule).flat());
+    const permitWords = new Set(quotedIn(rule).flat());
     const likeness = (other: ComparedRule): number => {
       const quoted = quotedIn(other);
       // A permit can write the subcommand "npm publish" as a program and an argument.
-      const shared = quoted.filter((words) => words.every((word) => own.has(word)));
+      const shared = quoted.filter((words) => words.every((word) => permitWords.has(word)));
       return new Set(shared.flat()).size + 1 / (quoted.length + 2);
     };
     return overlapping.sort((one, other) => likeness(other) - likeness(one))[0];
