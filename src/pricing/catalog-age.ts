@@ -63,9 +63,9 @@ export function undoneChange(
 ): string | undefined {
   const { data, before, after, predatesRelease, now } = replacement;
   const current = before.all(provider).find(({ id }) => id === model);
-  const given = data.find(({ id }) => id === provider)?.models.find(({ id }) => id === model);
-  if (current === undefined || given === undefined) return undefined;
-  const lost = lostDatedPrice(provider, current, given, now);
+  const incoming = data.find(({ id }) => id === provider)?.models.find(({ id }) => id === model);
+  if (current === undefined || incoming === undefined) return undefined;
+  const lost = lostDatedPrice(provider, current, incoming, now);
   if (lost !== undefined || predatesRelease) return lost;
   const bundled = new PriceCatalog().listedEntry(provider, model, now);
   const price = after.listedEntry(provider, model, now);
@@ -76,11 +76,11 @@ export function undoneChange(
 export function lostDatedPrice(
   provider: string,
   current: ModelInfo,
-  given: ModelInfo,
+  incoming: ModelInfo,
   now: Date,
 ): string | undefined {
   const since = lastChangeOf(current, now);
-  if (since <= lastChangeOf(given, now)) return undefined;
+  if (since <= lastChangeOf(incoming, now)) return undefined;
   return `lacks the price that ${provider}/${current.id} has had since ${since}`;
 }
 

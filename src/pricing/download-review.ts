@@ -4,7 +4,12 @@
  * part, matches other models' names, or seems older than the current one.
  *
  * The size of a change is measured from the installed catalog, never from an earlier download, so
- * small changes cannot add up. Pure.
+ * small changes cannot add up. The review does no I/O.
+ *
+ * Three sets of prices take part: the installed catalog, the last accepted download, and the new
+ * download, which has one listing per provider. A listing is first checked as a whole, for being
+ * outdated. Then each changed model is checked for doubts. A doubt is a sentence that says why the
+ * model is skipped.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
@@ -67,16 +72,16 @@ export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPri
 class Review {
   readonly skipped: string[] = [];
   readonly last: LastDownload;
-  private readonly before: PriceCatalog;
+  private readonly installed: PriceCatalog;
 
   constructor(
     private readonly basis: ReviewBasis,
     private readonly source: unknown,
   ) {
     const { installed, previous, previouslyAdded, previouslyReplaced = [], nowMs } = basis;
-    this.before = new PriceCatalog(installed?.providers, nowMs);
+    this.installed = new PriceCatalog(installed?.providers, nowMs);
     this.last = new LastDownload(
-      this.before,
+      this.installed,
       previous,
       previouslyAdded,
       previouslyReplaced,
@@ -85,6 +90,10 @@ class Review {
     );
   }
 
+  /**
+   * Returns one provider's accepted models. If its listing is unusable, the previous ones stay. For
+   * a required provider, that throws and rejects the whole download.
+   */
   modelsOf(id: string): ModelInfo[] {
     const { source, basis } = this;
     const previous = [...this.last.modelsOf(id)];
@@ -116,8 +125,8 @@ class Review {
       return;
     }
     if (this.seemsNewer(listing)) return;
-    const invalid = this.before.all(id).filter((model) => invalidIds.has(model.id));
-    const [sign] = lostSuccessors({ id, models: [...models, ...invalid] }, this.before);
+    const invalid = this.installed.all(id).filter((model) => invalidIds.has(model.id));
+    const [sign] = lostSuccessors({ id, models: [...models, ...invalid] }, this.installed);
     if (sign !== undefined) throw new Error(`it is older than the installed catalog: it ${sign}`);
   }
 
@@ -126,20 +135,24 @@ class Review {
    * catalogs grow. A renamed model counts once on each side.
    */
   private seemsNewer({ id, models }: Listing): boolean {
-    const known = new Set(this.before.ids(id));
+    const known = new Set(this.installed.ids(id));
     const listed = new Set(models.map((model) => model.id));
     const added = [...listed].filter((model) => !known.has(model));
     const missing = [...known].filter(
       (model) =>
-        !listed.has(model) && this.before.listedEntry(id, model, new Date(this.basis.nowMs)),
+        !listed.has(model) && this.installed.listedEntry(id, model, new Date(this.basis.nowMs)),
     );
     return added.length > 0 && added.length >= missing.length;
   }
 
+  /**
+   * Returns the listing's models that differ from the installed ones and raise no doubt, and the
+   * previous prices of those that are skipped or missing.
+   */
   private accepted(listing: Listing, previous: readonly ModelInfo[]): ModelInfo[] {
     const { id } = listing;
-    const after = this.before.withDownload([listing]);
-    const families = new ModelFamilies(this.before.models(id));
+    const after = this.installed.withDownload([listing]);
+    const families = new ModelFamilies(this.installed.models(id));
     const unchanged = new Set<string>();
     const changed = new Map<string, ModelInfo>();
     // Of two entries with one ID, the catalog uses the last.
@@ -163,26 +176,30 @@ class Review {
   }
 
   /** Returns a model's price changes, including those of announced prices and peak hours. */
-  private changesOf(provider: string, given: ModelInfo, after: PriceCatalog): PriceChange[] {
-    const { id: model } = given;
-    const known = this.before.all(provider).filter(({ id }) => id === model);
-    return sampleTimes([given, ...known], this.basis.nowMs)
+  private changesOf(provider: string, entry: ModelInfo, after: PriceCatalog): PriceChange[] {
+    const { id: model } = entry;
+    const known = this.installed.all(provider).filter(({ id }) => id === model);
+    return sampleTimes([entry, ...known], this.basis.nowMs)
       .map((atMs) => ({
         provider,
         model,
-        before: this.before.listedEntry(provider, model, new Date(atMs)),
+        before: this.installed.listedEntry(provider, model, new Date(atMs)),
         after: after.listedEntry(provider, model, new Date(atMs)),
       }))
       .filter((change) => !isDeepStrictEqual(change.before, change.after));
   }
 
+  /**
+   * Returns the doubts about a change from the installed catalog. A new model is compared with its
+   * nearest relative.
+   */
   private doubtsOf(
     change: PriceChange,
     listing: Listing,
     after: PriceCatalog,
     families: ModelFamilies,
   ): string[] {
-    const { before } = this;
+    const before = this.installed;
     const { provider, model } = change;
     const now = new Date(this.basis.nowMs);
     const doubts = priceDoubts(change);
@@ -204,27 +221,32 @@ class Review {
     return undone === undefined ? doubts : [...doubts, `the data ${undone}`];
   }
 
+  /** Returns a doubt if the model undoes a change of the last download, or drops its prices. */
   private doubtSinceLast(
     provider: string,
-    given: ModelInfo,
+    entry: ModelInfo,
     catalog: PriceCatalog,
   ): string | undefined {
-    const { id: model } = given;
+    const { id: model } = entry;
     const before = this.last.entryOf(provider, model);
     const after = catalog.listedEntry(provider, model, new Date(this.basis.nowMs));
-    const undone = this.last.undoneChange(provider, given, after);
+    const undone = this.last.undoneChange(provider, entry, after);
     if (undone !== undefined) return `the data ${undone}`;
     return before && droppedDoubts({ provider, model, before, after })[0];
   }
 
   /**
-   * Skips changed models whose rules match other models. It repeats, as one rule can hide another.
+   * Skips each changed model whose name-matching rule would also capture other models. The first
+   * rule that matches wins, so removing one can expose another, and the check repeats until none is
+   * left.
    */
   private removeBroadRules(listing: Listing, changed: Map<string, ModelInfo>): void {
     for (let size = Infinity; changed.size > 0 && changed.size < size; ) {
       size = changed.size;
-      const after = this.before.withDownload([{ id: listing.id, models: [...changed.values()] }]);
-      for (const { model, doubt } of broadRules(listing, this.before, after)) {
+      const after = this.installed.withDownload([
+        { id: listing.id, models: [...changed.values()] },
+      ]);
+      for (const { model, doubt } of broadRules(listing, this.installed, after)) {
         if (changed.delete(model)) this.skipped.push(doubt);
       }
     }

@@ -26,7 +26,11 @@ export class LastDownload {
   private readonly hasNewerModels: boolean;
   private readonly catalog: PriceCatalog;
 
-  /** Release 1.5 saved no `addedBefore`, so the accepted models stand in for it. */
+  /**
+   * `accepted` is the last download, and `source` the new data. `addedBefore` is the last
+   * download's `added`. A download that release 1.5 saved has none, so its accepted models stand
+   * in.
+   */
   constructor(
     private readonly installed: PriceCatalog,
     private readonly accepted: CatalogData,
@@ -68,23 +72,23 @@ export class LastDownload {
     throw new Error(`it is older than the last download: it ${sign}`);
   }
 
-  /** Returns why `given`, whose present prices are `entry`, seems older than the last download. */
+  /** Returns why `model`, whose present prices are `entry`, seems older than the last download. */
   undoneChange(
     provider: string,
-    given: ModelInfo,
+    model: ModelInfo,
     entry: PriceEntry | undefined,
   ): string | undefined {
-    const last = this.modelsOf(provider).find(({ id }) => id === given.id);
+    const last = this.modelsOf(provider).find(({ id }) => id === model.id);
     if (this.hasNewerModels) return undefined;
-    if (this.replacedBefore.includes(pricesDigest(provider, given))) {
-      return `returns ${provider}/${given.id} to the price of an earlier download`;
+    if (this.replacedBefore.includes(pricesDigest(provider, model))) {
+      return `returns ${provider}/${model.id} to the price of an earlier download`;
     }
     if (last === undefined) return undefined;
     const isUndone =
-      !isDeepStrictEqual(entry, this.entryOf(provider, given.id)) &&
-      isDeepStrictEqual(entry, this.installed.listedEntry(provider, given.id, this.now));
-    if (isUndone) return `returns ${provider}/${given.id} to its price before the last download`;
-    return lostDatedPrice(provider, last, given, this.now);
+      !isDeepStrictEqual(entry, this.entryOf(provider, model.id)) &&
+      isDeepStrictEqual(entry, this.installed.listedEntry(provider, model.id, this.now));
+    if (isUndone) return `returns ${provider}/${model.id} to its price before the last download`;
+    return lostDatedPrice(provider, last, model, this.now);
   }
 
   /** Returns digests of the downloaded prices that `next` or an earlier download has replaced. */

@@ -3,6 +3,9 @@
  * request can cost. Prices can vary by service tier, input length and region, and provider-run
  * tools add fees. Costs are in microusd, millionths of a US dollar, and rates are integers, so that
  * sums are exact.
+ *
+ * A call with several steps, such as one with an advisor or a fallback model, is priced step by
+ * step, each with the price of the model that ran it.
  */
 
 import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';

@@ -2,6 +2,10 @@
  * Looks up a model's list prices in the data that `@pydantic/genai-prices` ships, or in an update
  * of it, without network access. Import it dynamically: the data is large, and many configurations
  * do not need it.
+ *
+ * There are three layers: the bundled data, an update that `halo prices update` has installed, and
+ * a gateway's daily download. Each model has a rule that matches its names, and the first match
+ * wins.
  */
 import {
   calcPrice,
