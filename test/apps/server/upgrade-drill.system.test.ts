@@ -83,7 +83,15 @@ class Site {
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1, RELEASE_BEFORE_MIGRATIONS],
+  [
+    LAST_RELEASE,
+    RELEASE_1_5,
+    RELEASE_1_4,
+    RELEASE_1_3,
+    RELEASE_1_2,
+    RELEASE_0_1,
+    RELEASE_BEFORE_MIGRATIONS,
+  ],
   'an upgrade, a rollback and another upgrade fail no request',
   upgrade,
 );
