@@ -5,6 +5,9 @@
  * Owns the `revocations` stream, and the rows that stop a workload token from being replayed. One
  * catch-up read covers everything that can end a token. A batch of exchanges is one commit, with
  * its audit records. After a crash the state is replayed; issued tokens are not stored.
+ *
+ * A workload is a CI job or a pod, which exchanges its platform’s token for a Halos token. A
+ * "personal" agent acts for a user instead, and is listed under `personal` in `workloads.yaml`.
  */
 
 import { packAuthentication, stillAllowed } from '#identity/auth-cache.js';
@@ -125,13 +128,15 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
     },
     teams: (state, { user }, context) => {
       const teams = settings.of(teamsFile);
-      const own = new Set(teamsOf(teams, { groups: state.groups, links: state.bindings }, user));
+      const userTeams = new Set(
+        teamsOf(teams, { groups: state.groups, links: state.bindings }, user),
+      );
       const isKilled = (name: string) =>
         killOf(snapshotOf(state, context), 'team', name) !== undefined;
       const isKnown = (group: string): boolean =>
         state.groups.has(group) || (!!teams.signInGroups && state.groups.signIns.has(group));
       return teams.all
-        .filter(({ name }) => user === undefined || own.has(name))
+        .filter(({ name }) => user === undefined || userTeams.has(name))
         .map(({ models, ...team }) => ({
           ...team,
           ...(models && { models }),

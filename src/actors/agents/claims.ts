@@ -23,7 +23,7 @@ export const TOKEN_BYTES_MAX = 6 * 1024;
 export interface Root {
   readonly type: 'workload' | 'device' | 'session';
   readonly id: string;
-  /** The user's `generation` and `signedOut` counters at issuance; 0 for a workload. */
+  /** The user’s counters of deprovisionings and sign-outs at issuance; 0 for a workload. */
   readonly generation: number;
   readonly signedOut: number;
   /** Part of the thumbprint of a workload's holder key. It identifies one replica across tokens. */
@@ -40,7 +40,10 @@ export interface ActorProof {
   readonly root: Root;
   /** The user whom that token acts for, so that a gateway can match kills without a server. */
   readonly user?: string;
-  /** Set only by older releases, if the proof was derived from another token. See `standing.ts`. */
+  /**
+   * Set only in tokens of older releases, which accepted a proof that was derived from another
+   * token. `standing.ts` rejects a token that has it.
+   */
   readonly via?: readonly string[];
 }
 
@@ -71,7 +74,10 @@ export interface Claims {
   readonly halo: {
     readonly root: Root;
     readonly chain: readonly Link[];
-    /** The tag of the placeholders that the agent's hook denies. A derived token has none. */
+    /**
+     * A gateway can replace secrets in prompts with placeholders. This is the tag of the
+     * placeholders that the agent’s hook denies in tool calls. A derived token has none.
+     */
     readonly guard?: string;
     /**
      * Set only if a coding agent signed in directly: the secret that its settings give its hook.
@@ -125,10 +131,10 @@ export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
  */
 export function jobOf({ aud, halo, client_id: agent, scope, jti }: Claims): Job | undefined {
   const { type, id: workload, holder, run } = halo.root;
-  const isOwn = type === 'workload' && halo.chain.length === 1;
-  if (!isOwn || aud.length !== 1 || aud[0] !== HOOKS_AUDIENCE) return undefined;
-  const parts = run?.id === undefined ? [holder ?? jti] : [run.repository ?? '', run.id];
-  const runKey = JSON.stringify(parts);
+  const isUnderived = type === 'workload' && halo.chain.length === 1;
+  if (!isUnderived || aud.length !== 1 || aud[0] !== HOOKS_AUDIENCE) return undefined;
+  const runParts = run?.id === undefined ? [holder ?? jti] : [run.repository ?? '', run.id];
+  const runKey = JSON.stringify(runParts);
   return { workload, agent, scope: words(scope), root: jti, runKey, run };
 }
 

@@ -6,6 +6,9 @@
  *
  * Each way plans a token that exceeds neither its grant in `workloads.yaml` nor its parent. The
  * planned token is checked like a presented one, and `issued` then writes the audit record.
+ *
+ * A token’s "chain" has one link for each exchange that led to it, and its "root" is the workload,
+ * device or session that got the first token. A "run" is the CI job or pod of a workload.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -86,8 +89,11 @@ function forWorkload(draft: Issuing, token: WorkloadToken, request: TokenRequest
   const { agent, workload, run } = token;
   // `HOOKS_AUDIENCE` is left out of the default, so that adding it to an entry does not change what
   // a caller gets who names no audience.
-  const others = token.audiences.filter((one) => one !== HOOKS_AUDIENCE);
-  const allowed = request.audiences.length === 0 && others.length > 0 ? others : token.audiences;
+  const defaultAudiences = token.audiences.filter((one) => one !== HOOKS_AUDIENCE);
+  const allowed =
+    request.audiences.length === 0 && defaultAudiences.length > 0
+      ? defaultAudiences
+      : token.audiences;
   const aud = audiencesWithin(request, allowed, allowed.length === 1);
   const isForHalos = aud.every((one) => RUN_AUDIENCES.includes(one));
   const root = { ...workloadRoot(token), ...(run && isForHalos && { run }) };

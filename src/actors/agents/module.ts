@@ -1,4 +1,8 @@
-/** Declares the agents module: its settings, its stored data and the audit events of each write. */
+/**
+ * Declares the agents module, which issues short-lived access tokens to agents, such as in exchange
+ * for a CI job’s token, and revokes them. The declaration lists what the module stores and what it
+ * records in the audit log.
+ */
 
 import { defineModule } from '#storage/writes/module.js';
 import { agentAuditEvents } from './audit-events.js';
@@ -10,6 +14,7 @@ export const agentsModule = defineModule({
   settings: [workloadsFile],
   stored: { journal: ['revocations'], documents: ['token-replay'] },
   auditEvents: agentAuditEvents,
+  // Each write lists the audit events that it records.
   writes: {
     exchange: ['agent-token.issued'],
     issuePersonal: ['agent-token.issued'],

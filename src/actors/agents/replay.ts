@@ -2,6 +2,9 @@
  * Keeps a stolen workload token from being exchanged again, on any replica. Its first exchange
  * stores a row that lasts until the token expires. A later exchange is a renewal, and needs a fresh
  * proof of the holder key that the first one named. Each proof is accepted only once.
+ *
+ * A workload token is the JWT that a CI job or a pod gets from its platform. A holder key is a key
+ * pair that the workload creates itself, and which a thief of the token does not have.
  */
 import type { CodedError } from '#runtime/failure.js';
 import { fromJson } from '#runtime/json.js';
@@ -78,9 +81,10 @@ export function checkReplay(
 }
 
 /**
- * Finds the token's replay row, and the use that it records. Replicas of one workload can get
- * tokens with equal claims. The first such token uses the row for `replayId`, which older releases
- * check too. Each further one uses the row for its `issuanceId`.
+ * Finds the token’s replay row, and the use that it records. `replayId` identifies a token by its
+ * claims, but two pods of one workload can get tokens with equal claims. `issuanceId` tells those
+ * apart by their signatures. The first such token uses the row for `replayId`, which replicas of
+ * older releases check too during an upgrade. Each further one uses the row for its `issuanceId`.
  */
 function earlierUse(unit: OpenUnitOfWork, { replayId, issuanceId }: WorkloadToken) {
   const read = (id: string): { row: RowKey; used: Used | undefined } => {

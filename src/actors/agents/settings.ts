@@ -1,4 +1,9 @@
-/** `workloads.yaml`: which workloads and users can obtain agent tokens, and with what limits. */
+/**
+ * Parses and validates `workloads.yaml`, which specifies who can obtain agent tokens. An entry
+ * under `workloads` accepts the JWTs of a CI job or a pod, by their issuer and claims. An entry
+ * under `personal` lets users run an agent on their own behalf. Each entry’s "grant" limits the
+ * scope, audiences and lifetime of its tokens.
+ */
 
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import type { SettingsFile } from '#policy/files/settings-file.js';

@@ -1,4 +1,9 @@
-/** Checks a token's whole chain against revocations, devices, sessions, users and the kill list. */
+/**
+ * Checks whether an agent token is still valid. A token can be derived from another, and its
+ * "chain" lists all its ancestors. Its "root" is the workload, device or session that got the first
+ * one. A link that delegates to a sub-agent also has an `actor`: the token that proved that agent’s
+ * identity. The token is rejected if any of these is revoked, killed or deprovisioned.
+ */
 
 import type { Condition, Failure } from '#runtime/failure.js';
 import { problemFailure } from '#runtime/problem.js';
@@ -23,8 +28,8 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
     return problemFailure(agentProblems.agent_token_expired, 'The token has expired.');
   }
   for (const { agent, jti, actor } of halo.chain) {
-    // Older releases accepted a derived token as an actor proof, but any recipient of the
-    // sub-agent's token could have derived one.
+    // Older releases accepted a derived token as a sub-agent’s proof, and marked it with `via`. Any
+    // service that had received the sub-agent’s token could have derived one, so it is not trusted.
     if (actor?.via !== undefined)
       return revoked(`Token ${jti} has a derived actor proof.`, 'token_revoked');
     const ids = actor === undefined ? [jti] : [jti, actor.jti];

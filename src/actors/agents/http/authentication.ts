@@ -73,6 +73,11 @@ export function agentAuthenticatingActor(
   };
 }
 
+/**
+ * The callbacks of the forward-auth server. For each request it calls `digest` for the cache key.
+ * On a miss it has the token checked, and `allowed` builds the response to cache. `authorize` then
+ * compares that response with the audiences and scopes that this request’s query requires.
+ */
 export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   readonly paths = AGENT_AUTHENTICATION_PATHS;
   /** The current request's query. A proxy repeats it for a whole location, so parsing is cached. */

@@ -1,4 +1,8 @@
-/** The HTTP thread's side of agent identity: it verifies and signs, and the actor decides. */
+/**
+ * Issues and inspects agent tokens on an HTTP thread. This file does the cryptography: it verifies
+ * the signatures of presented tokens, and signs new ones. In between, the agents actor decides
+ * whether a token is issued or still valid, and with which claims.
+ */
 
 import type { Infer } from 'superstruct';
 import type { OutboundClient } from '#http/outbound/client.js';
@@ -108,6 +112,7 @@ export class AgentTokens {
     }
   }
 
+  /** Returns the caller that a token stands for at this audience, or the code that rejects it. */
   async credential(token: string, audience: string): Promise<AgentCredential> {
     const { claims, reason } = await this.inspect(token);
     if (reason !== undefined) return { rejected: reason };
@@ -115,6 +120,7 @@ export class AgentTokens {
     return { agent: agentContextOf(claims), caller: callerOf(claims) };
   }
 
+  /** Verifies a Halos access token, or else a workload’s JWT with its optional holder proof. */
   private async verified(
     sent: string,
     type: string | undefined,

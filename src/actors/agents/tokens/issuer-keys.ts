@@ -38,15 +38,21 @@ export class IssuerKeys {
     private readonly onFailure: (error: unknown) => void,
   ) {}
 
-  /** Verifies the token's signature. If `seeksKey` is false, an unknown key triggers no refresh. */
+  /**
+   * Verifies the token’s signature. Expired keys are reloaded first. If the token’s key is then
+   * unknown, the keys are reloaded and tried again, unless they were just loaded, `seeksKey` is
+   * false or the rate limit applies.
+   */
   async verify(token: string, seeksKey = true): Promise<Verdict> {
     const isDue = this.clock.monotonicMs() >= this.freshUntilMs;
     const isLoaded = isDue && (await this.refresh());
     const { keys } = this;
     if (keys === undefined) return 'unavailable';
     const verdict = await verifyWith(keys, token);
-    // Without a `kid`, a new key looks like a bad signature.
-    if (verdict === 'valid' || (verdict === 'invalid' && parseJws(token)?.header['kid'])) {
+    // A token without a `kid` that was signed with a new key looks like a bad signature. So a
+    // failure is final only if the token names its key.
+    const isDefinitelyInvalid = verdict === 'invalid' && parseJws(token)?.header['kid'];
+    if (verdict === 'valid' || isDefinitelyInvalid) {
       return verdict;
     }
     const withoutRefresh = verdict === 'invalid' ? 'invalid' : 'unavailable';

@@ -34,7 +34,10 @@ function keyOf(pem: string): Key {
   return { kid, privateKey, publicKey, jwk: { kty, crv, x, y, kid, alg: ALG, use: 'sig' } };
 }
 
-/** Of the two equivalent signatures, the one with the smaller s. */
+/**
+ * Returns, of the two equivalent signatures, the one with the smaller s. Only that form is issued
+ * and accepted, so nobody can turn a token into a second valid text.
+ */
 function lowS(signature: Buffer): Buffer {
   const s = BigInt(`0x${signature.toString('hex', 32)}`);
   if (s <= ORDER / 2n || s >= ORDER) return signature;
@@ -46,6 +49,10 @@ function lowS(signature: Buffer): Buffer {
 export class SigningKeys {
   readonly issuer: string;
   private readonly keys: readonly Key[];
+  /**
+   * The cache of verified tokens, in two generations. When `young` is full it replaces `old`, which
+   * is dropped. A hit in `old` is copied to `young`, so tokens in use stay.
+   */
   private young = new Map<string, Claims>();
   private old = new Map<string, Claims>();
   private youngLength = 0;

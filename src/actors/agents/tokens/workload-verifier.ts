@@ -1,4 +1,9 @@
-/** Finds the one `workloads.yaml` entry that matches and verifies a workload token. */
+/**
+ * Verifies a workload token: the JWT that a CI job or a pod gets from its platform, and exchanges
+ * for a Halos token. Its claims select entries of `workloads.yaml`, and the keys of exactly one of
+ * those must verify its signature. The result has that entry’s limits, and the IDs by which
+ * `../replay.ts` detects a second use.
+ */
 
 import { calculateJwkThumbprint, compactVerify, type JWK } from 'jose';
 import { digestOf } from '#identity/secrets.js';
