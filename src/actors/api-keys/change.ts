@@ -13,6 +13,11 @@ import { keyInfo } from './state.js';
 
 type Terms = Pick<StoredKey, 'models' | 'expiresAtMs'>;
 
+/**
+ * Applies a change. `onlyRestricts` is set when a change that a restore from backup has lost is
+ * redone from the audit log; only its restrictions then apply. If anyone but the owner sets the
+ * models or expiry, the key becomes "managed", and a rotation by its owner cannot widen them.
+ */
 export function change(draft: KeysDraft, input: ChangeKey): ApiKey {
   const { nowMs, evidence } = draft.unit;
   const key = requireKey(draft, input);

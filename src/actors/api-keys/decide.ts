@@ -1,6 +1,10 @@
 /**
  * Validates the creation, rotation and revocation of API keys, and turns each into a stored record
  * and an audit event. Only a digest of a secret is stored, so the secret is returned once.
+ *
+ * A rotation gives a key a new secret, and the old one keeps working for an "overlap". A key is
+ * "managed" if someone other than its owner has set its terms. Each key is stored in a numbered
+ * slot, which a new key can reuse after the key has ended.
  */
 
 import { matches } from '#client/admissions/hold-plan.js';
@@ -82,18 +86,18 @@ function newKey(draft: KeysDraft, input: CreateKey): Omit<StoredKey, 'digest'> {
 function freeSlot(draft: KeysDraft, user: string): number {
   const { state, unit } = draft;
   let oldest: StoredKey | undefined;
-  let own = 0;
+  let userKeyCount = 0;
   let slot = 1;
   for (; slot < state.keys.nextSlot || draft.at(slot) !== undefined; slot += 1) {
     const key = draft.at(slot);
     if (key === undefined) continue;
-    if (state.isListed(key, unit.nowMs)) own += Number(key.user === user);
+    if (state.isListed(key, unit.nowMs)) userKeyCount += Number(key.user === user);
     else if (key.expiresAtMs < (oldest?.expiresAtMs ?? Infinity)) oldest = key;
   }
   if (oldest && (slot > KEYS_MAX || unit.nowMs >= oldest.expiresAtMs + NAME_KEPT_MS)) {
     slot = oldest.slot;
   }
-  if (own < USER_KEYS_MAX && slot <= KEYS_MAX) return slot;
+  if (userKeyCount < USER_KEYS_MAX && slot <= KEYS_MAX) return slot;
   throw problemError(apiKeyProblems.api_key_limit_reached);
 }
 
@@ -124,11 +128,11 @@ function afterRotation(key: StoredKey, input: RotateKey, nowMs: number): StoredK
     (one) => one.untilMs === null && !one.onlyLowers,
   );
   // An owner who rotates a key cannot extend it, if an administrator has set its terms or limit.
-  const isBound = (isManaged || hasGivenLimit) && input.ofUser !== undefined;
-  if (isBound) requireNoMore(key, input, nowMs);
+  const isLimitedToTerms = (isManaged || hasGivenLimit) && input.ofUser !== undefined;
+  if (isLimitedToTerms) requireNoMore(key, input, nowMs);
   const usualMs = Math.min(lifetimeMsOf(key), TTL_SECONDS_MAX * SECOND_MS);
   const ttlMs = ttlSeconds === undefined ? usualMs : ttlSeconds * SECOND_MS;
-  const expiresAtMs = Math.min(nowMs + ttlMs, isBound ? key.expiresAtMs : Infinity);
+  const expiresAtMs = Math.min(nowMs + ttlMs, isLimitedToTerms ? key.expiresAtMs : Infinity);
   // After a restore has lost the current secret, applications can only have the one before it.
   const replaced = key.rotation?.isSecretLost ? key.oldSecret : currentSecretOf(key);
   const overlapEndMs = Math.min(nowMs + overlapSeconds * SECOND_MS, expiresAtMs);

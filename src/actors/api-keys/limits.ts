@@ -1,7 +1,12 @@
 /**
- * Changes an API key’s limit. The limit is an override in the key’s budget row, where admissions
- * enforce it. The key’s record has a copy, so that the limit survives a renamed budget, and one
- * commit changes both.
+ * Changes an API key’s spending limit, which is stored in two places. The first is an "override" (a
+ * limit that replaces the budget’s default) in the key’s row of the budget, where calls are checked
+ * against it. The second is a copy in the key’s record, so that the limit survives a renamed
+ * budget. One commit changes both.
+ *
+ * During a rolling upgrade or after a rollback, release 1.4 reads and writes only the row. So the
+ * two can disagree, and `LimitScan` finds those keys. A key’s `own` limit is the one that it was
+ * created with.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -66,18 +71,18 @@ function changeLimit<Result>(
   );
   const budgets = new BudgetWriter(unit, known);
   const budget = budgetOfKey(known.values(), key?.limits);
-  const copyRowToKey = ({ adoptsOwn }: { readonly adoptsOwn: boolean }): void => {
+  const copyRowToKey = ({ adoptsInitialLimit }: { readonly adoptsInitialLimit: boolean }): void => {
     if (key === undefined || budget?.name !== request.budget) return;
     const row = budgets.row(budget.name, key.id);
-    const limits = changedLimits(key, budget, row, { nowMs: unit.nowMs, adoptsOwn });
+    const limits = changedLimits(key, budget, row, { nowMs: unit.nowMs, adoptsInitialLimit });
     if (limits !== undefined) key = { ...key, limits };
     if (row.lacksKeyLimits) row.touch();
   };
   // The row is copied before the change too, which could replace a limit that release 1.4 has
   // stored only there.
-  copyRowToKey({ adoptsOwn: true });
+  copyRowToKey({ adoptsInitialLimit: true });
   const result = apply(budgets);
-  copyRowToKey({ adoptsOwn: request.isInitial === true });
+  copyRowToKey({ adoptsInitialLimit: request.isInitial === true });
   budgets.finish();
   if (key !== undefined && key !== stored) draft.put(key);
   return result;
@@ -85,14 +90,14 @@ function changeLimit<Result>(
 
 /**
  * Returns what the key’s record must hold to match its row, or undefined if its copy is current. If
- * `adoptsOwn` is set and the record has no limits yet, the row also supplies the limit with which
- * the key was created.
+ * `adoptsInitialLimit` is set and the record has no limits yet, the row also supplies the limit
+ * with which the key was created.
  */
 function changedLimits(
   { id, limits }: StoredKey,
   budget: Budget,
   row: UsageRow,
-  { nowMs, adoptsOwn }: { readonly nowMs: number; readonly adoptsOwn: boolean },
+  { nowMs, adoptsInitialLimit }: { readonly nowMs: number; readonly adoptsInitialLimit: boolean },
 ): KeyLimits | undefined {
   const overrides = row.overridesIn(budget);
   if (isDeepStrictEqual(overrides, unexpired(limits?.overrides ?? [], nowMs))) return undefined;
@@ -101,7 +106,7 @@ function changedLimits(
     ({ untilMs, reason, limit }) =>
       untilMs === null && (reason === INITIAL_LIMIT_REASON || (limit > 0 && limit < budget.limit)),
   );
-  const own = limits === undefined && adoptsOwn ? first : budget.keys?.ownLimitOf(id);
+  const own = limits === undefined && adoptsInitialLimit ? first : budget.keys?.ownLimitOf(id);
   return { budget: budget.name, period: budget.period, atMs: nowMs, overrides, own };
 }
 
@@ -111,12 +116,12 @@ function changedLimits(
  * passes the result of `take` to `copyLimits`.
  */
 export class LimitScan {
-  private waiting: string[] = [];
-  private found: BudgetSubject[] = [];
+  private unscannedIds: string[] = [];
+  private mismatched: BudgetSubject[] = [];
   /** The time of the last `take`, on the storage clock. */
   private nowMs = 0;
   private nextAtMs = 0;
-  private scanned: KnownBudgets | undefined;
+  private scannedBudgets: KnownBudgets | undefined;
 
   constructor(
     private readonly store: Pick<Store, 'documents'>,
@@ -127,14 +132,14 @@ export class LimitScan {
     const { nowMs } = this;
     if (defined === undefined || budgetOfKey(defined.values()) === undefined) return;
     await this.firstPeriods.load();
-    if (this.waiting.length === 0) {
-      if (nowMs === 0 || (nowMs < this.nextAtMs && defined === this.scanned)) return;
-      this.scanned = defined;
-      this.waiting = state.listed(nowMs).map(({ id }) => id);
+    if (this.unscannedIds.length === 0) {
+      if (nowMs === 0 || (nowMs < this.nextAtMs && defined === this.scannedBudgets)) return;
+      this.scannedBudgets = defined;
+      this.unscannedIds = state.listed(nowMs).map(({ id }) => id);
     }
     this.nextAtMs = nowMs + SCAN_PAUSE_MS;
     const known = withKeys(defined, state, this.firstPeriods);
-    const page = this.waiting.splice(0, SCANNED_MAX).flatMap((id) => {
+    const page = this.unscannedIds.splice(0, SCANNED_MAX).flatMap((id) => {
       const key = state.find(id);
       const budget = budgetOfKey(known.values(), key?.limits);
       return key && budget ? { key, budget } : [];
@@ -144,9 +149,10 @@ export class LimitScan {
       page.map(({ key, budget }) => usageKey(budget.name, key.id)),
     );
     const bodies = new Map(documents.map(({ id, body }) => [id, body]));
-    this.found = page.flatMap(({ key, budget }) => {
+    this.mismatched = page.flatMap(({ key, budget }) => {
       const row = new UsageRow(key.id, bodies.get(key.id), nowMs);
-      const isOutdated = changedLimits(key, budget, row, { nowMs, adoptsOwn: false }) !== undefined;
+      const isOutdated =
+        changedLimits(key, budget, row, { nowMs, adoptsInitialLimit: false }) !== undefined;
       return isOutdated || row.lacksKeyLimits ? { budget: budget.name, subject: key.id } : [];
     });
   }
@@ -154,6 +160,6 @@ export class LimitScan {
   /** Returns the keys whose copy or row is outdated, each only once. */
   take(nowMs: number): BudgetSubject[] {
     this.nowMs = nowMs;
-    return this.found.splice(0);
+    return this.mismatched.splice(0);
   }
 }

@@ -1,4 +1,9 @@
-/** Declares the API keys module: its stored data and the audit events of each write. */
+/**
+ * Declares the API keys module, which manages the long-lived keys with which scripts and
+ * applications call a gateway. The declaration lists what the module stores and what it records in
+ * the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { apiKeyAuditEvents } from './audit-events.js';
 import { apiKeys } from './contract.js';
@@ -8,6 +13,8 @@ export const apiKeysModule = defineModule({
   settings: [],
   stored: { journal: ['api-keys'] },
   auditEvents: apiKeyAuditEvents,
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
     create: ['api-key.created'],
     change: ['api-key.changed'],

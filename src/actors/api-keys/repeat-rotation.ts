@@ -1,7 +1,12 @@
 /**
- * Repeats a rotation that a restore has lost. The audit log has no secrets, so the new one cannot
- * come back, but every secret from before that rotation must end when it would have.
+ * Repeats a rotation of an API key that was lost when storage was restored from a backup.
+ *
+ * The restore brings back the secret that the rotation had replaced, perhaps because it had leaked.
+ * The rotation’s audit record shows when that secret should end, but does not have the new secret.
+ * So the replaced secret gets its end time again, and the key is left without a usable new secret
+ * until someone rotates it. If the key has already got a newer secret, that one keeps working.
  */
+
 import type { OldSecret, StoredKey } from '#identity/api-keys.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { SECOND_MS } from '#runtime/time/units.js';
