@@ -6,6 +6,9 @@
  * cursor. A sink's failure is stored with the cursor and retried after a delay; nothing is
  * skipped. A slow sink blocks only its own export, which holds one batch and no storage lock or
  * connection while it waits.
+ *
+ * A sink is a file or webhook that receives the audit log, and its cursor is the last record
+ * delivered. A term is this replica’s time as the lease’s holder.
  */
 
 import { CodedError } from '#runtime/failure.js';
@@ -100,7 +103,10 @@ export class Forwarder {
     }
   }
 
-  /** Exports one batch. `isLast` means that the sink has caught up. */
+  /**
+   * Exports one batch. If storage was restored from a backup, it only moves the cursor back to a
+   * record that the log still has. `isLast` means that the sink has caught up.
+   */
   private async step(
     loaded: LoadedCursor,
     term: ActiveTerm,

@@ -1,3 +1,8 @@
+/**
+ * Declares the audit export module, which sends the audit log to sinks: files, webhooks or Slack.
+ * The declaration lists what the module stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { auditExport } from './contract.js';
 
@@ -5,7 +10,8 @@ export const auditExportModule = defineModule({
   contract: auditExport,
   settings: [],
   stored: {
-    // A sink reports a restore if the storage epoch differs from the one in its cursor.
+    // A sink’s document holds its cursor: how far it has exported. The cursor includes the storage
+    // epoch, so a sink that finds another epoch reports that storage was restored.
     documentsWithEpoch: ['audit-sink'],
   },
   auditEvents: {},

@@ -1,4 +1,10 @@
-/** Reads the audit log after a cursor, and detects a cursor that belongs to a different history. */
+/**
+ * Reads the next audit records for a sink (an export destination). The sink’s cursor has the
+ * sequence number and hash of the last record that it received. After a restore from backup, the
+ * log can lack that record, or have another one under its number. The cursor also keeps some
+ * earlier positions ("marks"), and delivery then resumes from the newest one that still matches.
+ */
+
 import { CodedError } from '#runtime/failure.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
 import { type ChainMark, countContiguous, type SinkCursor } from './state.js';
@@ -23,20 +29,20 @@ export async function nextRecords(
 ): Promise<NextRecords> {
   if (cursor.seq < 0) return first(chain, limit);
   const page = await chain.page(cursor.seq - 1, limit + 1);
-  const [own] = page;
-  if (own?.seq === cursor.seq) {
-    if (own.hash !== cursor.hash) {
+  const [firstRead] = page;
+  if (firstRead?.seq === cursor.seq) {
+    if (firstRead.hash !== cursor.hash) {
       return { kind: 'restored', mark: await newestMark(chain, cursor) };
     }
     if (page.length === 1) await requireEnd(chain, cursor.seq);
     return contiguous(cursor, page.slice(1));
   }
-  if (own === undefined) {
+  if (firstRead === undefined) {
     const head = await chain.head();
     if (head.seq >= cursor.seq) throw damaged(cursor.seq);
     return { kind: 'restored', mark: await newestMark(chain, cursor) };
   }
-  if (own.seq > cursor.seq + 1) throw archived(cursor.seq + 1, own.seq - 1);
+  if (firstRead.seq > cursor.seq + 1) throw archived(cursor.seq + 1, firstRead.seq - 1);
   return contiguous(cursor, page.slice(0, limit));
 }
 
