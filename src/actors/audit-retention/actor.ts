@@ -76,6 +76,10 @@ export function retentionActor(environment: RetentionEnvironment): ActorDefiniti
 
 type Samples = Record<string, readonly Sample[]>;
 
+/**
+ * Runs the archiver and the indexer while this replica holds the lease, and serves the reads about
+ * archives. An obstacle is stored as a document, so that every replica can report the leader’s.
+ */
 class Retention implements PlainParts<typeof retention> {
   private unfollow: (() => Promise<void>) | undefined;
   /** The last round's obstacle while this replica leads. A full disk keeps it from being stored. */
@@ -128,7 +132,8 @@ class Retention implements PlainParts<typeof retention> {
   readonly runBatch = oneByOne;
 
   /**
-   * Samples the free disk space. Replicas have their own disks, so only a single server stores it.
+   * Samples the free disk space, to predict when a disk fills up. The samples are stored only with
+   * the file backend, because replicas on PostgreSQL each have their own disks.
    */
   async background(): Promise<void> {
     const { store, log } = this.environment;

@@ -9,6 +9,11 @@
  * 4. Once the event is chained and the file still matches it, the records leave the live log.
  *
  * Nothing is written, removed or deleted while an earlier archive is missing from the directory.
+ *
+ * A "draft" is an archive under a temporary name. An event is "chained" once it is part of the
+ * audit log’s hash chain. A "segment" is one file of the live log with the file backend, and the
+ * "disk reserve" is space set aside for when the disk is full. `HeldUp` ends a round with a reason
+ * that operators see.
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -141,6 +146,8 @@ export class Archiver {
     const { store } = this.environment;
     const obstacle = await this.removal.obstacle();
     let from = await this.oldestSeq();
+    // With an obstacle, this server only writes archives, and `halo-server trim-audit` must remove
+    // the records. `isTrimLate` notes that this is overdue.
     let isTrimLate = false;
     let previous: StoredArchive | undefined;
     while (this.term.isTrusted()) {

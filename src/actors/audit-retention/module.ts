@@ -1,3 +1,8 @@
+/**
+ * Declares the retention module, which moves old audit records from the live log to compressed
+ * archive files. The declaration lists what the module stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { retentionAuditEvents } from './audit-events.js';
 import { retention } from './contract.js';
@@ -7,5 +12,6 @@ export const retentionModule = defineModule({
   settings: [],
   stored: { documents: ['audit-archive', 'audit-archive-index', 'retention'] },
   auditEvents: retentionAuditEvents,
+  // Each write lists the audit events that it records.
   writes: { acceptMoved: ['audit.archives-moved'] },
 });

@@ -3,6 +3,8 @@
  * archives from the retention actor, skips those that their index rules out, and reads the others
  * one at a time on a CPU pool (`cpu-tasks.ts`). An archive that cannot be read is reported as an
  * omission, and does not fail the request.
+ *
+ * A "span" is a range of archived records, usually one archive file.
  */
 
 import { basename, dirname } from 'node:path';
@@ -43,6 +45,10 @@ export class ArchiveReader implements AuditArchives {
     return this.publicKeys[keyId];
   }
 
+  /**
+   * Searches span by span until the page is full or its time is up. `next` is where to continue,
+   * and `searched` is the share of all spans that is done.
+   */
   async search(search: ArchiveSearch): Promise<ArchivePage> {
     const { filter, isBack, limit } = search;
     const endMs = this.clock.monotonicMs() + PAGE_MS;
@@ -50,19 +56,20 @@ export class ArchiveReader implements AuditArchives {
     const spans = within(isBack ? [...all].reverse() : all, search);
     const records: ChainedRecord[] = [];
     const omitted: Omission[] = [];
-    let left = spans.length;
+    let spansLeft = spans.length;
     let next: number | undefined;
     for await (const { span, isRuledOut } of this.screened(spans, filter)) {
       const rest = { ...search, limit: limit - records.length };
       const found = (await obviousFault(span)) ?? (isRuledOut ? [] : await this.scan(span, rest));
       if (typeof found !== 'string') records.push(...found);
       else if (isInPeriod(span, filter)) omitted.push(omissionOf(span, found));
-      left -= 1;
+      spansLeft -= 1;
       if (records.length === limit) next = records.at(-1)?.seq;
-      else if (left > 0 && this.isPageOver(records, endMs)) next = span[isBack ? 'from' : 'to'];
+      else if (spansLeft > 0 && this.isPageOver(records, endMs))
+        next = span[isBack ? 'from' : 'to'];
       if (next !== undefined) break;
     }
-    return { records, next, omitted, searched: 1 - left / Math.max(1, all.length) };
+    return { records, next, omitted, searched: 1 - spansLeft / Math.max(1, all.length) };
   }
 
   async gaps(range: SeqRange): Promise<Omission[]> {

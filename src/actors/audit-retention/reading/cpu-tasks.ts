@@ -1,4 +1,9 @@
-/** Reads archives on a CPU pool. Each task holds one archive in memory, and checks it first. */
+/**
+ * The tasks that search, read and index audit archives. They run on a pool of worker threads, so
+ * that unpacking an archive does not block a request. An archive is a gzipped file with one audit
+ * record per line. Each task loads one into memory, and first checks its size and SHA-256.
+ */
+
 import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
@@ -50,6 +55,10 @@ function yieldToOtherThreads(): void {
   }
 }
 
+/**
+ * Returns the archive’s matching records. It first looks for byte strings that a match must contain
+ * ("needles"), parses only the lines that have them, and verifies each record that it returns.
+ */
 export function searchArchive({
   file,
   search,
@@ -59,9 +68,9 @@ export function searchArchive({
   if (typeof archive === 'string') return archive;
   const { filter, isBack, limit } = search;
   const needles = needlesOf(filter);
-  const isIn = (text: Buffer): boolean =>
+  const hasNeedles = (text: Buffer): boolean =>
     needles.every((choices) => choices.some((needle) => text.includes(needle)));
-  if (!isIn(archive.slice(search))) return [];
+  if (!hasNeedles(archive.slice(search))) return [];
   const hasParties = partyMatcher(filter);
   const from = Math.max(file.from, search.from);
   const to = Math.min(file.to, search.to);
@@ -69,7 +78,7 @@ export function searchArchive({
   for (let step = 0; step <= to - from && records.length < limit; step += 1) {
     const seq = isBack ? to - step : from + step;
     const line = archive.line(seq);
-    if (!isIn(line)) continue;
+    if (!hasNeedles(line)) continue;
     const text = line.toString();
     if (!hasParties(text) || !isWanted(text, filter)) continue;
     if (filter.ref !== undefined && parseObject(text)?.['ref'] !== filter.ref) continue;
