@@ -7,6 +7,9 @@
  *
  * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: those of
  * `StorageQueue`, and the retention options.
+ *
+ * "Seat usage" is the usage that coding agents on a subscription report themselves. A "stop" is a
+ * request that a rule did not allow, and a "trial" is the dry run of a candidate policy.
  */
 
 import { REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
@@ -119,16 +122,25 @@ function weigh({ kind, payload }: WriteOf<typeof calls>): number {
 /** The result of storing all of a batch's records that have no batch ID. */
 type AddedTogether = boolean | Promise<boolean>;
 
+/**
+ * Handles the actor’s calls. Every storage operation goes through `queue`. `runBatch` stores the
+ * records without a batch ID, such as hooks’, in one operation, and `background` prunes old
+ * records.
+ */
 class CallsActor implements PlainParts<typeof calls, AddedTogether> {
   private readonly store: CallStore;
   private readonly queue: StorageQueue;
+  /** Caches the spend of past days, as `seatSums` does for seat usage. */
   private readonly sums: PastSums<SpendRow>;
   private readonly seatSums: PastSums<SeatRow>;
   private readonly keys: KeyUsageReader;
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;
+  /** The last use of API keys in calls that the daily totals do not include. */
   private readonly keyUse: UnbilledKeyUse;
+  /** Determines the repository and client that each call is recorded with. */
   private readonly origins: CallOrigins;
+  /** Issues and checks the tokens with which devices report seat usage. */
   private readonly tokens: UsageTokens;
   private readonly recordsMax: number;
   /** Pruning is due when records of this weight have been added. */
@@ -312,11 +324,11 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
    * Stores the records with their daily totals and rule counts. A record from a clock that is ahead
    * counts at the current time.
    */
-  private add({ batchId, records: given }: AddCalls): Promise<boolean> {
+  private add({ batchId, records: received }: AddCalls): Promise<boolean> {
     return this.queue.write(async () => {
       const nowMs = this.clock.wallMs();
       const sinceMs = this.keptSinceMs;
-      const dated = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
+      const dated = received.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
       const settings = this.environment.settings.of(repositoriesFile);
       const all = await this.origins.resolve(dated, settings, this.days);
       const records = all
@@ -353,9 +365,9 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
     });
   }
 
-  private setRepository({ repository: given, ...session }: SessionRepository): Promise<null> {
+  private setRepository({ repository: reported, ...session }: SessionRepository): Promise<null> {
     const settings = this.environment.settings.of(repositoriesFile);
-    const repository = given && recordedRepository(given, settings);
+    const repository = reported && recordedRepository(reported, settings);
     return this.queue.write(() => this.sessions.set({ ...session, repository }));
   }
 

@@ -1,4 +1,8 @@
-/** Declares the calls module: its settings, its stored data, and why its writes are not audited. */
+/**
+ * Declares the calls module, which keeps the activity log (one record per model call, tool call,
+ * tunnel or hook call) and the totals behind spend reports. The declaration lists what the module
+ * stores and what it records in the audit log.
+ */
 
 import { defineModule } from '#storage/writes/module.js';
 import { calls } from './contract.js';
@@ -26,6 +30,8 @@ export const callsModule = defineModule({
     ],
   },
   auditEvents: {},
+  // No write of this module records an audit event. Each sentence is the reason why that write
+  // needs none.
   writes: {
     add: 'Call records are a log of their own; decisions are audited separately.',
     addSeatCalls: 'It only adds self-reported usage to reports.',

@@ -1,4 +1,9 @@
-/** Sums calls into daily totals, and daily totals into reports. */
+/**
+ * The arithmetic behind spend reports. `dailyTotals` runs when calls are stored, and sums them by
+ * day and by dimensions such as user and model. `spendReport` runs for a report: it resolves the
+ * period, sums those totals in slices of a month, and can keep only the costliest values.
+ */
+
 import { isBilled } from '#client/calls/call-record.js';
 import { problemError } from '#runtime/problem.js';
 import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
@@ -28,6 +33,7 @@ export const RANKED_MAX = 100_000;
 /** Days in one query: about 150,000 totals of 1,000 engineers. A month needs only one. */
 const SLICE_DAYS = 31;
 
+/** Sums stored daily totals into groups. */
 type Sum = CallStore['spend'];
 type Range = Pick<SpendReport, 'from' | 'to' | 'keptSince'>;
 
@@ -35,6 +41,10 @@ export function firstKeptDay(today: string): string {
   return addDays(today, 1 - TOTALS_DAYS);
 }
 
+/**
+ * Returns the amounts to add to the stored totals. A user’s prompt can cause many calls, so each
+ * total lists its prompts in `promptKeys`, and storage counts those that it has not seen.
+ */
 export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTotal[] {
   const totals = new Map<string, DailyTotal & { promptKeys: string[] }>();
   const prompts = new Set<string>();

@@ -10,8 +10,9 @@ const IDLE_KEYS_CACHED = 10_000;
 
 export class KeyUsageReader {
   /**
-   * The last use of each idle key up to a day, or ''. Finding it reads a year of all users' totals,
-   * and those days no longer change, because gateways retry records for only a week.
+   * Caches the day on which an idle key was last used, or '' for never, under
+   * `<last day searched> <key ID>`. Finding that day reads a year of all users’ totals. The result
+   * stays valid because gateways retry records for only a week, so older totals no longer change.
    */
   private readonly earlierUse = new RecentMap<string, string>(IDLE_KEYS_CACHED);
 
@@ -27,26 +28,26 @@ export class KeyUsageReader {
     today: string,
   ): Promise<KeyUsage[]> {
     const from = addDays(today, 1 - days);
-    const found = await usageBetween(this.store, ids, from, today);
-    const idle = findsEarlierUse ? ids.filter((id) => !found.has(id)) : [];
+    const usageByKey = await usageBetween(this.store, ids, from, today);
+    const idle = findsEarlierUse ? ids.filter((id) => !usageByKey.has(id)) : [];
     const earlier = await this.lastUse(idle, firstKeptDay(today), addDays(today, -days));
     for (const [id, lastUsedOn] of earlier) {
-      if (lastUsedOn) found.set(id, { id, lastUsedOn, microusd: 0 });
+      if (lastUsedOn) usageByKey.set(id, { id, lastUsedOn, microusd: 0 });
     }
     for (const [id, day] of unbilled) {
-      const { lastUsedOn = '', microusd = 0 } = found.get(id) ?? {};
+      const { lastUsedOn = '', microusd = 0 } = usageByKey.get(id) ?? {};
       const isWanted = findsEarlierUse || day >= from;
-      if (isWanted && day > lastUsedOn) found.set(id, { id, lastUsedOn: day, microusd });
+      if (isWanted && day > lastUsedOn) usageByKey.set(id, { id, lastUsedOn: day, microusd });
     }
-    return [...found.values()];
+    return [...usageByKey.values()];
   }
 
   private async lastUse(ids: readonly string[], from: string, to: string) {
     const days = new Map(ids.map((id) => [id, this.earlierUse.get(`${to} ${id}`)]));
     const unknown = ids.filter((id) => days.get(id) === undefined);
-    const found = await usageBetween(this.store, unknown, from, to);
+    const usageByKey = await usageBetween(this.store, unknown, from, to);
     for (const id of unknown) {
-      const day = found.get(id)?.lastUsedOn ?? '';
+      const day = usageByKey.get(id)?.lastUsedOn ?? '';
       days.set(id, day);
       this.earlierUse.set(`${to} ${id}`, day);
     }
@@ -60,8 +61,8 @@ async function usageBetween(
   from: string,
   to: string,
 ): Promise<Map<string, KeyUsage>> {
-  const found = new Map<string, KeyUsage>();
-  if (ids.length === 0) return found;
+  const usageByKey = new Map<string, KeyUsage>();
+  if (ids.length === 0) return usageByKey;
   const rows = await store.spend({
     from,
     to,
@@ -73,9 +74,9 @@ async function usageBetween(
   for (const { group, microusd } of rows) {
     const [id, day] = group;
     if (!id || !day) continue;
-    const known = found.get(id);
+    const known = usageByKey.get(id);
     const lastUsedOn = known !== undefined && known.lastUsedOn > day ? known.lastUsedOn : day;
-    found.set(id, { id, lastUsedOn, microusd: microusd + (known?.microusd ?? 0) });
+    usageByKey.set(id, { id, lastUsedOn, microusd: microusd + (known?.microusd ?? 0) });
   }
-  return found;
+  return usageByKey;
 }

@@ -11,7 +11,7 @@ import { OTHER, type RepositorySettings, recordedRepository } from '../settings.
 import type { Days } from '../totals/days.js';
 import type { SessionRepositories } from './session-repositories.js';
 
-/** Distinct values per day. The limit per caller keeps one of them from using up the other. */
+/** Distinct values per day. The lower limit per caller keeps one caller from using them all up. */
 const VALUES_MAX = { repository: 1_000, client: 100 };
 const CALLER_VALUES_MAX = { repository: 25, client: 10 };
 /** The days whose values are cached. A gateway retries records for a week. */
@@ -36,12 +36,13 @@ class DayValues {
   /** Returns the value, or `OTHER` if it is one too many. */
   admit(origin: Origin, caller: string, value: string): string {
     if (value === OTHER) return value;
-    const all = this.setOf(origin);
-    const own = this.setOf(`${origin}\n${caller}`);
-    const isFull = !all.has(value) && all.size >= VALUES_MAX[origin];
-    if (!own.has(value) && (isFull || own.size >= CALLER_VALUES_MAX[origin])) return OTHER;
-    all.add(value);
-    own.add(value);
+    const dayValues = this.setOf(origin);
+    const callerValues = this.setOf(`${origin}\n${caller}`);
+    const isFull = !dayValues.has(value) && dayValues.size >= VALUES_MAX[origin];
+    if (!callerValues.has(value) && (isFull || callerValues.size >= CALLER_VALUES_MAX[origin]))
+      return OTHER;
+    dayValues.add(value);
+    callerValues.add(value);
     return value;
   }
 
@@ -62,6 +63,10 @@ export class CallOrigins {
     private readonly sessions: SessionRepositories,
   ) {}
 
+  /**
+   * Returns the records with their final origins. A call without a repository gets that of its
+   * session, the client is labeled (`clientOf`), and the daily limits apply to billed calls.
+   */
   async resolve(
     records: readonly RecordedCall[],
     settings: RepositorySettings,
@@ -74,13 +79,13 @@ export class CallOrigins {
     const lookups = { left: LOOKUPS_MAX };
     const resolved: RecordedCall[] = [];
     for (const call of records) {
-      const { user = '', session = '', client, repository: given } = call;
+      const { user = '', session = '', client, repository: reported } = call;
       // A hook's client has no prompt cache, and its calls have no cost to attribute.
-      if (call.kind === 'hook' || (client === undefined && given === undefined)) {
+      if (call.kind === 'hook' || (client === undefined && reported === undefined)) {
         resolved.push(call);
         continue;
       }
-      const repository = given ?? sessions.get(user)?.get(session);
+      const repository = reported ?? sessions.get(user)?.get(session);
       const named = {
         ...call,
         ...(repository !== undefined && { repository: recordedRepository(repository, settings) }),

@@ -1,6 +1,8 @@
 /**
- * A block is a file of older call records. Its summary is stored as a document and kept in memory,
- * so that a query or a cleanup opens only the files that it needs.
+ * The summary of a block. The file backend keeps older call records in immutable files called
+ * blocks, each divided into compressed pages of `PAGE_RECORDS` records. A block’s summary is stored
+ * as a document and kept in memory, so that a query or a cleanup opens only the files that it
+ * needs.
  */
 
 import { join } from 'node:path';
@@ -14,6 +16,7 @@ export interface BlockSummary {
   /** The name of its file. */
   readonly id: string;
   readonly count: number;
+  /** The number of calls with the outcome `ok`. */
   readonly ok: number;
   /** The number of calls with another outcome than `ok`, by `callerOf`. */
   readonly failed: Readonly<Record<string, number>>;
@@ -21,9 +24,12 @@ export interface BlockSummary {
   readonly lastAtMs: number;
   readonly firstOkAtMs: number | undefined;
   readonly firstFailedAtMs: number | undefined;
-  /** The digests of the prompts that have been counted. */
+  /** Digests of the user prompts in this block, so that a later call does not count one again. */
   readonly prompts: readonly string[];
-  /** The pages on which each rule occurs. Unknown for a block of an earlier release. */
+  /**
+   * For each policy rule that the records name, the numbers of the pages that have it. Absent if an
+   * earlier release wrote the block; a search by rule then reads every page.
+   */
   readonly rulePages?: readonly (readonly [rule: string, pages: readonly number[]])[];
 }
 
@@ -31,25 +37,26 @@ export function activityFolder(dataDir: string): string {
   return join(dataDir, FOLDER);
 }
 
+/** Returns a short key for the user and agent that made a call. */
 export function callerOf({ user = '', agent = '' }: StoredCall): string {
   return digestOf(`${user}\n${agent}`);
 }
 
 /** Summarizes a block. `calls` must be sorted, oldest first. */
 export function summaryOf(id: string, calls: readonly StoredCall[]): BlockSummary {
-  const others = calls.filter(({ outcome }) => outcome !== 'ok');
+  const failedCalls = calls.filter(({ outcome }) => outcome !== 'ok');
   const failed: Record<string, number> = {};
-  for (const caller of others.map(callerOf)) failed[caller] = (failed[caller] ?? 0) + 1;
+  for (const caller of failedCalls.map(callerOf)) failed[caller] = (failed[caller] ?? 0) + 1;
   const prompts = new Set(calls.flatMap((call) => promptKeyOf(call) ?? []));
   return {
     id,
     count: calls.length,
-    ok: calls.length - others.length,
+    ok: calls.length - failedCalls.length,
     failed,
     firstAtMs: calls[0]?.atMs ?? 0,
     lastAtMs: calls.at(-1)?.atMs ?? 0,
     firstOkAtMs: calls.find(({ outcome }) => outcome === 'ok')?.atMs,
-    firstFailedAtMs: others[0]?.atMs,
+    firstFailedAtMs: failedCalls[0]?.atMs,
     prompts: [...prompts].map(digestOf),
     rulePages: rulePagesOf(calls),
   };

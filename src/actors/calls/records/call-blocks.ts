@@ -34,7 +34,12 @@ import type { SessionCosts } from './session-costs.js';
 /** The hex digits in a block's name: 128 bits. */
 const ID_DIGITS = 32;
 
+/**
+ * Queries, prunes and erases across all blocks. It keeps a summary of each in memory, to skip the
+ * files that cannot match. A file is never modified: every change writes a new block (`replace`).
+ */
 export class CallBlocks {
+  /** Digests of the user prompts in recent blocks, so that none is counted twice. */
   private prompts = new Set<string>();
   /** The blocks that have no command for the latest erasure’s filter. */
   private erased = { key: '', ids: new Set<string>() };
@@ -51,7 +56,7 @@ export class CallBlocks {
     private readonly commit: (documents: readonly DocumentChange[]) => Promise<void>,
     private readonly log: Log,
   ) {
-    this.adopt(blocks);
+    this.setBlocks(blocks);
   }
 
   static async open(
@@ -222,13 +227,14 @@ export class CallBlocks {
       documents.push({ op: 'put', kind: BLOCK_KIND, id: one.id, body, expiresAtMs: null });
     }
     await this.commit(documents);
-    this.adopt([...this.blocks.filter((one) => one !== old), ...added]);
+    this.setBlocks([...this.blocks.filter((one) => one !== old), ...added]);
     if (old !== undefined) await rm(join(this.folder, old.id), { force: true });
   }
 
   private async write(calls: readonly StoredCall[]): Promise<BlockSummary> {
     const bytes = await encodeBlock(calls);
-    // The names of the other blocks keep two with equal records apart.
+    // The ID is a hash of the contents. It also covers the other blocks’ IDs, so that two blocks
+    // with equal records get different files.
     const names = this.blocks.map(({ id }) => id).join();
     const id = hash('sha256', Buffer.concat([bytes, Buffer.from(names)]), 'hex').slice(
       0,
@@ -258,7 +264,7 @@ export class CallBlocks {
     }
   }
 
-  private adopt(blocks: readonly BlockSummary[]): void {
+  private setBlocks(blocks: readonly BlockSummary[]): void {
     this.blocks = blocks.toSorted((one, other) => one.firstAtMs - other.firstAtMs);
     const sinceMs = (this.blocks.at(-1)?.lastAtMs ?? 0) - PROMPT_KEPT_MS;
     const recent = this.blocks.filter(({ lastAtMs }) => lastAtMs >= sinceMs);
@@ -266,7 +272,10 @@ export class CallBlocks {
   }
 }
 
-/** Counts the call against its group's excess. Returns false if that is used up. */
+/**
+ * Returns whether to delete this call, and if so counts it. `excess` has how many records must
+ * still go: one number for successful calls, and one for each caller’s failed calls.
+ */
 function takeExcess(excess: Counts, call: StoredCall): boolean {
   if (call.outcome === 'ok') {
     excess.ok -= 1;

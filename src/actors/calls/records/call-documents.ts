@@ -89,6 +89,11 @@ export class CallDocuments implements CallStore {
     private readonly log = silentLog,
   ) {}
 
+  /**
+   * Stores a batch in one commit: its records as a new chunk, the updated totals and rule counts,
+   * and a mark that the batch was added. Memory is updated only after the commit. Returns false if
+   * the mark was already set, as for a retry.
+   */
   async add({ batchId, records, totals, ruleCounts = [] }: NewCalls): Promise<boolean> {
     const index = await this.loaded();
     const isCounted = (key: string) => index.prompts.has(key) || !!this.blocks?.hasPrompt(key);
@@ -101,6 +106,7 @@ export class CallDocuments implements CallStore {
       .map((one) => sumOf(one, this.counts.get(countIdOf(one))));
     const documents = [...sums.map(putTotal), ...counts.map(putCount)];
     if (records.length > 0) documents.push(put(KINDS.records, chunk, records, null));
+    // Batch IDs are numbered within a series. Each series has one document with a bit per batch.
     const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
     const row = { kind: KINDS.batches, id: series };
     let isNew = true;
@@ -202,7 +208,9 @@ export class CallDocuments implements CallStore {
     }
     if (blocks === undefined) return false;
     const isOver = index.recordCount + blocks.recordCount > retention.recordsMax;
-    // A hundredth of the limit may stay in memory, or each new record would become a block.
+    // Records move to a block once they weigh `BLOCK_WEIGHT` (a typical record weighs 1). Over the
+    // record limit they move sooner, but not below a hundredth of that limit, or each new record
+    // would become a block.
     const weightMin = Math.min(isOver ? retention.recordsMax / 100 : Infinity, BLOCK_WEIGHT);
     const isDiskFull = (await this.store.reserve?.status())?.isDiskFull === true;
     if (index.weight < weightMin || isDiskFull) return blocks.prune(retention);
@@ -268,7 +276,10 @@ export class CallDocuments implements CallStore {
   }
 }
 
-/** The stored totals after these are added. */
+/**
+ * Returns the stored totals after these are added. Without `hasRoom`, a total that would be new
+ * loses its repository, client and API key, so that it merges with others.
+ */
 function sumsWith(
   totals: readonly NewTotal[],
   index: CallIndex,

@@ -2,6 +2,9 @@
  * The copy in memory of the newest call records and of all daily totals, on which
  * `call-documents.ts` runs its queries. The file also has the matching, ordering and session sums
  * that the queries on blocks share.
+ *
+ * A "chunk" is the stored document that a batch of records came from, and a "block" is a file of
+ * older records. A record’s "weight" is its size, where a typical record weighs 1.
  */
 import {
   addMeasures,
@@ -34,7 +37,9 @@ interface Chunk {
 }
 
 export class CallIndex {
+  /** The IDs of the chunks whose records were all dropped. The caller deletes their documents. */
   readonly emptyChunks: string[] = [];
+  /** The daily totals, by day and then by key. */
   private readonly days = new Map<string, Map<string, DailyTotal>>();
   private entries: { call: StoredCall; readonly chunk: Chunk }[] = [];
   /** The `promptKeyOf` of the records. */
@@ -87,6 +92,7 @@ export class CallIndex {
     }
   }
 
+  /** Forgets the totals and records that are too old, and the oldest records over the limit. */
   drop({ sinceMs, recordsMax, firstDay }: Retention): void {
     for (const day of this.days.keys()) if (day < firstDay) this.days.delete(day);
     const entries = this.sorted();
@@ -147,6 +153,7 @@ export class CallIndex {
     }
   }
 
+  /** Returns the times of the oldest successful and the oldest failed call. */
   reach(): Reach {
     const oldest = (isOk: boolean) =>
       this.sorted().find(({ call }) => (call.outcome === 'ok') === isOk)?.call.atMs;

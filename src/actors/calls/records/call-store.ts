@@ -1,6 +1,10 @@
 /**
  * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
  * use documents and files. Only the calls actor uses it, and never concurrently.
+ *
+ * A daily total sums one day’s calls for one combination of "dimensions" (user, model and so on).
+ * The sums themselves, such as tokens and cost, are its "measures". A "prompt" is one request of a
+ * user, which can cause many model calls.
  */
 
 import { hash } from 'node:crypto';
@@ -230,8 +234,9 @@ export function promptKeyOf(call: StoredCall): string | undefined {
 }
 
 /**
- * The series and bit under which a batch is marked as added (`numbered-id.ts`). Any other kind of
- * ID gets a series of its own.
+ * Returns where a batch is marked as added. A gateway numbers its batches within a series
+ * (`numbered-id.ts`), and storage keeps one bitmap per series instead of a row per batch. An ID in
+ * any other format gets a series of its own.
  */
 export function batchBit(batchId: string): { readonly series: string; readonly bit: bigint } {
   const { series = `=${batchId}`, number = 0 } = parseNumberedId(batchId) ?? {};

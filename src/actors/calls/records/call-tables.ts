@@ -1,6 +1,10 @@
 /**
- * Call records and daily totals in PostgreSQL. Column names in queries come from fixed lists, never
- * from user input.
+ * The `CallStore` for PostgreSQL. `halo_calls` has one row per call: the whole record as JSON text,
+ * and a column for each field that queries filter by. `halo_spend` has the daily totals. Two more
+ * tables prevent double counting: `halo_call_batches` has a bit for each added batch, and
+ * `halo_prompts` has the user prompts that were counted.
+ *
+ * Column names in queries come from fixed lists, never from user input.
  */
 
 import { fromJson } from '#runtime/json.js';
@@ -268,6 +272,10 @@ export class CallTables implements CallStore {
     return (await this.sql.read(SUM_RULE_COUNTS, [sinceMs])).map(ruleCountOf);
   }
 
+  /**
+   * Picks the top sessions by `rank` among the newest `callsMax` matching calls. It then sums all
+   * calls of those sessions since `sinceMs`, whether or not they match the filter.
+   */
   private async rankedSessions(
     query: CallQuery,
     rank: 'max(at_ms)' | 'sum(microusd)',
@@ -319,6 +327,7 @@ export class CallTables implements CallStore {
   }
 }
 
+/** Returns the SQL that selects the newest matching calls before the query’s position. */
 function newest(columns: string, query: CallQuery, values: Values): string {
   const { filter, sinceMs, before, limit } = query;
   const conditions = [`at_ms >= ${values.of(sinceMs)}`];
@@ -338,7 +347,8 @@ function conditionsOf(filter: CallFilter, values: Values): string[] {
   for (const name of CALL_FILTERS) {
     const value = filter[name];
     if (value === undefined) continue;
-    // Plans are generic, so the indexes of failed calls apply only if the text has their condition.
+    // The indexes of failed calls are partial, with the condition `outcome <> 'ok'`. A generic plan
+    // does not know the parameters, so it uses those indexes only if the SQL spells that out.
     if (name === 'outcome' && value !== 'ok') conditions.push(`outcome <> 'ok'`);
     if (name !== 'outcome' || value !== FAILED)
       conditions.push(`${columnOf(name)} = ${values.of(value)}`);

@@ -1,4 +1,8 @@
-/** Lists calls with their summaries, and searches their masked text. For auditors' routes. */
+/**
+ * Lists and searches calls for auditors. A call record often lacks the call’s text, such as its
+ * command or a tool’s arguments. That text is in the audit record of the call’s decision, whose ID
+ * is its "ref". These functions read a summary of that record, and attach it to the call.
+ */
 
 import type { RouteContext } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -43,7 +47,11 @@ export async function withSummaries(
   return joined(items, await summariesOf(ask, refs, isWhole));
 }
 
-/** Searches the calls' text, newest first, in any letter case. Skips calls that `keeps` rejects. */
+/**
+ * Searches the calls’ text, newest first and in any letter case. It reads pages of calls with their
+ * summaries until it has enough matches or `SEARCH_MS` has passed, and `last` lets the caller
+ * continue. Calls that `keeps` rejects are skipped.
+ */
 export async function searchCalls(
   { ask, clock }: Pick<RouteContext, 'ask' | 'clock'>,
   query: ListCalls,

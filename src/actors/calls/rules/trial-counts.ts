@@ -28,6 +28,7 @@ const RULE_EXAMPLES_MAX = 20;
 export const TRIED_KINDS = ['hook', 'model', 'tool', 'egress', 'other'] as const;
 export type TriedKind = (typeof TRIED_KINDS)[number];
 
+/** How the proposed policy’s result for a call differs from the active policy’s `result`. */
 export interface Difference {
   readonly direction: 'stricter' | 'looser';
   readonly rules: readonly string[];
@@ -63,6 +64,7 @@ export interface CountTrial {
 
 export type Example = Omit<ChangedCall, 'direction' | 'rules'> & Pick<TriedCall, 'user' | 'atMs'>;
 
+/** The calls that one rule would have made stricter, or looser. */
 export interface Tally {
   /** The rule's ID, or `ANY_RULE`. */
   readonly rule: string;
@@ -80,7 +82,10 @@ export interface TrialCounts {
   skipped: number;
   readonly users: string[];
   readonly tallies: Tally[];
-  /** Release 1.3 keeps the next two, but does not add to them. */
+  /**
+   * The calls by kind, and below by matched rule. During an upgrade, replicas of release 1.3
+   * preserve these two fields but do not add to them, so they can be too low.
+   */
   kinds?: Partial<Record<TriedKind, number>>;
   matched?: { readonly rule: string; calls: number }[];
 }
@@ -129,6 +134,7 @@ export class TrialDocuments {
   }
 }
 
+/** Adds one call to the totals and, if its result would change, to the tally of each rule. */
 function count(counts: TrialCounts, { user, atMs, kind, matched, changed }: TriedCall): void {
   const { users, tallies } = counts;
   counts.calls += 1;

@@ -1,6 +1,6 @@
 /**
- * Stores the self-reported usage of subscription seats. It is kept in documents on both backends,
- * apart from everything that counts billed money.
+ * Stores seat usage: the usage that a coding agent on a flat-rate subscription (a seat) reports
+ * about itself. It is kept in documents on both backends, apart from the totals of billed money.
  *
  * Clients retry their reports, so each counted call leaves a mark: a short digest of its ID, kept
  * per device. A call's mark and its amounts are written in one commit, so it counts once.
@@ -62,7 +62,11 @@ export async function lastReportAtMs(store: Store, device: string): Promise<numb
   return found && (fromJson(found.body) as number);
 }
 
-/** Adds a device's calls. Returns how many were outside the window or beyond a limit. */
+/**
+ * Adds a device’s calls in one commit. Each call without a mark gets one, and is added to its
+ * user’s daily totals and session sums. Returns how many were dropped, because they were outside
+ * the window or beyond a limit.
+ */
 export async function addSeatCalls(
   store: Store,
   { device, user, team, calls }: AddSeatCalls,

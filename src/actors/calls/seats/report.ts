@@ -1,4 +1,9 @@
-/** Sums the stored seat usage into a report. */
+/**
+ * Builds the report of seat usage: what coding agents on flat-rate subscriptions have reported
+ * about themselves. Storage has one document per day and user (`documents.ts`). The report reads
+ * the period’s documents in pages, filters their rows, and groups them by the query’s `by`.
+ */
+
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { Store, StoredDocument } from '#storage/store.js';

@@ -1,4 +1,8 @@
-/** What the routes of reports share: whose calls they cover, and for which days. */
+/**
+ * What the routes of call reports share: their period parameters, and their scope. Most reports
+ * exist in several variants (for all users, for the signed-in user under `/me`, and for a team’s
+ * lead). One function defines all variants of a route, and a `Scope` supplies the differences.
+ */
 
 import { optional } from 'superstruct';
 import type { RouteCaller } from '#http/routes/route.js';
@@ -30,6 +34,7 @@ const user = { user: optional(userName()) };
  */
 export interface Scope<Path extends string = '/api/v1' | '/api/v1/me'> {
   readonly isOwn: boolean;
+  /** Inserted into the operation’s ID, as `whose` is into its summary. */
   readonly id: string;
   readonly whose: string;
   readonly path: Path;
