@@ -47,6 +47,10 @@ const SUMMARY_FILES_MAX = 4;
 /** The sources of settings whose changes a gateway's Git commit does not explain. */
 const NOT_COMMITTED = ['keys', 'price catalog'];
 
+/**
+ * Compares a gateway’s or the server’s settings with the stored ones, and audits any difference. A
+ * secret setting is reported as a `fingerprint`, and only its HMAC is stored.
+ */
 export function noteSettings(draft: ConfigDraft, note: NoteSettings): null {
   const { gateway, host, settings } = note;
   const { unit, gateways, recorder } = draft;
@@ -106,6 +110,10 @@ export async function recordedPolicy(
   return { recorded, versions: { before: await packedPolicy(store, last), after } };
 }
 
+/**
+ * Audits a policy change, which the caller has compared with the version `note.recorded`. Returns
+ * false if another replica has recorded a different version since, so the comparison is outdated.
+ */
 export function notePolicy(draft: ConfigDraft, note: NotePolicy): boolean {
   const { digest, commit, host: name, difference } = note;
   const body = draft.unit.document(POLICY_KEY);

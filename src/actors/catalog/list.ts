@@ -1,6 +1,9 @@
 /**
  * Lists what the gateways have published. Gateways with the same URL and configuration revision
  * appear as one catalog, which has the problems of all their processes.
+ *
+ * A catalog has a gateway’s URL, models and MCP servers. A roster lists the processes that share a
+ * gateway’s token, each with its health.
  */
 import { CATALOG_LIMITS } from '#client/catalog.js';
 import { fromJson } from '#runtime/json.js';
@@ -30,14 +33,24 @@ export async function listCatalogs(
     const name = gateways.byId.get(gateway)?.name;
     if (name === undefined) continue;
     const { isOfProcess, problem, failing, ...stored } = fromJson(body) as Stored;
-    const own = [
+    const healthReports = [
       ...(isOfProcess ? [] : [{ problem, failing }]),
       ...processReports(rosterOf(gateway), nowMs),
     ];
     const key = `${stored.url} ${stored.revision}`;
-    const same = distinct.get(key);
-    const reports = [...(same?.reports ?? []), ...own.map((one) => ({ gateway, name, ...one }))];
-    distinct.set(key, { gateway, name, ...stored, ...same, models: merged(stored, same), reports });
+    const duplicate = distinct.get(key);
+    const reports = [
+      ...(duplicate?.reports ?? []),
+      ...healthReports.map((one) => ({ gateway, name, ...one })),
+    ];
+    distinct.set(key, {
+      gateway,
+      name,
+      ...stored,
+      ...duplicate,
+      models: merged(stored, duplicate),
+      reports,
+    });
   }
   return [...distinct.values()].map((catalog) => ({ ...catalog, ...summaryOf(catalog.reports) }));
 }
