@@ -1,11 +1,14 @@
 /**
- * Provides a user's current access token for an MCP server, and refreshes it when it is due.
+ * Provides a user’s current OAuth access token for an MCP server, and refreshes it when it is due.
+ * The user’s stored login there is a "connection". Its decrypted tokens are its "grant", and its
+ * "revision" is an ID that changes whenever the tokens do.
  *
  * A refresh token may work only once, so only one thread of one replica may use it. That thread
- * first takes the connection's claim, a short lease in storage, and the others poll meanwhile.
- * Every caller then reads the result back from storage before using it. Each HTTP thread has one
- * instance.
+ * first takes the connection’s "claim", a short lease in storage, and the others poll meanwhile.
+ * Every caller then reads the result back from storage before using it. A refresh is "forced" if
+ * the MCP server rejected a token that had not expired. Each HTTP thread has one instance.
  */
+
 import type { ConnectionAccess } from '#client/admissions/connection-types.js';
 import { delay } from '#runtime/time/clock.js';
 import type { FlowServices } from './connect-flow.js';
@@ -22,7 +25,7 @@ const WAIT_MS = 8_000;
 const WAIT_WITH_TOKEN_MS = 2_000;
 /** How often a thread checks on another thread's refresh. */
 const POLL_MS = 100;
-/** If the MCP server rejects a replacement that is this new, another one would not help. */
+/** If the MCP server rejects a token this soon after a forced refresh, no new one is tried. */
 const FORCED_MS = 10_000;
 /** During a storage outage, new tokens are kept in memory for about ten minutes. */
 const STORE_ATTEMPTS_MAX = 1_200;
@@ -59,7 +62,7 @@ export class AccessTokens {
     const { ask, clock } = this.services;
     const { name: server, url, proxy } = declared;
     const startMs = clock.monotonicMs();
-    let awaited: string | undefined;
+    let awaitedRevision: string | undefined;
     for (;;) {
       const { items, nowMs } = await ask(connections).ofUser(user);
       const connection = items.find((one) => one.server === server);
@@ -72,7 +75,9 @@ export class AccessTokens {
       const isForced = revision === rejected;
       const isUsable = !isForced && nowMs < (connection.expiresAtMs ?? Infinity);
       const isDue = isForced || nowMs >= (connection.refreshAtMs ?? Infinity);
-      if (!isDue || (isUsable && revision !== (awaited ?? revision))) return access;
+      // A token that arrived while this call waited is used even if it is already due again.
+      const isReplaced = awaitedRevision !== undefined && revision !== awaitedRevision;
+      if (!isDue || (isUsable && isReplaced)) return access;
       if (refreshToken === undefined) {
         if (isUsable) return access;
         const cause = isForced ? 'rejected' : 'expired';
@@ -81,17 +86,21 @@ export class AccessTokens {
       }
       if (isForced && nowMs < forcedAtMs + FORCED_MS) return { status: 'rejected' };
       const leftMs = startMs + (isUsable ? WAIT_WITH_TOKEN_MS : WAIT_MS) - clock.monotonicMs();
+      // Give up if the time is over, or if refreshes are paused after a failure.
       if (leftMs <= 0 || nowMs < (pause?.untilMs ?? 0)) {
         return isUsable ? access : unavailable(connection);
       }
-      awaited = revision;
+      awaitedRevision = revision;
       const isClaimed = nowMs < (connection.claim?.untilMs ?? 0);
       const refresh = { declared, connection, grant, refreshToken, isForced };
-      await this.within(leftMs, this.shared(refresh, isClaimed));
+      await this.waitAtMost(leftMs, this.joinOrStartRefresh(refresh, isClaimed));
     }
   }
 
-  private shared(refresh: Refresh, isClaimed: boolean): Promise<void> {
+  /**
+   * Joins this thread’s attempt, or starts one. If another thread has the claim, it only pauses.
+   */
+  private joinOrStartRefresh(refresh: Refresh, isClaimed: boolean): Promise<void> {
     const { revision } = refresh.connection;
     const known = this.running.get(revision);
     if (known !== undefined) return known;
@@ -102,33 +111,34 @@ export class AccessTokens {
   }
 
   /** Waits for `work`, but at most `ms`. The work continues after that. */
-  private within(ms: number, work: Promise<void>): Promise<void> {
+  private waitAtMost(ms: number, work: Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.services.clock.schedule(resolve, ms);
       void work.then(resolve, reject).finally(() => timer.cancel());
     });
   }
 
+  /** Takes the claim, requests new tokens and stores them. Does nothing if the claim is denied. */
   private async refresh(refresh: Refresh): Promise<void> {
     const { ask, clock } = this.services;
     const { declared, grant, refreshToken, isForced } = refresh;
     const { user, server, revision } = refresh.connection;
-    const held = { user, server, revision, claim: this.grants.newId() };
+    const claimed = { user, server, revision, claim: this.grants.newId() };
     // Counted from before the claim, so that the request cannot outlast it.
     const endMs = clock.monotonicMs() + REFRESH_MS;
     const store = ask(connections);
-    const isHeld = await store.claim({ ...held, isForced }).catch(async (error: unknown) => {
+    const isGranted = await store.claim({ ...claimed, isForced }).catch(async (error: unknown) => {
       // The claim may have been stored nevertheless.
-      await store.release({ ...held, reason: null });
+      await store.release({ ...claimed, reason: null });
       throw error;
     });
-    if (!isHeld) return;
+    if (!isGranted) return;
     const issued = await this.grants
       .withRequests(declared, endMs - clock.monotonicMs(), (requests) =>
         requests.refresh(grant, refreshToken),
       )
-      .catch((error: unknown) => this.onFailure(held, refresh, error));
-    if (issued !== undefined) await this.store(refresh, issued);
+      .catch((error: unknown) => this.onFailure(claimed, refresh, error));
+    if (issued !== undefined) await this.storeTokens(refresh, issued);
   }
 
   /**
@@ -136,26 +146,30 @@ export class AccessTokens {
    * connection. Any other rejection could be about the client, such as an expired secret, so later
    * calls try the grant again.
    */
-  private async onFailure(held: ByClaim, refresh: Refresh, error: unknown): Promise<undefined> {
+  private async onFailure(claimed: ByClaim, refresh: Refresh, error: unknown): Promise<undefined> {
     const { ask, log } = this.services;
-    const { user, server, revision } = held;
+    const { user, server, revision } = claimed;
     const reason = reasonOf(error);
     log.warn({ user, server, reason }, 'A connection could not be refreshed.');
     const { registration: id } = refresh.grant.client;
     // A rejected client is discarded only once, or each retry would also discard its replacement.
-    const isNew = renewalErrorOf(refresh.connection) !== reason;
-    if (id !== undefined && isNew && oauthCodeOf(error) === 'invalid_client') {
+    const isNewFailure = renewalErrorOf(refresh.connection) !== reason;
+    if (id !== undefined && isNewFailure && oauthCodeOf(error) === 'invalid_client') {
       await ask(connections).register({ id, sealed: null });
     }
     if (endsGrant(error)) {
       await ask(connections).end({ user, server, revision, cause: 'rejected' });
     } else {
-      await ask(connections).release({ ...held, reason, isRejected: isRejection(error) });
+      await ask(connections).release({ ...claimed, reason, isRejected: isRejection(error) });
     }
     return undefined;
   }
 
-  private async store({ connection, isForced }: Refresh, issued: Issued): Promise<void> {
+  /**
+   * Stores new tokens, with retries, because the old refresh token may no longer work. If the
+   * connection was deleted meanwhile, the new tokens are revoked.
+   */
+  private async storeTokens({ connection, isForced }: Refresh, issued: Issued): Promise<void> {
     const { ask, clock } = this.services;
     const { user, server, revision } = connection;
     const { grant, expiresAtMs, scope } = issued;

@@ -78,7 +78,8 @@ export class ConnectFlow {
       if (!hasGrant) return { status: 'ended', ...known };
       const renewalError = renewalErrorOf(stored);
       if (renewalError === undefined) return { status: 'connected', ...known };
-      // Not a new status, on which the `halod` of release 1.1.0 would fail.
+      // Reported as `ended`, because `halod` of release 1.1.0 fails on a status that it does not
+      // know.
       return { status: 'ended', renewalError, ...known };
     });
   }
@@ -96,7 +97,7 @@ export class ConnectFlow {
       const route = checkRoute(declared, this.services.outbound);
       return { server: declared.name, redirectUri, ...keyless, ...found, ...route };
     };
-    return this.counted(() => Promise.all(servers.map(checkOne)));
+    return this.withinStepLimit(() => Promise.all(servers.map(checkOne)));
   }
 
   /** Returns the authorization URL. Only this session can complete the attempt. */
@@ -104,7 +105,7 @@ export class ConnectFlow {
     const declared = this.serverNamed(server);
     const redirectUri = this.redirectUriOf(server);
     const key = { user: caller.user, server };
-    return this.step(declared, async (requests) => {
+    return this.runStep(declared, async (requests) => {
       const attempt = async (authority: Authority): Promise<string> => {
         const client =
           (await requests.configuredClient(authority)) ??
@@ -113,6 +114,8 @@ export class ConnectFlow {
       };
       const authority = await requests.discover();
       return attempt(authority).catch((error: unknown) => {
+        // Halos may have added the scope `offline_access` to get a refresh token. If the server
+        // rejects the request, try again without it.
         const narrowed = isRejection(error) && withoutAddedScope(authority, declared);
         if (!narrowed) throw error;
         this.services.log.warn({ server }, RETRY_WARNING);
@@ -142,9 +145,9 @@ export class ConnectFlow {
     if (response.error === 'invalid_scope' && authority !== undefined) {
       this.services.log.warn({ server }, RETRY_WARNING);
       const narrowed = { ...pending, authority };
-      return this.step(declared, (requests) => this.openAttempt(caller, requests, narrowed));
+      return this.runStep(declared, (requests) => this.openAttempt(caller, requests, narrowed));
     }
-    const { grant, expiresAtMs, scope } = await this.step(declared, (requests) =>
+    const { grant, expiresAtMs, scope } = await this.runStep(declared, (requests) =>
       requests.exchange(pending, response).catch(async (error: unknown) => {
         const { registration: id } = pending.client;
         if (id !== undefined && oauthCodeOf(error) === 'invalid_client') {
@@ -248,12 +251,13 @@ export class ConnectFlow {
     return true;
   }
 
-  private async step<T>(
+  /** Runs one step’s OAuth requests with a timeout, and converts their errors for the user. */
+  private async runStep<T>(
     server: DeclaredServer,
     work: (requests: OAuthRequests) => Promise<T>,
   ): Promise<T> {
     try {
-      return await this.counted(() => this.grants.withRequests(server, STEP_MS, work));
+      return await this.withinStepLimit(() => this.grants.withRequests(server, STEP_MS, work));
     } catch (error) {
       if (error instanceof CodedError) throw error;
       if (oauthCodeOf(error) === 'access_denied') {
@@ -266,7 +270,7 @@ export class ConnectFlow {
     }
   }
 
-  private async counted<T>(work: () => Promise<T>): Promise<T> {
+  private async withinStepLimit<T>(work: () => Promise<T>): Promise<T> {
     if (this.steps >= STEPS_MAX) throw problemError(httpProblems.overloaded);
     this.steps += 1;
     try {

@@ -1,4 +1,18 @@
-/** The writes of the connections actor. Each runs under the lock of the documents that it uses. */
+/**
+ * The writes of the connections actor. A connection is a user’s OAuth login at an MCP server. Each
+ * write runs under the lock of the documents that it uses.
+ *
+ * - Connecting: `register` stores an OAuth client, `begin` stores an attempt, `resume` consumes it
+ *   at the callback, and `connect` stores the tokens.
+ * - Refreshing: `claim` gives one thread a short lease on the refresh token. `refreshed` stores the
+ *   new tokens, and `release` gives up the claim after a failure.
+ * - Ending: `disconnect` and `purge` delete connections, and `end` drops tokens that no longer
+ *   work.
+ *
+ * `sealed` is an encrypted value, and `reseal` replaces it after a key rotation. A "revision" is an
+ * ID that changes with the tokens, so that a late write cannot affect newer ones.
+ */
+
 import type { Party } from '#audit/format/event.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -68,7 +82,7 @@ export const WRITES: Writes<typeof connections, Draft> = {
   purge: {
     rows: ofUser,
     decide: (draft, { user }) => {
-      const ended = all(draft, user).filter((one) => draft.state.isEnded(one));
+      const ended = connectionsOf(draft, user).filter((one) => draft.state.isEnded(one));
       for (const one of ended) remove(draft, one, SERVER, 'deprovisioned');
       return ended;
     },
@@ -77,7 +91,7 @@ export const WRITES: Writes<typeof connections, Draft> = {
   release: {
     rows: ofUser,
     decide: (draft, { claim: id, reason, isRejected, ...key }) => {
-      const found = unchanged(draft, key);
+      const found = findAtRevision(draft, key);
       if (found?.claim?.id !== id) return null;
       const pause = reason === null ? undefined : { untilMs: draft.unit.nowMs + PAUSE_MS, reason };
       const rejection = isRejected && reason ? { revision: key.revision, reason } : found.rejection;
@@ -89,7 +103,7 @@ export const WRITES: Writes<typeof connections, Draft> = {
   end: {
     rows: ofUser,
     decide: (draft, { cause, ...key }) => {
-      const found = unchanged(draft, key);
+      const found = findAtRevision(draft, key);
       if (found === undefined) return null;
       recordEnd(draft, found, SERVER, cause);
       put(draft, {
@@ -105,7 +119,7 @@ export const WRITES: Writes<typeof connections, Draft> = {
   reseal: {
     rows: ofUser,
     decide: (draft, { sealed, ...key }) => {
-      const found = unchanged(draft, key);
+      const found = findAtRevision(draft, key);
       if (found !== undefined) put(draft, { ...found, sealed });
       return null;
     },
@@ -143,12 +157,12 @@ function connect(draft: Draft, { lifetimeMs, ...input }: Connect): null {
 /** Grants the right to refresh, unless it is held or paused. An expired claim is extended once. */
 function claim(draft: Draft, { claim: id, isForced, ...key }: NewClaim): boolean {
   const { nowMs } = draft.unit;
-  const found = unchanged(draft, key);
+  const found = findAtRevision(draft, key);
   if (found === undefined) return false;
-  const { claim: held, pause } = found;
-  if (nowMs < Math.max(held?.untilMs ?? 0, pause?.untilMs ?? 0)) return false;
-  if (held !== undefined && !held.isOverdue) {
-    put(draft, { ...found, claim: { ...held, untilMs: nowMs + OVERDUE_MS, isOverdue: true } });
+  const { claim: existing, pause } = found;
+  if (nowMs < Math.max(existing?.untilMs ?? 0, pause?.untilMs ?? 0)) return false;
+  if (existing !== undefined && !existing.isOverdue) {
+    put(draft, { ...found, claim: { ...existing, untilMs: nowMs + OVERDUE_MS, isOverdue: true } });
     return false;
   }
   put(draft, {
@@ -190,16 +204,16 @@ function expiry(lifetimeMs: NewTokens['lifetimeMs'], nowMs: number) {
   return { refreshAtMs: expiresAtMs - Math.min(REFRESH_MARGIN_MS, lifetimeMs / 2), expiresAtMs };
 }
 
-function all({ unit }: Draft, user: string): readonly StoredConnection[] {
+function connectionsOf({ unit }: Draft, user: string): readonly StoredConnection[] {
   return connectionsIn(unit.document(userKey(user)));
 }
 
 function find(draft: Draft, { user, server }: ConnectionKey): StoredConnection | undefined {
-  return all(draft, user).find((one) => one.server === server);
+  return connectionsOf(draft, user).find((one) => one.server === server);
 }
 
 /** The connection, if it still has the tokens of that revision. */
-function unchanged(draft: Draft, key: AtRevision): StoredConnection | undefined {
+function findAtRevision(draft: Draft, key: AtRevision): StoredConnection | undefined {
   const found = find(draft, key);
   return found?.revision === key.revision && found.sealed !== null ? found : undefined;
 }
@@ -214,7 +228,7 @@ function remove(draft: Draft, connection: StoredConnection, by: Party, cause: st
 }
 
 function replace(draft: Draft, { user, server }: ConnectionKey, added: StoredConnection[]): void {
-  const items = [...all(draft, user).filter((one) => one.server !== server), ...added];
+  const items = [...connectionsOf(draft, user).filter((one) => one.server !== server), ...added];
   if (items.length === 0) draft.unit.deleteDocument(userKey(user));
   else draft.unit.putDocument(userKey(user), JSON.stringify({ items }), null);
 }

@@ -1,4 +1,8 @@
-/** Describes stored connections for administrators. Nothing that it returns contains a token. */
+/**
+ * Lists connections (users’ OAuth logins at MCP servers) for administrators. Nothing that it
+ * returns contains a token.
+ */
+
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import type { SettingsEnvironment } from '#storage/writes/actor-parts.js';
@@ -37,6 +41,11 @@ export class Inventory {
     return { items, next: isFull ? documents.at(-1)?.id : undefined };
   }
 
+  /**
+   * Describes a connection. It is `retired` if `connections.yaml` no longer has its server at that
+   * URL, and `ended` if its tokens are gone, unreadable or cannot be renewed. `excessScopes` is set
+   * if it has more scopes than the file now declares.
+   */
   private describe(stored: StoredConnection): ListedConnection {
     const { user, server, url, connectedAtMs, sealed, scope } = stored;
     const grant = this.vault.openGrant(stored);

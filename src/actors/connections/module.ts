@@ -1,29 +1,35 @@
-/** Declares the connections module: its settings, its stored data and each write's audit events. */
+/**
+ * Declares the connections module, which stores users’ own OAuth logins at MCP servers, so that a
+ * gateway can call such a server as the user. The declaration lists what the module stores and what
+ * it records in the audit log.
+ */
 
 import { defineModule } from '#storage/writes/module.js';
 import { connectionAuditEvents } from './audit-events.js';
 import { connections } from './contract.js';
 import { connectionsFile } from './settings.js';
 
-const NOT_YET = 'It grants nothing until the user has connected.';
-const SAME_GRANT = 'It maintains a grant whose creation is recorded.';
+const UNAUDITED_SETUP = 'It grants nothing until the user has connected.';
+const UNAUDITED_UPKEEP = 'It maintains a grant whose creation is recorded.';
 
 export const connectionsModule = defineModule({
   contract: connections,
   settings: [connectionsFile],
   stored: { documents: ['connections', 'connection-attempt', 'connection-client'] },
   auditEvents: connectionAuditEvents,
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
-    register: NOT_YET,
-    begin: NOT_YET,
-    resume: NOT_YET,
+    register: UNAUDITED_SETUP,
+    begin: UNAUDITED_SETUP,
+    resume: UNAUDITED_SETUP,
     connect: ['connection.created'],
     disconnect: ['connection.ended'],
     purge: ['connection.ended'],
     end: ['connection.ended'],
-    claim: SAME_GRANT,
-    release: SAME_GRANT,
-    refreshed: SAME_GRANT,
-    reseal: SAME_GRANT,
+    claim: UNAUDITED_UPKEEP,
+    release: UNAUDITED_UPKEEP,
+    refreshed: UNAUDITED_UPKEEP,
+    reseal: UNAUDITED_UPKEEP,
   },
 });

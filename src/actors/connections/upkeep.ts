@@ -2,6 +2,9 @@
  * Background work on stored connections: deletes and revokes those of deprovisioned users, and
  * encrypts the others with the current key. Every replica does it, and a document's lock decides
  * which one gets the tokens to revoke.
+ *
+ * A connection is a user’s OAuth login at an MCP server. To "reseal" one is to encrypt its tokens
+ * again, after a key rotation.
  */
 import type { OutboundClient } from '#http/outbound/client.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -43,7 +46,10 @@ export class Upkeep {
     this.grants = new Grants(environment.connections ?? NO_CONNECTIONS, environment);
   }
 
-  /** Does one step of the work. If it rejects, the next step repeats it. */
+  /**
+   * Does one step: checks the users whose status recently changed (`unchecked`), and then one page
+   * of the periodic scan, if that is due. If it rejects, the next step repeats the work.
+   */
   async run(state: ConnectionsState): Promise<void> {
     const { store, clock, settings } = this.environment;
     // A revocation must use the declared proxy.
@@ -52,7 +58,7 @@ export class Upkeep {
     if (users.length > 0) {
       for (const user of users) state.unchecked.delete(user);
       try {
-        await this.check(state, await store.documents(users.map(userKey)));
+        await this.purgeDeprovisioned(state, await store.documents(users.map(userKey)));
       } catch (error) {
         for (const user of users) state.unchecked.add(user);
         throw error;
@@ -68,7 +74,7 @@ export class Upkeep {
   private async scanPage(state: ConnectionsState): Promise<void> {
     const { store, clock, log, settings } = this.environment;
     const page = await store.listDocuments(USER_KIND, this.scan.afterId, PAGE_MAX);
-    await this.check(state, page);
+    await this.purgeDeprovisioned(state, page);
     const items = page.flatMap(({ body }) => connectionsIn(body));
     await Promise.all(items.filter((one) => !state.isEnded(one)).map((one) => this.reseal(one)));
     this.scan.afterId = page.at(-1)?.id ?? '';
@@ -83,7 +89,10 @@ export class Upkeep {
     this.scan = { afterId: '', dueMs, checked: 0, resealed: 0, unreadable: 0 };
   }
 
-  private async check(state: ConnectionsState, page: readonly StoredDocument[]): Promise<void> {
+  private async purgeDeprovisioned(
+    state: ConnectionsState,
+    page: readonly StoredDocument[],
+  ): Promise<void> {
     const purges = page.map(async ({ body }) => {
       const ended = connectionsIn(body).find((one) => state.isEnded(one));
       if (ended === undefined) return;

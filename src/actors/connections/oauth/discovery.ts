@@ -2,6 +2,10 @@
  * Finds an MCP server's authorization server: its challenge or a well-known URL leads to protected
  * resource metadata (RFC 9728), which names the issuer (RFC 8414 or OpenID Connect Discovery).
  * What `connections.yaml` declares replaces the result of that step.
+ *
+ * `reach` has the server’s entry in `connections.yaml` and the means to send it requests. The
+ * "challenge" is the `WWW-Authenticate` header with which the server answers a request without a
+ * token.
  */
 import { isWebhookAddress } from '#delivery/webhook-address.js';
 import { parseObject } from '#runtime/json.js';
@@ -201,9 +205,9 @@ function issuerOf(server: DeclaredServer, described: Metadata): string {
 }
 
 /**
- * Fetches the issuer's metadata. RFC 8414 §3.3 requires metadata to name the issuer that it was
- * fetched for. Entra ID and Atlassian break that, which is accepted where it gives no host
- * another's endpoints.
+ * Fetches the issuer’s metadata. RFC 8414 §3.3 requires it to name the issuer that it was fetched
+ * for. Entra ID and Atlassian break that rule, so three mismatches are accepted below. None lets
+ * one host supply the endpoints of another host’s issuer.
  */
 async function issuerMetadata(reach: Reach, issuer: string, mayRefer = true): Promise<Metadata> {
   const { server } = reach;

@@ -45,7 +45,10 @@ export interface AuthorizationResponse {
 }
 
 /**
- * Describe this class's errors only with `reasonOf`, because the library's own can contain tokens.
+ * Sends OAuth requests with the `openid-client` library, through `guardedRequest`. An `Authority`
+ * is a discovered authorization server, a `Party` adds the client that Halos uses there, and a
+ * `Grant` adds a user’s tokens. Describe this class’s errors only with `reasonOf`, because the
+ * library’s own messages can contain tokens.
  */
 export class OAuthRequests {
   constructor(
