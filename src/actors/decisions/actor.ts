@@ -103,6 +103,15 @@ export function decisionsActor(environment: DecisionsEnvironment): ActorDefiniti
   return streamActor(decisions, environment, parts, bounds);
 }
 
+/**
+ * The actor’s handlers, which `streamActor` calls. For each batch of writes it calls `needs` (what
+ * to lock), `draft` (the batch’s uncommitted state), the `writes`, `decided` and, after the commit,
+ * `committed`. Between batches, `background` polls for a new policy, and `due` returns the writes
+ * that the actor sends to itself.
+ *
+ * A read that returns `Escalate` continues as that write. `trials` is the optional trial of a
+ * candidate policy, which evaluates the same requests and changes no decision.
+ */
 class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, DecisionsDraft> {
   readonly follows = [KILL_LIST_STREAM, GATEWAYS_STREAM, REQUESTS_STREAM];
   readonly shares = [directoryView, linksView, groupsView];
@@ -112,7 +121,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     ...decideRequests,
     decide: (draft, input) => {
       const decided = draft.decide(input);
-      this.seen.noteDecision(input);
+      this.seenNames.noteDecision(input);
       if (this.environment.trials?.wantsCalls && 'ref' in decided) {
         const { state, unit } = draft;
         draft.forTrial.push({ input, ref: decided.ref, atMs: unit.nowMs, state });
@@ -121,12 +130,12 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     },
     listDenied: (draft, input) => {
       const denied = draft.listDenied(input);
-      this.seen.noteList(input);
+      this.seenNames.noteList(input);
       return denied;
     },
   };
 
-  private readonly seen = new SeenNames();
+  private readonly seenNames = new SeenNames();
   private readonly process: DecidingProcess;
   private readonly explanations: Explanations;
 
@@ -153,7 +162,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     prepare: (state, input, context) => {
       const prepared = prepareAllow(state, input, context, this.process);
       if (prepared === undefined) return new Escalate('decide', input);
-      this.seen.noteDecision(input);
+      this.seenNames.noteDecision(input);
       const { trials } = this.environment;
       if (trials?.wantsCalls && 'ref' in prepared) {
         trials.add([{ input, ref: prepared.ref, atMs: context.storeTimeMs, state }]);
@@ -162,10 +171,10 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     },
     devicesOf: (_, ref) => devicesOfApproval(this.environment.store, ref),
     waiting: (state, { user, ...page }, { storeTimeMs }) => {
-      const askers = user === undefined ? undefined : state.links.namesOf(user);
+      const userNames = user === undefined ? undefined : state.links.namesOf(user);
       const isWanted = (approval: Approval): boolean =>
         !isAbandoned(approval, state.pastKills, storeTimeMs) &&
-        (askers?.some((name) => approval.askers.includes(name)) ?? true);
+        (userNames?.some((name) => approval.askers.includes(name)) ?? true);
       return waitingApprovals(this.environment.store, page, isWanted);
     },
     explain: (_, summaries) => this.explanations.of(summaries),
@@ -180,7 +189,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     requiresUseForTools: () => this.holder.active?.requireUseForTools ?? false,
     names: async () => ({
       policy: this.holder.active?.names ?? NO_POLICY_NAMES,
-      seen: await this.seen.all(this.environment.store),
+      seen: await this.seenNames.all(this.environment.store),
     }),
     mandate: (state, id, { storeTimeMs }) =>
       readMandate(this.environment.store, id, this.standing(state, storeTimeMs)),
@@ -210,10 +219,12 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     return this.holder.active?.settings(mandatesFile) ?? mandatesFile.absent;
   }
 
+  /** Returns the `aud` that a mandate must have: the ID of this installation’s audit log. */
   private audience(): Promise<string> {
     return chainIdOf(this.environment.store.evidence);
   }
 
+  /** Returns what a mandate’s current status is computed from. */
   private standing(state: DecisionsState, nowMs: number): Standing {
     return { state, policy: this.holder.active, nowMs };
   }
@@ -284,7 +295,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
 
   due(_: DecisionsState, storeTimeMs: number): readonly WriteOf<typeof decisions>[] {
     if (this.holder.unaudited !== undefined) return [NOTE_POLICY];
-    const names = this.seen.take(storeTimeMs);
+    const names = this.seenNames.take(storeTimeMs);
     return names.length === 0 ? [] : [{ kind: 'noteNames', payload: names }];
   }
 
@@ -303,7 +314,9 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     if (decided === undefined) return null;
     const { by, decision, expiresAtMs } = decided;
     if (caller !== undefined && (caller.type !== by.type || caller.id !== by.id)) return null;
-    // Only an approval's document names the run, so a job can read no other decision.
+    // Only a decision that opened an approval has an expiry. A CI job may read only the decisions
+    // of its own run (`runKey`), and only an approval’s document names the run. So a job gets null
+    // for any decision without an approval.
     if (expiresAtMs === undefined) return caller?.runKey === undefined ? { decision } : null;
     const [document] = await store.documents(approvalKeys(ref));
     const expired = { decision, approval: { status: 'expired', expiresAtMs } } as const;

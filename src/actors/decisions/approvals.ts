@@ -5,6 +5,9 @@
  * `approved` or `denied`, and it can be `withdrawn` until it is used. The caller then repeats its
  * request, which redeems an approved one, once. An approval identifies its request by an HMAC, so
  * it allows no other request. A tool call names no approval: an index by that HMAC finds it.
+ *
+ * A "ref" is the ID of an audit record, and an approval is stored under the ref of the decision
+ * that opened it. A request is a tool call if it has `arguments`.
  */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
@@ -85,7 +88,11 @@ export class ApprovalsDraft {
     return approval && { ref: ref as string, approval };
   }
 
-  /** Why the approval does not allow this request; undefined if it does. */
+  /**
+   * Returns a code for why the approval does not allow this request, or undefined if it does.
+   * `parties` are the users, agents and others behind the request: a kill of any of them since it
+   * was approved invalidates the approval.
+   */
   unusable(
     approval: Approval | undefined,
     input: NormalizedDecide,
@@ -93,10 +100,14 @@ export class ApprovalsDraft {
   ): string | undefined {
     if (approval === undefined) return 'unknown';
     const { caller } = input;
-    const isSame = this.recorder.isHmac(labelOf(input), canonical(input), approval.requestHmac);
-    const isCaller = isSameCaller(approval.caller, caller);
+    const isSameRequest = this.recorder.isHmac(
+      labelOf(input),
+      canonical(input),
+      approval.requestHmac,
+    );
+    const isOriginalCaller = isSameCaller(approval.caller, caller);
     // A tool call's HMAC already covers its caller, except that all gateways count as one.
-    if (!isSame || !(isCaller || input.arguments)) return 'of_another_request';
+    if (!isSameRequest || !(isOriginalCaller || input.arguments)) return 'of_another_request';
     if (approval.status !== 'approved') return approval.status;
     const { by = '', backedBy } = approval;
     if (backedBy !== undefined && !this.activeGrants(by).some(({ id }) => id === backedBy)) {
@@ -149,6 +160,7 @@ export class ApprovalsDraft {
     this.put(keyOf(input, ref), { ...approval, status: 'redeemed', redeemedBy });
   }
 
+  /** Approves or denies a pending approval. A user cannot settle their own request. */
   settle(input: DecideApproval, status: 'approved' | 'denied'): Settled {
     const { key, approval } = this.find(input.ref);
     const owners = [...approval.askers, ...input.users];
@@ -157,7 +169,7 @@ export class ApprovalsDraft {
       throw problemError(decisionProblems.approval_own);
     }
     if (approval.status !== 'pending') return { isDone: false, approval: approvalInfo(approval) };
-    const capped = status === 'approved' ? this.capped(approval, input) : approval;
+    const capped = status === 'approved' ? this.cappedByTemporaryRole(approval, input) : approval;
     return this.record(key, input, capped, status);
   }
 
@@ -181,10 +193,12 @@ export class ApprovalsDraft {
     return this.record(key, input, { ...approval, isCanceled: true }, 'withdrawn').isDone;
   }
 
+  /** Decrypts the unmasked request of an open approval, and audits who saw it. */
   reveal({ ref, by }: Pick<Settle, 'ref' | 'by'>): ExactRequest {
     const { approval } = this.find(ref);
     const body = this.unit.document(exactKey(ref));
-    // An older release ends an approval without deleting the encrypted request.
+    // During a rolling upgrade, a replica of an older release can end an approval without deleting
+    // the encrypted request. So the approval’s status is checked too.
     const isKept = body !== undefined && isOpen(approval) && this.unit.nowMs < approval.expiresAtMs;
     const exact = isKept ? decryptRequest(ref, body, this.recorder) : undefined;
     if (exact === undefined) throw problemError(decisionProblems.nothing_to_reveal);
@@ -200,7 +214,7 @@ export class ApprovalsDraft {
   }
 
   /** Limits an approval by a temporary approver, so that it ends with their role. */
-  private capped(approval: Approval, { by, temporary }: Settle): Approval {
+  private cappedByTemporaryRole(approval: Approval, { by, temporary }: Settle): Approval {
     if (temporary === undefined) return approval;
     const backing = backingGrants(this.activeGrants(by.id), temporary.permanent, ['approver']);
     if (backing === undefined)

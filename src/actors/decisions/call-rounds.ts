@@ -40,6 +40,7 @@ export class CallRounds {
     private readonly recorder: EvidenceRecorder,
   ) {}
 
+  /** Returns the key under which the next round is awaited. `call` is the call’s HMAC. */
   followUpKey(call: string, round: string): DocumentKey {
     return { kind: ROUND_KIND, id: this.recorder.hmac(ROUND_KIND, `${call} ${round}`) };
   }
@@ -61,10 +62,10 @@ export class CallRounds {
 
   /** Stores an allowed round under its follow-up's key. Returns false if there is no such round. */
   awaitFollowUp({ ref, round }: ContinueCall): boolean {
-    const found = this.find(allowedRoundKey(ref));
-    if (found === undefined) return false;
+    const allowedRound = this.find(allowedRoundKey(ref));
+    if (allowedRound === undefined) return false;
     this.unit.deleteDocument(allowedRoundKey(ref));
-    this.put(this.followUpKey(found.call, round), found);
+    this.put(this.followUpKey(allowedRound.call, round), allowedRound);
     return true;
   }
 

@@ -2,6 +2,11 @@
  * Requests a decision, and retries with the inputs that the actor reports missing: the users of
  * devices, a posture, the documents of a tool call's approval, mandates or budget holds. The active
  * policy determines which of these a request needs; most need none.
+ *
+ * The actor does not wait for other actors in the middle of a batch. It returns `missing` instead,
+ * and the functions here fetch those inputs on the caller’s side. A posture is a device’s
+ * compliance status, a mandate is an approval signed in advance, and a hold reserves budget for a
+ * call.
  */
 
 import { httpProblems } from '#http/problems/problems.js';
@@ -45,21 +50,24 @@ export interface Redemption {
 
 /** Returns the decision. Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
 export function decide(ask: Ask, input: Decide, redemption?: Redemption): Promise<Decided> {
-  return untilComplete(ask, input, (whole) => ask(decisions).decide(whole), redemption);
+  return untilComplete(ask, input, (completed) => ask(decisions).decide(completed), redemption);
 }
 
 /** As `decide`, but the caller must commit the result's `event`, if it has one. */
 export function prepare(ask: Ask, input: Decide, redemption: Redemption): Promise<Prepared> {
-  return untilComplete(ask, input, (whole) => ask(decisions).prepare(whole), redemption);
+  return untilComplete(ask, input, (completed) => ask(decisions).prepare(completed), redemption);
 }
 
 export function listDenied(
   ask: Ask,
   { resources, ...input }: ListDenied,
 ): Promise<readonly number[]> {
-  return untilComplete(ask, input, (whole) => ask(decisions).listDenied({ ...whole, resources }));
+  return untilComplete(ask, input, (completed) =>
+    ask(decisions).listDenied({ ...completed, resources }),
+  );
 }
 
+/** Sends the request until the actor returns a result instead of `missing`. */
 async function untilComplete<Result extends object>(
   ask: Ask,
   first: Decide,
@@ -81,6 +89,7 @@ async function untilComplete<Result extends object>(
   throw problemError(httpProblems.stale);
 }
 
+/** Returns the request with the missing inputs looked up and added. */
 async function withInputs(ask: Ask, input: Decide, missing: MissingInputs): Promise<Decide> {
   const { devices: ids = [], posture: subject, locks = [] } = missing;
   const [users, value] = await Promise.all([

@@ -3,6 +3,10 @@
  * deprovisioned user denies the request before any policy runs. Otherwise Cedar decides, with the
  * caller's teams, grants and posture. If a rule stops the request, it is evaluated again with its
  * user's exceptions to rules.
+ *
+ * A grant is temporary access from an approved access request, and an exception is a grant that
+ * exempts a user from one rule. A posture is a device’s compliance status. A request’s "parties"
+ * are the users, devices, agents, teams and resources that it involves.
  */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
@@ -48,6 +52,7 @@ export interface AssumedFacts {
 
 const NO_OMISSIONS = [[]];
 
+/** Adapts a request to the policy’s schema, and keeps the original as `sent`. */
 export function normalizeCall(asked: Decide, policy: Policy | undefined): NormalizedDecide {
   const { arguments: all } = asked;
   const sent = withoutClaimedWorkload(asked, policy);
@@ -64,14 +69,22 @@ function withoutClaimedWorkload(
   policy: Policy | undefined,
 ): PolicyRequest {
   if (caller.type !== 'device' || request.context?.['workload'] === undefined) return request;
-  // In any other action, an existing schema may have declared the name for its own purpose.
-  // A hook's other actions have the fact `local`.
+  // The field is removed only from a hook’s actions: those in `DEFAULT_FACTS`, and any with the
+  // fact `local`. For other actions, a schema may use the name `workload` for its own purpose.
   const key = policy?.actionKey(request.action);
   const isLocal = Object.keys(DEFAULT_FACTS).some((one) => policy?.actionKey(one) === key);
   const { workload: _claimed, ...context } = request.context;
   return isLocal || context['local'] !== undefined ? { ...request, context } : request;
 }
 
+/**
+ * Evaluates requests against one policy at one time. `evaluate` collects the parties and checks
+ * them for kills. It then goes through three layers:
+ *
+ * 1. `policyVerdict` evaluates again with the user’s exceptions, unless the request is allowed.
+ * 2. `callVerdict` also checks, if the policy requires it, the use of a tool’s MCP server.
+ * 3. `strictestVerdict` runs Cedar, several times if some of the user’s teams are unconfirmed.
+ */
 export class Evaluation {
   constructor(
     private readonly state: DecisionsState,
@@ -104,9 +117,9 @@ export class Evaluation {
   }
 
   /** Whether the policy denies the request at any time and with any arguments. */
-  alwaysDenies(given: NormalizedDecide): boolean {
-    const excepted = this.exceptions(given).map(({ item }) => item);
-    const input = excepted.length === 0 ? given : exceptedFrom(given, excepted);
+  alwaysDenies(original: NormalizedDecide): boolean {
+    const excepted = this.exceptions(original).map(({ item }) => item);
+    const input = excepted.length === 0 ? original : exceptedFrom(original, excepted);
     const teams = this.teams(input);
     const isDenied = (one: NormalizedDecide): boolean =>
       this.omissions(one).some((omitted) =>
@@ -155,10 +168,10 @@ export class Evaluation {
   }
 
   private callVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {
-    const own = this.strictestVerdict(input, teams);
+    const verdict = this.strictestVerdict(input, teams);
     const use = serverUseOf(this.policy, input);
-    if (use === undefined) return own;
-    return withServerUse(own, this.strictestVerdict(use, teams), use.request.resource.id);
+    if (use === undefined) return verdict;
+    return withServerUse(verdict, this.strictestVerdict(use, teams), use.request.resource.id);
   }
 
   private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): Verdict {
@@ -186,21 +199,23 @@ export class Evaluation {
     return [[], stale, ...stale.map((kept) => stale.filter((team) => team !== kept))];
   }
 
+  /** Builds Cedar’s arguments, with the caller in `callerTeams` except the `omitted` ones. */
   private query(
     input: NormalizedDecide,
-    own: readonly string[],
+    callerTeams: readonly string[],
     omitted: readonly string[],
   ): Parameters<Policy['decide']> {
     const { state, policy, nowMs } = this;
     const agent = agentOf(input);
     const grantsOf = (owners: Owners) =>
       state.grants.isEmpty ? [] : state.grantsOf(granteesOf(input, owners), nowMs);
-    const all = policy.settings(teamsFile);
+    const declaredTeams = policy.settings(teamsFile);
     const without = (names: readonly string[]) =>
       omitted.length === 0 ? names : names.filter((team) => !omitted.includes(team));
-    const teams = without(own);
-    const teamsOfUser = (user: string): readonly string[] => without(teamsOf(all, state, user));
-    const hasGroups = all.all.length > 0 || agent?.user !== undefined;
+    const teams = without(callerTeams);
+    const teamsOfUser = (user: string): readonly string[] =>
+      without(teamsOf(declaredTeams, state, user));
+    const hasGroups = declaredTeams.all.length > 0 || agent?.user !== undefined;
     const membership = hasGroups
       ? { actsFor: agent?.user, teams, teamsOf: teamsOfUser }
       : undefined;

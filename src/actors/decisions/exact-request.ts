@@ -1,6 +1,10 @@
 /**
  * Selects the parts of a request that go into the audit log. Masking can hide a command inside a
  * value that looks like a secret, so the exact request is kept encrypted while its approval lasts.
+ *
+ * A tool call’s arguments can appear twice in a request: in full as `arguments`, and in
+ * `context.arguments` as far as the policy’s schema declares them. The functions here keep both
+ * within the size limit of an audit event.
  */
 import { canonicalJson, type JsonObject } from '#audit/format/canonical-json.js';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
@@ -33,12 +37,12 @@ export function exactKey(ref: string): DocumentKey {
   return { kind: EXACT_KIND, id: ref };
 }
 
-function exactRequestOf({ request, arguments: all }: NormalizedDecide): ExactRequest {
+function exactRequestOf({ request, arguments: toolArguments }: NormalizedDecide): ExactRequest {
   const resourceAttributes = request.resource.attrs ?? {};
   const { context = {} } = request;
-  if (all === undefined) return { context, resourceAttributes };
-  const { arguments: _declared, ...others } = context;
-  return { arguments: all, context: others, resourceAttributes };
+  if (toolArguments === undefined) return { context, resourceAttributes };
+  const { arguments: _declared, ...otherContext } = context;
+  return { arguments: toolArguments, context: otherContext, resourceAttributes };
 }
 
 /** Selects the context and arguments to record. Oversized arguments become their size and HMAC. */
@@ -47,21 +51,23 @@ export function recordedData(
   recordsArguments: boolean,
   recorder: EvidenceRecorder,
 ): RecordedData {
-  const { arguments: all, argumentsText: text = '' } = input;
+  const { arguments: toolArguments, argumentsText: text = '' } = input;
   const { context = {} } = input.request;
   const bytes = Buffer.byteLength(text);
-  const whole = { context, arguments: recordsArguments ? (all ?? null) : null };
-  if (bytes <= REPEATED_BYTES_MAX && !recordsArguments) return whole;
-  const others = exactRequestOf(input).context;
+  const unabridged = { context, arguments: recordsArguments ? (toolArguments ?? null) : null };
+  if (bytes <= REPEATED_BYTES_MAX && !recordsArguments) return unabridged;
+  const otherContext = exactRequestOf(input).context;
   // Masking can enlarge the arguments, because a mask is longer than most secrets.
   const isTooLarge = (): boolean => {
-    const masked = canonicalJson(recorder.maskData({ arguments: all ?? null }));
+    const masked = canonicalJson(recorder.maskData({ arguments: toolArguments ?? null }));
     return Buffer.byteLength(masked) > RECORDED_BYTES_MAX * 1.5;
   };
   if (bytes > RECORDED_BYTES_MAX || isTooLarge()) {
-    return { context: others, arguments: omittedArguments(input, recorder) };
+    return { context: otherContext, arguments: omittedArguments(input, recorder) };
   }
-  return recordsArguments && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
+  return recordsArguments && bytes > REPEATED_BYTES_MAX
+    ? { ...unabridged, context: otherContext }
+    : unabridged;
 }
 
 function omittedArguments(
@@ -80,8 +86,8 @@ export function fittingRecord(
 ): RecordedData {
   const masked = canonicalJson(recorder.maskData({ ...data }));
   if (Buffer.byteLength(masked) <= EVENT_BYTES_MAX - OTHER_BYTES_MAX) return data;
-  const { arguments: _declared, args: _args, ...others } = data.context;
-  return { context: others, arguments: omittedArguments(input, recorder) };
+  const { arguments: _declared, args: _args, ...otherContext } = data.context;
+  return { context: otherContext, arguments: omittedArguments(input, recorder) };
 }
 
 /** What `recordedData` selected, with the commands in a tool's arguments masked. */
@@ -97,8 +103,8 @@ export function maskedRecord(
     ...data.context,
     ...(declared !== undefined && { arguments: values.value(declared) }),
   };
-  const all = values.value(data.arguments) as JsonObject | null;
-  return fittingRecord(input, { context, arguments: all }, recorder);
+  const toolArguments = values.value(data.arguments) as JsonObject | null;
+  return fittingRecord(input, { context, arguments: toolArguments }, recorder);
 }
 
 /** Whether the audit record, which has `shown`, masks or omits part of the request. */

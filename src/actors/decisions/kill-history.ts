@@ -16,6 +16,9 @@ import type { KillEntry, KillTarget } from '../kill-list/contract.js';
 import type { KillListState } from '../kill-list/views/state.js';
 import type { HookCall } from './hooks/contract.js';
 
+/**
+ * Converts a policy entity to kill targets: the type `Acme::Mcp_Server` has the kind `mcp-server`.
+ */
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
   // Kill kinds contain no underscores.
   const kind = type
@@ -56,6 +59,7 @@ export function killTargetsOf(request: Requested): KillTarget[] {
   return resourceParties(request).flatMap(targetsOf);
 }
 
+/** Caches an index of each kill list by alias, until the list’s version changes. */
 const indexes = new WeakMap<
   Followed<KillListState>,
   { version: number; index: AliasIndex<KillEntry> }

@@ -1,4 +1,10 @@
-/** Masks the commands in a tool's arguments, whether a hook or a gateway reports the call. */
+/**
+ * Masks secrets in a tool’s arguments for the audit log, whether a hook or a gateway reports the
+ * call. Every string is checked for secret patterns. Some secrets are recognizable only by their
+ * place in a command, such as the word after `--password`, so fields that hold a command are masked
+ * as one. `premasked` marks a result so that it is not masked a second time.
+ */
+
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import {
   MaskedCommand,
@@ -24,6 +30,7 @@ export class ArgumentMasking {
     this.last = known;
   }
 
+  /** Returns a masked copy of any JSON value. */
   value(value: Json): Json {
     if (Array.isArray(value)) return value.map((item: Json) => this.value(item));
     if (isRecord(value)) {
@@ -37,6 +44,7 @@ export class ArgumentMasking {
     return masked === value ? value : premasked(value, masked);
   }
 
+  /** Masks one field of an object: as a command line, as a command’s words, or as a plain value. */
   private member(object: JsonObject, name: string): Json {
     const value = object[name] as Json;
     if (name === 'command' && typeof value === 'string') return this.command(value);
@@ -51,6 +59,7 @@ export class ArgumentMasking {
     return premasked(text, this.last.source.masked);
   }
 
+  /** Masks a command’s words. `before` has the program, which is only context for masking. */
   private words(before: readonly string[], words: readonly string[]): string[] {
     const masked = maskedWords([...before, ...words], this.masking).slice(before.length);
     return words.map((word, at) => {

@@ -1,4 +1,8 @@
-/** Declares the decisions module: its settings, its stored data and each write's audit events. */
+/**
+ * Declares the decisions module, which evaluates requests against the policy, and manages approvals
+ * and mandates (approvals that are signed in advance). The declaration lists what the module stores
+ * and what it records in the audit log.
+ */
 
 import { defineModule } from '#storage/writes/module.js';
 import { decisionAuditEvents } from './audit-events.js';
@@ -30,6 +34,8 @@ export const decisionsModule = defineModule({
     ],
   },
   auditEvents: { ...decisionAuditEvents, ...mandateAuditEvents },
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
     decide: ['decision.made'],
     approve: ['decision.approved'],

@@ -1,4 +1,8 @@
-/** Pending approvals: found through their documents and described from their audit records. */
+/**
+ * Lists the approvals that wait for an approver. An approval’s document has only its status. What
+ * was requested is in the audit record of the decision that opened it. That record’s ID (its "ref")
+ * is also the document’s ID, so the functions here read both and join them.
+ */
 
 import { problemError } from '#runtime/problem.js';
 import type { FoundEvidence } from '#storage/evidence-store.js';
@@ -13,6 +17,10 @@ import { APPROVAL_KINDS, type Approval, approvalKeys, approvalOf } from './state
 const DOCUMENTS_PER_READ = 500;
 const DOCUMENTS_SCANNED_MAX = 5_000;
 
+/**
+ * Returns a page of pending approvals. After `DOCUMENTS_SCANNED_MAX` documents it returns what it
+ * has, so a page can be short and still have `next`.
+ */
 export async function waitingApprovals(
   store: Store,
   { limit, after }: ListWaiting,
@@ -79,20 +87,20 @@ function textOf(found: FoundEvidence): string {
 export async function devicesOfApproval(store: Store, ref: string): Promise<readonly string[]> {
   const [document] = await store.documents(approvalKeys(ref));
   if (document !== undefined) return approvalOf(document.body).devices ?? [];
-  const made = await decisionOf(store, ref);
-  throw problemError(decisionProblems.approval_unknown, noApprovalReason(made));
+  const recorded = await decisionOf(store, ref);
+  throw problemError(decisionProblems.approval_unknown, noApprovalReason(recorded));
 }
 
-function noApprovalReason(made: DecodedDecision | undefined): string {
-  if (made === undefined) {
+function noApprovalReason(recorded: DecodedDecision | undefined): string {
+  if (recorded === undefined) {
     return 'No decision has this ref. Refs are ev_ and a UUID, as returned with the decision.';
   }
-  const { decision, expiresAtMs } = made;
-  if (decision === 'needs_approval' && made.approval !== undefined) {
-    return `The decision repeats a tool call whose approval is ${made.approval}: use that ref.`;
+  const { decision, expiresAtMs } = recorded;
+  if (decision === 'needs_approval' && recorded.approval !== undefined) {
+    return `The decision repeats a tool call whose approval is ${recorded.approval}: use that ref.`;
   }
   if (expiresAtMs === undefined) return `The decision is ${decision}: it needs no approval.`;
-  if (made.by.type === 'workload') return 'The job no longer waits for this approval request.';
+  if (recorded.by.type === 'workload') return 'The job no longer waits for this approval request.';
   const at = new Date(expiresAtMs).toISOString();
   return `The approval request expired unanswered at ${at}. Request the decision again.`;
 }

@@ -40,9 +40,9 @@ export function indexWith(
 ): { readonly index: readonly ArchivedPolicy[]; readonly forgotten: readonly ArchivedPolicy[] } {
   const others = index.filter(({ digest }) => digest !== newest.digest);
   let characters = newest.characters;
-  const isKept = ({ characters: own }: ArchivedPolicy, place: number): boolean => {
-    characters += own;
-    return characters <= CHARACTERS_MAX && place < POLICIES_MAX - 1;
+  const isKept = ({ characters: size }: ArchivedPolicy, position: number): boolean => {
+    characters += size;
+    return characters <= CHARACTERS_MAX && position < POLICIES_MAX - 1;
   };
   const kept = new Set(others.filter(isKept));
   return { index: [newest, ...kept], forgotten: others.filter((one) => !kept.has(one)) };
@@ -96,7 +96,10 @@ export async function packedPolicy(store: Store, digest: string): Promise<string
   return document?.body;
 }
 
-/** The digest that the latest acceptance of `digest` replaced, unless that was only a restart. */
+/**
+ * Returns the digest of the policy that `digest` replaced. Undefined unless `digest` is the newest,
+ * and also if it has been accepted again since, as happens when a replica restarts.
+ */
 export async function replacedPolicy(store: Store, digest: string): Promise<string | undefined> {
   const [document] = await store.documents([POLICY_INDEX]);
   const [newest, previous] = fromJson(document?.body ?? '[]') as readonly ArchivedPolicy[];

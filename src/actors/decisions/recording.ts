@@ -2,6 +2,9 @@
  * The last step of a decision (see `decide.ts`): writes its audit record, with secrets masked, and
  * applies its effects. A decision can open an approval or a confirmation request, and use up an
  * approval, a confirmation or one use of a mandate.
+ *
+ * A confirmation is a user’s own consent to a coding agent’s call, and a mandate is an approval
+ * signed in advance. A "round" is one request of a tool call that takes several (`call-rounds.ts`).
  */
 
 import { httpProblems } from '#http/problems/problems.js';
@@ -29,11 +32,12 @@ import type { Outcome } from './resolution.js';
 import { type PolicyHolder, requestersOf, settlementText } from './state.js';
 
 /**
- * Above this fill ratio of the file backend, a request with oversized arguments cannot open an
- * approval.
+ * An approval keeps its whole request in storage. Once the file backend is half full (`unit.fill`),
+ * a request whose arguments are too large for the audit record cannot open one.
  */
 const LARGE_FILL_MAX = 0.5;
 
+/** What all batches of this process share: the active policy and the audit log’s recorder. */
 export interface DecidingProcess {
   readonly holder: PolicyHolder;
   readonly recorder: EvidenceRecorder;
@@ -42,6 +46,7 @@ export interface DecidingProcess {
   readonly replica: string;
 }
 
+/** The batch’s uncommitted changes to each kind of document. */
 interface Drafts {
   readonly approvals: ApprovalsDraft;
   readonly confirmations: ConfirmationsDraft;
@@ -49,6 +54,7 @@ interface Drafts {
   readonly rounds: CallRounds;
 }
 
+/** Records the decisions of one write batch. `unit` collects what the batch commits. */
 export class Recording {
   constructor(
     private readonly unit: OpenUnitOfWork,
@@ -57,18 +63,26 @@ export class Recording {
     private readonly drafts: Drafts,
   ) {}
 
+  /**
+   * Records one decision, and returns the response for its caller. The response’s `ref` is the ID
+   * of the audit record.
+   */
   record(input: NormalizedDecide, outcome: Outcome): Decided {
     const { request, caller } = input;
     const policy = this.process.holder.active;
     const { verdict, redeems, use, follows } = outcome;
     const { decision, reasons } = reported(verdict);
-    const opens = decision === 'needs_approval' && outcome.approval === undefined;
-    const expiresAtMs = opens && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
-    // Record a hook's command, path or URL, but not other tools' arguments, which can contain file
-    // contents.
-    const isShown = opens || use !== undefined || (!!input.hook && request.action !== 'tool:call');
-    const data = recordedData(input, isShown, this.process.recorder);
-    if (opens && data.arguments !== (input.arguments ?? null) && this.unit.fill > LARGE_FILL_MAX) {
+    const opensApproval = decision === 'needs_approval' && outcome.approval === undefined;
+    const expiresAtMs =
+      opensApproval && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
+    // Step 1: select and mask what to record. Arguments can contain file contents, so they are
+    // recorded only if an approver needs them, a mandate is used, or they are a hook’s command,
+    // path or URL.
+    const recordsArguments =
+      opensApproval || use !== undefined || (!!input.hook && request.action !== 'tool:call');
+    const data = recordedData(input, recordsArguments, this.process.recorder);
+    const omitsArguments = data.arguments !== (input.arguments ?? null);
+    if (opensApproval && omitsArguments && this.unit.fill > LARGE_FILL_MAX) {
       throw problemError(
         httpProblems.overloaded,
         'Too many large requests are waiting for approval.',
@@ -76,6 +90,7 @@ export class Recording {
     }
     const hook = this.hookRecord(input, outcome, data);
     const shown = hook ?? maskedRecord(input, data, this.process.recorder);
+    // Step 2: write the audit record.
     const ref = this.unit.evidence.record({
       kind: 'decision.made',
       by: { type: caller.type, id: caller.id },
@@ -100,7 +115,9 @@ export class Recording {
         hook: recordedHook(input, decision, hook?.targets, this.unit.nowMs),
       },
     });
-    if (opens && policy) {
+    // Step 3: apply the effects. `redeems` is the approval that allows this request, `use` the
+    // mandate that does, and `follows` the earlier round of the same call, which was counted.
+    if (opensApproval && policy) {
       const { recorder } = this.process;
       const isHidden = hook
         ? hidesPart(input, hook, recorder)
@@ -115,7 +132,8 @@ export class Recording {
     if (policy && input.round !== undefined && (redeems || use || follows)) {
       this.allowRound(ref, input, outcome, policy);
     }
-    const approval = input.arguments && (opens ? ref : outcome.approval);
+    // Step 4: build the response. `exceptable` is a rule that the user may request an exception to.
+    const approval = input.arguments && (opensApproval ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
     const settlement = input.hook && redeems && settlementText(redeems.approval);
     const message = isExplained ? verdict.message : settlement;
@@ -138,6 +156,7 @@ export class Recording {
     };
   }
 
+  /** Builds the masked record of a hook call. Undefined for any other request. */
   private hookRecord(
     input: NormalizedDecide,
     { verdict, approval, use }: Outcome,
@@ -145,16 +164,17 @@ export class Recording {
   ): HookRecord | undefined {
     if (input.hook === undefined) return undefined;
     const { holder, recorder } = this.process;
-    const isAllowed =
+    const isUnconditional =
       verdict.result === 'allow' &&
       approval === undefined &&
       use === undefined &&
       !usesException(verdict);
     const { allowedCommands, keepTargets = false } = holder.active?.settings(auditLogFile) ?? {};
-    const omitsText = isAllowed && allowedCommands === 'programs';
+    const omitsText = isUnconditional && allowedCommands === 'programs';
     return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText, keepTargets });
   }
 
+  /** Stores this round, so that the call’s next round needs no new approval or mandate use. */
   private allowRound(ref: string, input: NormalizedDecide, outcome: Outcome, policy: Policy): void {
     const first = {
       call: this.drafts.approvals.hmacOf(input),
@@ -180,6 +200,7 @@ export class Recording {
     this.drafts.approvals.open(ref, input, facts, policy.approvalTtlMs);
   }
 
+  /** For a call from a CI job, returns how long its hook waits and whose kill ends the wait. */
   private jobWaitOf(input: NormalizedDecide): JobWait | undefined {
     const { hook } = input;
     if (hook === undefined || !('workload' in hook)) return undefined;

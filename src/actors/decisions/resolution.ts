@@ -6,6 +6,9 @@
  * 2. the approval that the request names, which then decides;
  * 3. the approval of an identical tool call;
  * 4. the mandate that the request names.
+ *
+ * A mandate is an approval signed in advance. A request is a tool call if it has `arguments`, and a
+ * "ref" is the ID of the decision that opened an approval.
  */
 
 import type { Policy } from '#policy/policy.js';
@@ -69,38 +72,44 @@ export class Resolution {
     return this.rounds.followUpKey(this.approvals.hmacOf(input), input.round);
   }
 
-  outcomeOf(held: Held): Outcome {
-    const { input } = held;
-    const followUp = this.byEarlierRound(held);
+  /**
+   * Returns the final verdict, by the order above. The documents of `missingLocks` must be locked.
+   */
+  outcomeOf(unapproved: Held): Outcome {
+    const { input } = unapproved;
+    const followUp = this.byEarlierRound(unapproved);
     if (followUp !== undefined) return followUp;
-    if (input.approval !== undefined) return this.byApproval(held, input.approval);
-    const ofCall = input.arguments && this.byCall(held);
-    if (ofCall && ofCall.verdict.result !== 'needs_approval') return ofCall;
-    const ofMandate = this.byMandate(held, false);
-    return isAllowed(ofMandate) ? ofMandate : { ...ofCall, ...ofMandate };
+    if (input.approval !== undefined) return this.byApproval(unapproved, input.approval);
+    const callOutcome = input.arguments && this.byCall(unapproved);
+    if (callOutcome && callOutcome.verdict.result !== 'needs_approval') return callOutcome;
+    const mandateOutcome = this.byMandate(unapproved, false);
+    return isAllowed(mandateOutcome) ? mandateOutcome : { ...callOutcome, ...mandateOutcome };
   }
 
-  /** Whether the approval or mandate that the call's earlier result consumed still applies. */
-  isRepeated(held: Held, before: Decided): boolean {
-    const { input } = held;
+  /**
+   * For a retry with the same idempotency key: whether the approval or mandate that allowed the
+   * first attempt (`before`) still applies, so that its result can be returned again.
+   */
+  isRepeated(unapproved: Held, before: Decided): boolean {
+    const { input } = unapproved;
     const { mandate } = before;
     if (mandate !== undefined) {
       // A hook names no mandate, and the search for one skips those that are used up.
-      return isAllowed(this.byMandate({ ...held, input: { ...input, mandate } }, true));
+      return isAllowed(this.byMandate({ ...unapproved, input: { ...input, mandate } }, true));
     }
     const ref = before.approval ?? input.approval;
     const approval = ref === undefined ? undefined : this.approvals.live(input, ref);
     return approval !== undefined && (before.isFollowUp ?? approval.redeemedBy === before.ref);
   }
 
-  private byEarlierRound(held: Held): Outcome | undefined {
-    const { input, verdict, parties } = held;
+  private byEarlierRound(unapproved: Held): Outcome | undefined {
+    const { input, verdict, parties } = unapproved;
     const key = this.followUpKey(input);
     const round = key && this.rounds.find(key);
     if (!round || this.state.pastKills.hasAnySince(round.startedAtMs, parties)) return undefined;
     const follows = { key, round };
     if (round.approval) return { verdict: allowed(verdict), approval: round.approval, follows };
-    const outcome = round.mandate === input.mandate ? this.byMandate(held, true) : undefined;
+    const outcome = round.mandate === input.mandate ? this.byMandate(unapproved, true) : undefined;
     return outcome && isAllowed(outcome) ? { ...outcome, follows } : undefined;
   }
 
@@ -116,20 +125,20 @@ export class Resolution {
   }
 
   /** Uses the approval of an identical tool call. Undefined if the call needs a new one. */
-  private byCall(held: Held): Outcome | undefined {
-    const found = this.approvals.ofCall(held.input);
+  private byCall(unapproved: Held): Outcome | undefined {
+    const found = this.approvals.ofCall(unapproved.input);
     if (found === undefined || found.approval.isCanceled) return undefined;
     const { ref } = found;
     const { status, atMs = 0, expiresAtMs } = found.approval;
     const { nowMs } = this.unit;
     if (status === 'denied' || status === 'withdrawn') {
-      if (nowMs >= atMs + held.policy.approvalTtlMs) return undefined;
+      if (nowMs >= atMs + unapproved.policy.approvalTtlMs) return undefined;
       return deniedByApproval(ref, status, found.approval);
     }
     if (status === 'pending' && nowMs < expiresAtMs) {
-      return { verdict: held.verdict, approval: ref };
+      return { verdict: unapproved.verdict, approval: ref };
     }
-    const outcome = this.byApproval(held, ref);
+    const outcome = this.byApproval(unapproved, ref);
     return isAllowed(outcome) ? outcome : undefined;
   }
 
@@ -163,7 +172,8 @@ function allowed(verdict: Verdict): Verdict {
 }
 
 function deniedByApproval(ref: string, fault: string, approval: Approval | undefined): Outcome {
-  // With any other fault, the approval can be that of another caller.
+  // Show who settled the approval only if its status is the fault. With any other fault, it can
+  // belong to another caller.
   const message = approval?.status === fault ? settlementText(approval) : undefined;
   return { verdict: { message, ...denied({ code: 'approval', fault }) }, approval: ref };
 }

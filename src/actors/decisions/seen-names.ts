@@ -38,9 +38,12 @@ function keyOf({ kind, name, gateway, isListed }: SeenName): string {
 
 /** Collects one replica's names between writes. */
 export class SeenNames {
+  /** The names for the next write. */
   private readonly pending: SeenName[] = [];
+  /** The keys of the names that were queued recently. It is cleared at `notedUntilMs`. */
   private readonly noted = new Set<string>();
   private notedUntilMs = 0;
+  /** When `pending` is written. */
   private dueMs: number | undefined;
 
   noteDecision({ request, caller, credential, hook }: Decide): void {
@@ -94,6 +97,7 @@ export class SeenNames {
   }
 }
 
+/** Merges names into the shared document, newest first, and drops expired and excess ones. */
 export function storeSeenNames(unit: OpenUnitOfWork, names: readonly SeenName[]): true {
   const { nowMs } = unit;
   const added = names.map((one) => ({ ...one, atMs: nowMs }));

@@ -57,7 +57,10 @@ export interface Approval {
   readonly isCanceled?: boolean;
   readonly by?: string;
   readonly atMs?: number;
-  /** The masked reason, with its own status, because release 1.4 settles without updating it. */
+  /**
+   * The masked reason of whoever settled it. During an upgrade, release 1.4 can change `status`
+   * without updating the note, so the note is shown only while its own `status` matches.
+   */
   readonly note?: { readonly status: string; readonly reason: string };
   /** The temporary grant under which `by` approved. The approval is unusable once that ends. */
   readonly backedBy?: string;
@@ -103,6 +106,10 @@ export function approvalInfo(approval: Approval): ApprovalInfo {
   };
 }
 
+/**
+ * What the decisions actor keeps in memory: the gateways and current kills (inherited), user
+ * status, past kills, temporary grants, each user’s linked names, and group memberships.
+ */
 export class DecisionsState extends GatewaysState {
   readonly directory: Followed<DirectoryState>;
   readonly pastKills = new KillHistory();
@@ -112,23 +119,23 @@ export class DecisionsState extends GatewaysState {
 
   constructor(views: Views = EMPTY_VIEWS) {
     super();
-    const noteEnd = ({ user = '', endedAtMs = 0 } = {}): void => {
+    const noteDeprovisioning = ({ user = '', endedAtMs = 0 } = {}): void => {
       if (endedAtMs > 0) this.pastKills.note({ kind: 'user', id: user }, endedAtMs);
     };
     this.links = views.use(linksView);
     this.groups = views.use(groupsView);
-    this.directory = views.use(directoryView, noteEnd);
-    for (const user of this.directory.named.values()) noteEnd(user);
+    this.directory = views.use(directoryView, noteDeprovisioning);
+    for (const user of this.directory.named.values()) noteDeprovisioning(user);
   }
 
   /** The users' active grants, except Halos roles. */
   grantsOf(users: readonly string[], nowMs: number): readonly Granted[] {
-    const given = [...new Set(users)]
+    const keyed = [...new Set(users)]
       .flatMap((user) => this.grants.of(user, this.directory, nowMs))
       .filter(({ kind }) => kind !== ROLE_KIND)
       .map(({ kind, item }) => [JSON.stringify([kind, item]), { kind, item }] as const);
     // Sorted, so that equal requests share a cached result.
-    return [...new Map([...given].sort(([one], [other]) => (one < other ? -1 : 1))).values()];
+    return [...new Map([...keyed].sort(([one], [other]) => (one < other ? -1 : 1))).values()];
   }
 }
 
@@ -165,6 +172,7 @@ export class PolicyHolder {
     public active?: Policy,
   ) {}
 
+  /** Keeps a newly loaded version, valid or not, until its audit record is written. */
   found(outcome: PolicyOutcome): void {
     this.outcome = outcome;
   }

@@ -6,7 +6,8 @@
  * 3. The agent repeats the identical call, which is allowed and deletes the permission under a
  *    lock.
  *
- * Release 1.0 knows neither kind of document, and so keeps denying.
+ * A ref is the ID of an audit record. During a rolling upgrade, a replica of release 1.0 knows
+ * neither kind of document, and so keeps denying the call.
  */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
@@ -29,12 +30,18 @@ export const PERMISSION_KIND = 'confirmed-call';
 /** Above this fill ratio of the file backend, a denial gets no link. */
 const FILL_MAX = 0.5;
 
-/** HMACs that identify a call. */
+/**
+ * The HMACs that identify a call. `call` is the key of its permission. The others cover what the
+ * device found out about the call, so that a command confirmed for one cluster is not allowed for
+ * another. Each was added by a later release, and replicas of different releases share these
+ * documents during an upgrade. So each is a separate field, and is compared only if both sides have
+ * it.
+ */
 interface Binding {
   readonly call: string;
   /** The HMAC of facts such as a push's branch. Absent if the device sent none. */
   readonly facts?: string;
-  /** The HMAC of its contexts, profiles and workspaces, which release 1.2 does not know. */
+  /** The HMAC of targets such as `kubeContext=prod`. Release 1.2 does not write it. */
   readonly reach?: string;
   /** The HMAC of the names of all its targets, which release 1.3 does not know. */
   readonly names?: string;
@@ -42,6 +49,7 @@ interface Binding {
   readonly hosts?: string;
 }
 
+/** Step 1: a denied call that its user can confirm. */
 interface Request extends Binding {
   readonly user: string;
   readonly device: string;
@@ -51,6 +59,7 @@ interface Request extends Binding {
   readonly expiresAtMs: number;
 }
 
+/** Step 2: allows the call once. `ref` is the denial that the user confirmed. */
 interface Permission extends Binding {
   readonly ref: string;
   readonly atMs: number;
@@ -74,6 +83,7 @@ export function confirmationKeys(input: Confirm): DocumentKey[] {
   return [requestKey(input.ref), permissionKey(input)];
 }
 
+/** Reads and changes confirmations within one write batch of the decisions actor. */
 export class ConfirmationsDraft {
   constructor(
     private readonly state: DecisionsState,
@@ -154,11 +164,14 @@ export class ConfirmationsDraft {
 
   private bindingOf(input: NormalizedDecide, hook: DeviceCall): Binding {
     const { device, agent, tool, directory, worstCases } = hook;
-    // Release 1.2 knows neither remote actions nor a tool's `sql`. Both follow from the arguments.
+    // Every release must compute the same `call`. Release 1.2 knows neither remote actions (those
+    // behind `ssh`) nor a tool’s `sql`, so both are left out. They follow from the arguments, which
+    // the HMAC covers.
     const requests = hook.requests.filter(({ context }) => context?.['remote'] !== true);
     const targets = requests.map(({ action, resource }) => [action, resource.id]);
     const exact = [device, agent, tool, directory, input.argumentsText ?? '', targets];
     const call = this.recorder.hmac(PERMISSION_KIND, canonicalJson(exact));
+    // `worstCases` means that the device sent no facts, so there is nothing more to bind.
     if (worstCases !== undefined) return { call };
     // Replicas of release 1.1 must compute the same value.
     const contexts = requests.map(({ action, context = {} }) =>

@@ -1,8 +1,11 @@
 /**
- * Evaluates a tool call that a coding agent's hook reports. One call can have several actions, such
- * as each program and file of a shell command. Every action is evaluated, and the strictest one
- * leads: it is the one that is recorded and, if need be, approved. Observe mode, confirmations and
- * mandates then apply to that result.
+ * Evaluates a tool call that a coding agent’s hook reports before the call runs. One call can have
+ * several actions: `git push && rm x` runs two programs and deletes a file. Every action is
+ * evaluated, and the strictest is the "lead": the one that is recorded and, if need be, approved.
+ *
+ * Three things can then change the lead’s result. In observe mode, the policy’s result is recorded
+ * but not enforced. A confirmation is the user’s own consent, which a rule can require. A mandate
+ * is an approval that an approver signed in advance.
  */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -30,10 +33,13 @@ export interface Evaluator {
   readonly evaluation: Evaluation;
   readonly confirmations: ConfirmationsDraft;
   /** Whether the request's `mandate` would allow it. */
-  isMandated(held: Evaluated): boolean;
+  isMandated(action: Evaluated): boolean;
 }
 
-/** The verdict of each action of a call. Only a hook call can have several. Changes nothing. */
+/**
+ * Returns the verdict of each action of a call. Only a hook call can have several. `first` is the
+ * request as the actor received it, which supplies the caller for every action. Changes nothing.
+ */
 export function evaluateActions(
   first: NormalizedDecide,
   evaluation: Evaluation,
@@ -41,6 +47,8 @@ export function evaluateActions(
 ): Evaluated[] {
   if (call === undefined) return [evaluation.evaluate(first)];
   const { policy } = evaluation;
+  // The same command can reach another cluster a minute later. So an approval is also bound to the
+  // call’s targets, such as `kubeContext=prod`, if the policy’s schema declares them.
   const targets = knownTargets(call.requests);
   const bindsTargets =
     targets.length > 0 && TARGETS.some((name) => policy.declaresContext('shell:run', name));
@@ -48,17 +56,20 @@ export function evaluateActions(
     ? knownTargetNames(call.requests)
     : [];
   if (policy.declaresContext('shell:run', 'destinations')) names.push(...knownHosts(call.requests));
-  const bound = { ...(bindsTargets && { targets }), ...(names.length > 0 && { names }) };
-  const evaluate = (whole: CanonicalRequest): Evaluated => {
-    const request = policy.normalize(whole, agentOf(first), first.arguments);
-    // An approval is bound to `sent`, on which replicas of release 1.0 must agree.
-    const context = withoutFacts(whole.context ?? {});
-    const sent = { ...whole, context: { ...bound, ...context } };
+  const boundTargets = { ...(bindsTargets && { targets }), ...(names.length > 0 && { names }) };
+  const evaluate = (actionRequest: CanonicalRequest): Evaluated => {
+    const request = policy.normalize(actionRequest, agentOf(first), first.arguments);
+    // An approval identifies its request by an HMAC of `sent`. During a rolling upgrade, replicas
+    // of release 1.0 must compute the same HMAC, so the context fields that they lack are removed.
+    const context = withoutFacts(actionRequest.context ?? {});
+    const sent = { ...actionRequest, context: { ...boundTargets, ...context } };
     return evaluation.evaluate({ ...first, request, sent });
   };
   return call.requests.flatMap((request, at) => {
     // The first request always counts, so that every call has a result.
     if (at > 0 && !isDecidedBy(policy, request)) return [];
+    // A device with an old `halod` sends no facts about an action, such as a push’s branch. The
+    // action is then also evaluated with the most harmful facts that it could have.
     const worst = call.worstCases?.[at];
     const best = evaluate(request);
     if (call.goesToGateway) return sqlRulesOnly(best, evaluation);
@@ -67,10 +78,10 @@ export function evaluateActions(
 }
 
 /** The strictest action, whose verdict also names the exceptions that the others used. */
-function leadOf(all: readonly Evaluated[]): Evaluated {
-  const excepted = all.filter(({ verdict }) => usesException(verdict));
-  const lead = [...excepted, ...all].reduce((found, one) =>
-    strictness(one.verdict) > strictness(found.verdict) ? one : found,
+function leadOf(actions: readonly Evaluated[]): Evaluated {
+  const excepted = actions.filter(({ verdict }) => usesException(verdict));
+  const lead = [...excepted, ...actions].reduce((strictestSoFar, one) =>
+    strictness(one.verdict) > strictness(strictestSoFar.verdict) ? one : strictestSoFar,
   );
   if (excepted.length === 0) return lead;
   const exceptions = exceptionsOf([lead, ...excepted].map(({ verdict }) => verdict));
@@ -82,6 +93,16 @@ function isBlocked({ verdict: { cause } }: Evaluated): boolean {
   return cause?.code === 'killed' || cause?.code === 'deprovisioned';
 }
 
+/**
+ * Returns the verdict of a whole call, or the inputs that the caller must add before it retries.
+ *
+ * 1. Picks the lead. A kill comes first; a device’s agent that the user may not use is denied.
+ * 2. If an action needs a confirmation and the client cannot prompt its user, the call stops here,
+ *    unless the user has already confirmed it in the console.
+ * 3. In observe mode, the call is allowed. So is a lead that only needs a confirmation: either the
+ *    user has given it, or `hookOutcome.confirm` tells the client to prompt.
+ * 4. If the call needs approval, looks for one mandate that covers every action that needs it.
+ */
 export function evaluateHook(
   first: NormalizedDecide,
   call: HookCall,
@@ -89,30 +110,30 @@ export function evaluateHook(
 ): Evaluated | { readonly missing: MissingInputs } {
   const { evaluation, confirmations } = evaluator;
   const { policy } = evaluation;
-  const all = evaluateActions(first, evaluation, call);
-  const stopped = all.find(isBlocked);
+  const actions = evaluateActions(first, evaluation, call);
+  const blocked = actions.find(isBlocked);
   const isJob = 'workload' in call;
   const canConfirm = !isJob && call.canConfirm;
   const lead =
-    stopped ??
+    blocked ??
     (isJob || call.isPersonal
-      ? leadOf(all)
+      ? leadOf(actions)
       : { input: first, verdict: denied({ code: 'agent_not_personal' }), parties: [] });
   const { verdict, parties } = lead;
   const { result, cause } = verdict;
-  const isObserved = policy.hooks.mode === 'observe' && stopped === undefined;
+  const isObserved = policy.hooks.mode === 'observe' && blocked === undefined;
   // An approval or a mandate does not replace a confirmation.
   const toConfirm =
     isObserved || result === 'deny'
       ? undefined
-      : all.find((one) => one.verdict.result === 'confirm');
+      : actions.find((one) => one.verdict.result === 'confirm');
   const outcomeOf = ({ request: { action, resource } }: NormalizedDecide): HookOutcome => ({
     action,
     resource: { type: resource.type, id: resource.id },
     team: evaluation.callerOf(first)?.teams[0],
     confirm: toConfirm !== undefined && canConfirm,
     observed: isObserved ? result : null,
-    onOutage: stopped === undefined ? policy.hooks.onOutage : 'deny',
+    onOutage: blocked === undefined ? policy.hooks.onOutage : 'deny',
     ...(cause?.code === 'killed' && { kill: { kind: cause.kind, id: cause.id } }),
   });
   let hookOutcome = outcomeOf(lead.input);
@@ -139,14 +160,16 @@ export function evaluateHook(
   }
   if (result !== 'needs_approval') return { input, verdict, parties };
   if (call.mandates === undefined) return { missing: { mandatesFor: hookOutcome.resource } };
-  const held = all.filter((one) => one.verdict.result === 'needs_approval');
+  const needingApproval = actions.filter((one) => one.verdict.result === 'needs_approval');
   const mandate = call.mandates.find((id) =>
-    held.every((one) => evaluator.isMandated({ ...one, input: { ...one.input, mandate: id } })),
+    needingApproval.every((one) =>
+      evaluator.isMandated({ ...one, input: { ...one.input, mandate: id } }),
+    ),
   );
   return {
     input: { ...input, ...(mandate && { mandate }) },
-    verdict: combined([...held, lead].map((one) => one.verdict)),
-    parties: [...parties, ...all.map((one) => one.input.request.resource)],
+    verdict: combined([...needingApproval, lead].map((one) => one.verdict)),
+    parties: [...parties, ...actions.map((one) => one.input.request.resource)],
   };
 }
 

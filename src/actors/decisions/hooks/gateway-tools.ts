@@ -1,8 +1,11 @@
 /**
- * Evaluates a hook call for an MCP tool that a gateway will decide too. A gateway does not see the
- * fact `sql`, and has no observe mode or confirmations. So the hook applies only the rules about
- * SQL, and leaves the others to the gateway. A rule counts as one about SQL if it stops the call
- * with that fact but not without it.
+ * Evaluates a hook call for an MCP tool that a gateway will decide too. The coding agent’s hook
+ * sees the call first, and the gateway sees it when it is sent.
+ *
+ * Only the hook has the context field `sql`, which describes a SQL statement in the arguments. A
+ * gateway also has no observe mode or confirmations. So the hook applies only the rules about SQL,
+ * and leaves the others to the gateway. To find those rules, the call is evaluated with and without
+ * `sql`: a rule counts if it stops the call only with that field.
  */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -22,18 +25,19 @@ export function sqlRulesOnly(local: Evaluated, evaluation: Evaluation): Evaluate
   if (code === 'killed' || code === 'deprovisioned') return local;
   const verdictOf = (one: NormalizedDecide): Verdict => evaluation.evaluate(one).verdict;
   const remote = atGateway(input, evaluation);
-  const ofGateway = verdictOf(without(remote, 'sql'));
-  // Both readings count, because a rule about SQL can require `local`, and a ban on local tools
-  // can hide one that does not.
+  const gatewayVerdict = verdictOf(without(remote, 'sql'));
+  // Compare twice: as the gateway would send the call, and as a local tool. The first misses a SQL
+  // rule that requires `local`. The second misses a SQL rule if a ban on local tools already denies
+  // the call.
   const added = [
-    ...restrictionAdded(ofGateway, verdictOf(remote)),
+    ...restrictionAdded(gatewayVerdict, verdictOf(remote)),
     ...restrictionAdded(verdictOf(without(input, 'sql')), verdict),
   ];
   // The gateway's approver sees the statement, so one approval covers both rules, as it does
   // for a local tool.
-  const isHeld = ofGateway.result === 'needs_approval';
-  const own = added.filter(({ result }) => result === 'deny' || !isHeld);
-  if (own.length > 0) return { ...local, verdict: strictest(own) };
+  const gatewayNeedsApproval = gatewayVerdict.result === 'needs_approval';
+  const enforced = added.filter(({ result }) => result === 'deny' || !gatewayNeedsApproval);
+  if (enforced.length > 0) return { ...local, verdict: strictest(enforced) };
   return verdict.result === 'allow' ? local : { ...local, verdict: LEFT_TO_GATEWAY };
 }
 
@@ -49,16 +53,16 @@ function restrictionAdded(plain: Verdict, withSql: Verdict): Verdict[] {
  * and a permit covers only the gateway's, so this takes the first spelling that has a permit.
  */
 function atGateway(input: NormalizedDecide, evaluation: Evaluation): NormalizedDecide {
-  const own = { ...without(input, 'local'), caller: ANY_GATEWAY };
-  const { request } = own;
-  const others = evaluation.policy.aliasesOf(request).map((id) => {
+  const asSent = { ...without(input, 'local'), caller: ANY_GATEWAY };
+  const { request } = asSent;
+  const aliased = evaluation.policy.aliasesOf(request).map((id) => {
     const renamed: PolicyRequest = { ...request, resource: { ...request.resource, id } };
-    return { ...own, request: renamed };
+    return { ...asSent, request: renamed };
   });
-  if (others.length === 0) return own;
+  if (aliased.length === 0) return asSent;
   const hasPermit = (one: NormalizedDecide): boolean =>
     evaluation.evaluate(without(one, 'sql')).verdict.cause?.code !== 'no_policy_permits';
-  return [own, ...others].find(hasPermit) ?? own;
+  return [asSent, ...aliased].find(hasPermit) ?? asSent;
 }
 
 function without(input: NormalizedDecide, fact: 'sql' | 'local'): NormalizedDecide {

@@ -1,23 +1,33 @@
 /**
- * A job's approval request is pending only while its hook waits. A runner can be killed without
- * any notice, so the request has a lease, which the hook's polls renew. The document expires with
- * the lease, which ends the request on replicas of every release.
+ * Ends the approval request of a CI job that no longer waits for it.
+ *
+ * When a coding agent in a job makes a call that needs approval, its hook blocks and polls for the
+ * result. The job’s runner can be killed without notice, and approvers should not be left with a
+ * request that nobody waits for. So the request has a short lease, which the hook’s polls renew.
+ * The request’s stored document expires with the lease, so it also ends on replicas of older
+ * releases, which know nothing of leases.
  */
+
 import type { Party } from '#audit/format/event.js';
 import type { KillHistory } from '../kill-history.js';
 
 /**
- * The lease outlasts a server restart, and the model call after which an agent repeats a command.
+ * How long a request survives without a renewal. That covers two pauses in polling: a server
+ * restart, and the time that the agent’s model takes to repeat the command after the hook gives up.
  */
 export const WAIT_LEASE_MS = 30_000;
 /** A hook polls every second, and only one poll in this long causes a write. */
 const RENEWED_EVERY_MS = 10_000;
 
+/** The part of a stored approval that describes the waiting job. */
 export interface JobWait {
   readonly openedAtMs: number;
   /** The job's workload, agent and teams. A kill of any of them ends the request. */
   readonly parties: readonly Party[];
-  /** When the hook stops waiting. Absent, like the lease, for a hook of release 1.6. */
+  /**
+   * When the hook gives up. Absent for a hook of release 1.6, which does not report how long it
+   * waits. Its request has no lease either.
+   */
   readonly untilMs?: number;
   readonly leaseUntilMs?: number;
 }
@@ -36,6 +46,7 @@ export function waitTimes(
   return { untilMs: nowMs + waitMs, leaseUntilMs: nowMs + WAIT_LEASE_MS };
 }
 
+/** Whether a poll should renew the lease. Always false for a request without a lease. */
 export function isRenewalDue({ status, wait }: WaitingRequest, nowMs: number): boolean {
   const renewedAtMs = (wait?.leaseUntilMs ?? Infinity) - WAIT_LEASE_MS;
   return status === 'pending' && nowMs - renewedAtMs >= RENEWED_EVERY_MS;

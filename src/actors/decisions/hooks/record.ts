@@ -54,7 +54,11 @@ export interface Recording {
   readonly keepTargets: boolean;
 }
 
-/** Builds the record from `data`, which is what `recordedData` selected. */
+/**
+ * Builds the record from `data`, the context and arguments that `recordedData` selected. It returns
+ * the form without the command’s text if that is allowed, and otherwise the masked form. A "target"
+ * is what a command acts on, such as `kubeContext=prod` or `host=db`.
+ */
 export function hookRecord(
   input: NormalizedDecide,
   data: RecordedData,
@@ -63,8 +67,8 @@ export function hookRecord(
   const call = new RecordedHookCall(input, recorder);
   const names = call.names('Program', 'Host');
   const { confirm = false, observed = null, confirmation } = input.hookOutcome ?? {};
-  const isPlain = !confirm && !confirmation && (observed === null || observed === 'allow');
-  if (omitsText && isPlain && call.command !== undefined) {
+  const isUnconditional = !confirm && !confirmation && (observed === null || observed === 'allow');
+  if (omitsText && isUnconditional && call.command !== undefined) {
     // PostgreSQL can store neither a lone surrogate nor U+0000.
     const command = call.command
       .slice(0, TEXT_LENGTH_MAX)

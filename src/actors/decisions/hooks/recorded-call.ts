@@ -5,6 +5,10 @@
  * A call's context repeats parts of its command, such as arguments, paths and targets. A secret may
  * be recognizable only in the whole command, so the command is masked first, and each field is then
  * masked as the part of it that the field came from.
+ *
+ * For example, in `--password hunter2` the word `hunter2` looks harmless alone. A "fact" is a
+ * field of the context, and a "target" is what a command acts on, such as a cluster or a host.
+ * `premasked` marks a value so that the audit log does not mask it a second time.
  */
 
 import type { JsonObject } from '#audit/format/canonical-json.js';
@@ -25,6 +29,9 @@ import { ArgumentMasking } from '../masked-arguments.js';
 const ID_LENGTH_MAX = 256;
 const SHORT_OPTIONS = /(?<=^| )-[A-Za-z]+/g;
 
+/**
+ * The masked views of one hook call: its command, its resource names, its targets and its context.
+ */
 export class RecordedHookCall {
   /** The masked source, if the call runs a shell. */
   readonly command: string | undefined;
@@ -43,12 +50,14 @@ export class RecordedHookCall {
   names(...types: readonly string[]): string[] {
     const resources = this.input.hook?.requests.map(({ resource }) => resource) ?? [];
     const ids = resources.flatMap(({ type, id }) => (types.includes(type) ? id : []));
-    return [...new Set(ids)].map((id) => this.name(id));
+    return [...new Set(ids)].map((id) => this.maskedName(id));
   }
 
   /** Returns targets such as `kubeContext=prod` and `host=db`, masked and without duplicates. */
   exactTargets(): string[] {
-    const all = this.input.hook?.requests.flatMap(({ context = {} }) => this.exactIn(context));
+    const all = this.input.hook?.requests.flatMap(({ context = {} }) =>
+      this.maskedTargetsIn(context),
+    );
     return [...new Set(all)];
   }
 
@@ -60,7 +69,7 @@ export class RecordedHookCall {
       const others = this.targetNames(namesIn(context)).flatMap(([name, masked]) =>
         shown.includes(name) ? [] : masked,
       );
-      const selected = this.exactIn(context);
+      const selected = this.maskedTargetsIn(context);
       return others.length === 0 ? selected : [...selected, `targets=${others.join(',')}`];
     });
     return [...new Set(all)];
@@ -79,10 +88,10 @@ export class RecordedHookCall {
     const { resource, context } = this.input.request;
     const path = context?.['path'];
     if (resource.type !== 'File' || typeof path !== 'string') {
-      return premasked(resource.id, this.name(resource.id));
+      return premasked(resource.id, this.maskedName(resource.id));
     }
     // The ID of a long path is shortened, which can cut a secret in two.
-    const { masked } = this.path(path);
+    const { masked } = this.maskedPath(path);
     return premasked(resource.id, masked === path ? resource.id : masked.slice(0, ID_LENGTH_MAX));
   }
 
@@ -96,7 +105,7 @@ export class RecordedHookCall {
       ...(simple && Array.isArray(args) && { args: maskedArguments(args as string[], simple) }),
       ...(simple && this.commandFacts(context, simple)),
       ...(simple && this.targetFacts(context)),
-      ...(typeof path === 'string' && this.paths(context, this.path(path))),
+      ...(typeof path === 'string' && this.maskedPathFacts(context, this.maskedPath(path))),
       ...(declared !== undefined && { arguments: values.value(declared) }),
     };
     return {
@@ -106,13 +115,13 @@ export class RecordedHookCall {
   }
 
   /** Masks an ID. The hook can mistake a secret for a program, as in `npx --token …`. */
-  private name(id: string): string {
+  private maskedName(id: string): string {
     return this.shell.source.part(id) ?? maskedText(id, this.masking).masked;
   }
 
   private commandFacts({ subcommands, branch }: JsonObject, command: MaskedText): JsonObject {
     const masked = (text: string): string => {
-      const words = text.split(' ').map((word) => command.part(word) ?? this.name(word));
+      const words = text.split(' ').map((word) => command.part(word) ?? this.maskedName(word));
       return premasked(text, words.join(' '));
     };
     return {
@@ -126,11 +135,11 @@ export class RecordedHookCall {
     const targets = TARGETS.flatMap((target) => {
       const name = context[target];
       if (typeof name !== 'string' || name === UNKNOWN) return [];
-      return [[target, premasked(name, this.word(name))]];
+      return [[target, premasked(name, this.maskedWord(name))]];
     });
     const masked = (text: string): string => {
       const name = /^(\w+)=\?$/.exec(text)?.[1];
-      return premasked(text, name ? `${this.name(name)}=${UNKNOWN}` : this.word(text));
+      return premasked(text, name ? `${this.maskedName(name)}=${UNKNOWN}` : this.maskedWord(text));
     };
     const lists = ['targets', 'destinations']
       .filter((fact) => fact in context)
@@ -145,7 +154,7 @@ export class RecordedHookCall {
     };
   }
 
-  private exactIn(context: JsonObject): string[] {
+  private maskedTargetsIn(context: JsonObject): string[] {
     return this.targetNames(exactTargetsIn(context)).map(([, masked]) => masked);
   }
 
@@ -163,19 +172,19 @@ export class RecordedHookCall {
       if (name === UNKNOWN) return [[entry, entry]];
       const lower = name.toLowerCase();
       const isHidden = original !== masked && original.includes(lower) && !masked.includes(lower);
-      return isHidden ? [] : [[entry, kind + this.word(name)]];
+      return isHidden ? [] : [[entry, kind + this.maskedWord(name)]];
     });
   }
 
   /** Masks a text as an argument of one of the call's commands. */
-  private word(text: string): string {
+  private maskedWord(text: string): string {
     const program = 'env ';
     const command = this.shell.simpleCommand(program + text);
     return command.slice([program.length, command.original.length]);
   }
 
   /** Masks a path and its relative forms. They end like the path, and are masked as that end is. */
-  private paths({ homePath, projectPath }: JsonObject, path: MaskedText): JsonObject {
+  private maskedPathFacts({ homePath, projectPath }: JsonObject, path: MaskedText): JsonObject {
     const masked = (text: string, start: string): string => {
       const rest = text.slice(start.length);
       const shown = path.ending(rest) ?? this.shell.path(rest, '').masked;
@@ -188,7 +197,7 @@ export class RecordedHookCall {
     };
   }
 
-  private path(path: string): MaskedText {
+  private maskedPath(path: string): MaskedText {
     return this.shell.path(path, String(this.input.request.context?.['directory']));
   }
 }
@@ -202,7 +211,10 @@ function fieldOf({ original, masked }: MaskedText): string {
   return premasked(original, masked);
 }
 
-/** Masks `args`, which also has each letter of `-pSecret` as an option. A secret's are dropped. */
+/**
+ * Masks the fact `args`. That list also splits short options, so `-pSecret` adds `-p`, `-S`, `-e`
+ * and so on, which would spell out the secret. Letters that masking removed are therefore dropped.
+ */
 function maskedArguments(args: readonly string[], command: MaskedText): string[] {
   const lettersIn = (text: string) => new Set(text.match(SHORT_OPTIONS)?.join(''));
   const before = lettersIn(command.original);

@@ -54,15 +54,15 @@ export class MandatesDraft {
   private readonly changed = new Map<string, Mandate>();
 
   constructor(
-    private readonly at: Standing,
+    private readonly standing: Standing,
     private readonly unit: OpenUnitOfWork,
   ) {}
 
   register(input: RegisterMandate): Info<typeof registeredMandate> {
     const { terms, by } = input;
     const { id, signer, agent, budget } = terms;
-    const { state, nowMs } = this.at;
-    this.requireOwn(input, signer);
+    const { state, nowMs } = this.standing;
+    this.requireSigner(input, signer);
     const before = this.find(id);
     if (before?.digest === terms.digest) return { id, ref: before.ref };
     if (before !== undefined) throw problemError(mandateProblems.mandate_conflict);
@@ -88,7 +88,7 @@ export class MandatesDraft {
       },
     });
     this.changed.set(id, { ...mandate, ref });
-    const warnings = warningsOf({ ...mandate, ref }, this.at);
+    const warnings = warningsOf({ ...mandate, ref }, this.standing);
     return { id, ref, ...(warnings.length > 0 && { warnings }) };
   }
 
@@ -96,19 +96,19 @@ export class MandatesDraft {
     const { id, reason, by } = input;
     const mandate = this.find(id);
     if (mandate === undefined) throw problemError(mandateProblems.mandate_unknown);
-    this.requireOwn(input, mandate.signer);
-    if (mandate.revoked !== undefined) return mandateInfo(mandate, this.at);
+    this.requireSigner(input, mandate.signer);
+    if (mandate.revoked !== undefined) return mandateInfo(mandate, this.standing);
     const { evidence } = this.unit;
     const data = { mandate: id, signer: mandate.signer, reason };
     const ref = evidence.record({ kind: 'mandate.revoked', by, data });
     const revoked = {
       by: by.id,
       reason: evidence.mask('reason', reason),
-      atMs: this.at.nowMs,
+      atMs: this.standing.nowMs,
       ref,
     };
     this.changed.set(id, { ...mandate, revoked });
-    return mandateInfo({ ...mandate, revoked }, this.at);
+    return mandateInfo({ ...mandate, revoked }, this.standing);
   }
 
   /**
@@ -116,13 +116,13 @@ export class MandatesDraft {
    * nothing.
    */
   check({ id, request, user, parties, requesters, isRetry }: Redemption): MandateUse | string {
-    const { state } = this.at;
+    const { state } = this.standing;
     const mandate = this.find(id);
     if (mandate === undefined) return 'mandate_unknown';
     // Check the scope first, so that other agents learn nothing about the mandate's status.
     const isForUser = !mandate.user || state.links.namesOf(mandate.user).includes(user ?? '');
     if (!isSame(mandate.agent, request.principal) || !isForUser) return 'mandate_out_of_scope';
-    const status = statusOf(mandate, this.at, isRetry);
+    const status = statusOf(mandate, this.standing, isRetry);
     if (status !== 'active') return `mandate_${status}`;
     const { budget, actions, resources } = mandate;
     const amount = budget === undefined ? 0 : amountIn(request.context ?? {}, budget.field);
@@ -153,24 +153,25 @@ export class MandatesDraft {
   /** Whether `actions` includes the action under its short or its full name. */
   private covers(actions: readonly string[], action: string): boolean {
     if (actions.includes(action)) return true;
-    const { policy } = this.at;
+    const { policy } = this.standing;
     const key = policy?.actionKey(action);
     return key !== undefined && actions.some((one) => policy?.actionKey(one) === key);
   }
 
+  /** Returns why a mandate cannot be registered now, or undefined if it can. */
   private faultOf(mandate: Omit<Mandate, 'ref'>): string | undefined {
-    const { nowMs } = this.at;
+    const { nowMs } = this.standing;
     if (Math.abs(nowMs - mandate.issuedAtMs) > REGISTER_WITHIN_MS) {
       return 'A mandate must be registered within five minutes of iat. Check the signer’s clock.';
     }
     if (nowMs >= mandate.expiresAtMs) return 'The mandate has already expired.';
-    const blocked = blockOf(mandate, this.at);
+    const blocked = blockOf(mandate, this.standing);
     if (blocked === 'killed') return 'The signer, the agent or the mandate has been killed.';
     return blocked && 'The signer is deprovisioned.';
   }
 
-  private requireOwn({ onlySigner }: MandateCaller, signer: string): void {
-    if (onlySigner === undefined || this.at.state.links.namesOf(signer).includes(onlySigner))
+  private requireSigner({ onlySigner }: MandateCaller, signer: string): void {
+    if (onlySigner === undefined || this.standing.state.links.namesOf(signer).includes(onlySigner))
       return;
     throw problemError(mandateProblems.mandate_not_own);
   }

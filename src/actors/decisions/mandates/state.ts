@@ -22,9 +22,11 @@ export const MANDATE_KEPT_MS = 90 * DAY_MS;
 export interface Mandate extends MandateTerms {
   readonly ref: string;
   readonly registeredAtMs: number;
-  /** The signer's generation at registration. */
+  /** The signer’s generation at registration: a counter that each deprovisioning increases. */
   readonly generation: number;
+  /** How often it has been redeemed. */
   readonly used: number;
+  /** The sum charged against its `budget`. */
   readonly spent: number;
   readonly revoked?: NonNullable<MandateInfo['revoked']>;
 }
@@ -50,8 +52,9 @@ export function mandateOf(body: string): Mandate {
 }
 
 /**
- * Serializes a mandate. Older releases ignore `user`, so a mandate with one is stored with empty
- * `actions` and allows nothing there.
+ * Serializes a mandate. After a rollback or during an upgrade, an older release would ignore `user`
+ * and apply the mandate to every user. So a mandate with a user is stored with empty `actions`,
+ * which allows nothing there, and `mandateOf` restores them from `actionsForUser`.
  */
 export function mandateBody(mandate: Mandate): string {
   if (mandate.user === undefined) return JSON.stringify(mandate);
@@ -88,7 +91,8 @@ export function blockOf(
 }
 
 /**
- * Whether the signer is an approver. A sign-in's groups do not count, as no session renews them.
+ * Whether the signer is an approver. Only SCIM groups count: the groups that a sign-in claimed are
+ * valid for its session, and a mandate is used without one.
  */
 function mayApprove(user: string, policy: Policy, { state, nowMs }: Standing): boolean {
   const groups = state.groups.inDirectory(user);

@@ -1,4 +1,8 @@
-/** Adds to summaries what their audit records lack: the rules' messages, and who approved. */
+/**
+ * Completes the summaries of recorded decisions for display. An audit record has only the IDs of
+ * its rules and its approval. This adds each rule’s message, from the policy version that decided,
+ * and the name of the approver, from the approval’s document.
+ */
 
 import type { Policy } from '#policy/policy.js';
 import { messagesIn } from '#policy/rule-messages.js';
