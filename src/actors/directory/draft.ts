@@ -2,6 +2,9 @@
  * The rules for changing one user's status (deprovision, reinstate, sign out), applied to a write
  * batch's uncommitted state. An administrator outranks a SCIM client, which cannot undo an
  * administrator's deprovisioning. `linked-users.ts` extends each change to a user's other names.
+ *
+ * Each user has a generation, a counter that every credential copies when it is issued. Increasing
+ * it revokes all the user’s credentials.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -37,8 +40,8 @@ export class DirectoryDraft {
   deprovision(name: string, by: Party, reason: string): DirectoryUser {
     const user = this.get(name);
     if (!user.active && (!isAdministrator(by) || isByAdministrator(user))) return user;
-    const now = { ...user, ...(user.active ? this.ended(user) : {}), active: false };
-    return this.put(now, 'user.deprovisioned', by, reason);
+    const updated = { ...user, ...(user.active ? this.nextGeneration(user) : {}), active: false };
+    return this.storeAudited(updated, 'user.deprovisioned', by, reason);
   }
 
   /** Reactivates the user. A SCIM client cannot undo an administrator's deprovisioning. */
@@ -53,13 +56,13 @@ export class DirectoryDraft {
 
   /** Reinstates without the checks of `reinstate`. */
   activate(user: DirectoryUser, by: Party, reason: string): DirectoryUser {
-    return this.put({ ...user, active: true }, 'user.reinstated', by, reason);
+    return this.storeAudited({ ...user, active: true }, 'user.reinstated', by, reason);
   }
 
   /** Revokes everything issued to the user, without changing their status. */
   endCredentials(name: string): void {
     const user = this.get(name);
-    if (user.active) this.store({ ...user, ...this.ended(user) });
+    if (user.active) this.store({ ...user, ...this.nextGeneration(user) });
   }
 
   /** Ends every session without changing the user's status. */
@@ -77,10 +80,11 @@ export class DirectoryDraft {
     const user = this.get(name);
     if (user.isProvisioned) return;
     // The user was blocked for lack of provisioning, so their old credentials must not revive.
-    const ended = this.isRequired && user.active ? this.ended(user) : {};
+    const ended = this.isRequired && user.active ? this.nextGeneration(user) : {};
     this.store({ ...user, ...ended, isProvisioned: true });
   }
 
+  /** Marks the user as no longer provisioned through SCIM. */
   release(name: string): void {
     const user = this.get(name);
     if (user.isProvisioned) this.store({ ...user, isProvisioned: false });
@@ -88,12 +92,13 @@ export class DirectoryDraft {
 
   /** Carries a deprovisioning over to a user's new name, including who made it. */
   carryOverDeprovisioning(name: string, before: DirectoryUser, by: Party, reason: string): void {
-    const now = this.deprovision(name, by, reason);
-    if (before.last !== undefined && !isByAdministrator(now)) {
-      this.store({ ...now, last: before.last });
+    const updated = this.deprovision(name, by, reason);
+    if (before.last !== undefined && !isByAdministrator(updated)) {
+      this.store({ ...updated, last: before.last });
     }
   }
 
+  /** Sets whether only users who are provisioned through SCIM are allowed. */
   require(isRequired: boolean, by: Party): RequiredDirectory {
     if (isRequired === this.isRequired) return { isRequired };
     const data = { required: isRequired };
@@ -103,11 +108,13 @@ export class DirectoryDraft {
     return { isRequired, ref };
   }
 
-  private ended({ generation }: DirectoryUser): Pick<DirectoryUser, 'generation' | 'endedAtMs'> {
+  private nextGeneration({
+    generation,
+  }: DirectoryUser): Pick<DirectoryUser, 'generation' | 'endedAtMs'> {
     return { generation: generation + 1, endedAtMs: this.unit.nowMs };
   }
 
-  private put(
+  private storeAudited(
     user: DirectoryUser,
     kind: 'user.deprovisioned' | 'user.reinstated',
     by: Party,

@@ -66,6 +66,10 @@ export function signOutAll(
   return signedOut;
 }
 
+/**
+ * Returns all names of a user. `endedNames` are this name and those that lost their credentials at
+ * the same time as it did, which means in the same deprovisioning.
+ */
 export function identityOf({ users, bindings }: DirectoryView, user: string): UserIdentity {
   const { endedAtMs, isProvisioned } = userIn(users, user);
   const binding = bindings.ofName(user);

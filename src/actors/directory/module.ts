@@ -1,3 +1,9 @@
+/**
+ * Declares the user directory module, which tracks which users are active or deprovisioned, and
+ * stores the users and groups that an identity provider sends through SCIM. The declaration lists
+ * what the module stores and what it records in the audit log.
+ */
+
 import { teamsFile } from '#policy/files/teams-file.js';
 import { defineModule } from '#storage/writes/module.js';
 import { directoryAuditEvents } from './audit-events.js';
@@ -9,6 +15,8 @@ export const directoryModule = defineModule({
   settings: [teamsFile, scimFile],
   stored: { journal: ['bindings', 'directory', 'scim'] },
   auditEvents: directoryAuditEvents,
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
     deprovision: ['user.deprovisioned'],
     reinstate: ['user.reinstated'],

@@ -2,6 +2,10 @@
  * Relinking: an administrator releases a user name from its identity, so that another can take it.
  * A name is bound to one account at the identity provider, so this is needed after an account is
  * re-created or the provider changes. It ends all the user's credentials.
+ *
+ * A "binding" links a user’s names to their OIDC identity and SCIM user. A relink binds the name to
+ * the identity `to`, or leaves it open for the next identity that signs in under it. Administrators
+ * can neither relink their own name nor take over the relinked one.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -32,7 +36,7 @@ export function relink(draft: CombinedDraft, input: Relink): StatusChange {
     throw problemError(bindingProblems.identity_conflict, detail);
   }
   const { evidence, nowMs } = draft.unit;
-  const ref = release(draft, input, barred);
+  const ref = rebind(draft, input, barred);
   return { by, reason: evidence.mask('reason', input.reason), atMs: nowMs, ref };
 }
 
@@ -45,7 +49,7 @@ export function relinkAll(draft: CombinedDraft, input: RelinkAll): RelinkedPage 
   for (let ordinal = from; ordinal < upTo; ordinal += 1) {
     for (const user of bindings.byOrdinal.get(ordinal)?.names ?? []) {
       if (isOwnName(draft, by, user)) continue;
-      release(draft, { user, by, reason }, barredBy(draft, by, user));
+      rebind(draft, { user, by, reason }, barredBy(draft, by, user));
       relinked += 1;
     }
   }
@@ -61,12 +65,14 @@ function isOwnName({ bindings }: CombinedDraft, by: Party, user: string): boolea
  * admin token named after a user counts as that user.
  */
 function barredBy({ bindings }: CombinedDraft, by: Party, user: string): string {
-  const own = bindings.ofName(canonicalUser(by.id));
-  return own === undefined || own.names.includes(user) ? '' : oidcKey(own);
+  const adminBinding = bindings.ofName(canonicalUser(by.id));
+  return adminBinding === undefined || adminBinding.names.includes(user)
+    ? ''
+    : oidcKey(adminBinding);
 }
 
 /** Detaches the name and binds it to `to`, or leaves it open. Returns the audit record's ref. */
-function release(draft: CombinedDraft, { user, to, by, reason }: Relink, barred: string): string {
+function rebind(draft: CombinedDraft, { user, to, by, reason }: Relink, barred: string): string {
   const { bindings, users, scim, unit } = draft;
   const before = bindings.ofName(user);
   const ref = unit.evidence.record({

@@ -2,6 +2,8 @@
  * Rejects the admin tokens that are named after deprovisioned or killed users. Each request reads
  * the user directory, so both apply immediately on every replica. While that read fails, the last
  * known state applies, because operators need their tokens most during an outage.
+ *
+ * A token’s "holder" is the user that it is named after.
  */
 import type { AdminToken } from '#http/callers/authorization.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
@@ -42,6 +44,7 @@ export class TokenHolders {
     this.lookUp(holders).catch(() => undefined);
   }
 
+  /** Rejects if the caller is a blocked holder. Returns undefined if there is nothing to check. */
   confirm(caller: RouteCaller, { path }: Pick<Route, 'path'>): Promise<void> | undefined {
     if (caller.kind !== 'admin' || caller.holder === undefined) return undefined;
     const { holder } = caller;
@@ -51,8 +54,9 @@ export class TokenHolders {
   }
 
   /**
-   * Returns why the holder is blocked, if so. It rejects only if no state is known yet and the
-   * request is not for the status.
+   * Returns why the holder is blocked, if so. It starts a lookup and waits for it, but only briefly
+   * during an outage or for the status route, and then uses the cache. If nothing is cached yet, a
+   * failed lookup rejects, except for the status route.
    */
   async blockOf(holder: string, isForStatus = false): Promise<UserBlock['cause'] | undefined> {
     const lookup = this.lookUp([holder]);

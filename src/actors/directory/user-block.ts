@@ -1,4 +1,11 @@
-/** Whether a user is blocked: deprovisioned in the user directory, or on the kill list. */
+/**
+ * Checks whether a user is blocked: deprovisioned in the user directory, or on the kill list.
+ *
+ * Each user has a generation, a counter that increases when they are deprovisioned. A credential
+ * stores the generation under which it was issued, and is invalid once the user’s is higher. A user
+ * can also have several linked names, such as after a change of email address, and a kill of any of
+ * them counts.
+ */
 
 import type { Followed } from '#runtime/streams/followed.js';
 import type { KillListState } from '../kill-list/views/state.js';
@@ -14,12 +21,15 @@ export interface UserBlock {
 export interface BlockViews {
   readonly directory: Pick<DirectoryState, 'get'>;
   readonly kills: Followed<KillListState>;
-  /** A kill is copied to a user's new name only later. With these links, it applies immediately. */
+  /**
+   * Looks up a user’s linked names. After a rename, a kill is copied to the new name with a delay.
+   * Passing this closes that gap, because the old name is checked too.
+   */
   readonly bindings?: { namesOf(user: string): readonly string[] };
 }
 
-/** The generation of a credential that would be issued now, which no deprovisioning has ended. */
-const CURRENT = Number.POSITIVE_INFINITY;
+/** The default without a credential. It is never outdated, so only the user’s status counts. */
+const NEWEST_GENERATION = Number.POSITIVE_INFINITY;
 
 /**
  * Returns why the user is blocked, if so; deprovisioning takes precedence over a kill. `generation`
@@ -29,7 +39,7 @@ export function userBlockOf(
   { directory, kills, bindings }: BlockViews,
   user: string,
   nowMs: number,
-  generation = CURRENT,
+  generation = NEWEST_GENERATION,
 ): UserBlock | undefined {
   if (isDeprovisioned(directory.get(user), generation))
     return { cause: 'deprovisioned', name: user };
@@ -43,13 +53,16 @@ export function userBlockOf(
  * Whether the user is inactive, or was deprovisioned after a credential was issued under
  * `generation`. On the hot path, so it does not allocate.
  */
-export function isDeprovisioned(user: DirectoryUser | undefined, generation = CURRENT): boolean {
+export function isDeprovisioned(
+  user: DirectoryUser | undefined,
+  generation = NEWEST_GENERATION,
+): boolean {
   return user !== undefined && (!user.active || wasDeprovisionedSince(user, generation));
 }
 
 /**
- * Whether the user was deprovisioned after `generation`. Unlike a lack of SCIM provisioning, that
- * is permanent: reinstating the user revives no credential.
+ * Whether the user was deprovisioned after a credential was issued under `generation`. That is
+ * permanent: reinstating the user does not lower the generation, so the credential stays invalid.
  */
 export function wasDeprovisionedSince(
   user: DirectoryUser | undefined,
@@ -59,8 +72,9 @@ export function wasDeprovisionedSince(
 }
 
 /**
- * The name under which the holder of an admin token is known now. The token keeps working after a
- * rename, but a later deprovisioning changes only the generation of the new name.
+ * Returns the current name of the user that an admin token is named after (`holder`). The token
+ * keeps its name when the user is renamed. A later deprovisioning increases only the generation of
+ * the new name, so that is the name to check. It is the first linked name that is still active.
  */
 export function currentNameOf(
   { directory, bindings }: Required<Omit<BlockViews, 'kills'>>,

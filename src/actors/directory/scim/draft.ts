@@ -52,9 +52,14 @@ export class ScimDraft {
     const sinceMs = unit.nowMs - REMOVALS_WITHIN_MS;
     if ((state.lastMassRemoval?.atMs ?? 0) > sinceMs) return;
     const removed = state.removals.filter((atMs) => atMs > sinceMs).length + this.removed;
-    const of = state.activeCount + removed - this.removed;
-    if (of < MASS_REMOVAL_USERS_MIN || removed <= of * MASS_SHARE) return;
-    unit.evidence.record({ kind: 'directory.mass-removal', by: SERVER, data: { removed, of } });
-    this.append('mass-removal', { atMs: unit.nowMs, removed, of });
+    // `activeCount` already excludes the removals of earlier batches, but not those of this one.
+    const activeBefore = state.activeCount + removed - this.removed;
+    if (activeBefore < MASS_REMOVAL_USERS_MIN || removed <= activeBefore * MASS_SHARE) return;
+    unit.evidence.record({
+      kind: 'directory.mass-removal',
+      by: SERVER,
+      data: { removed, of: activeBefore },
+    });
+    this.append('mass-removal', { atMs: unit.nowMs, removed, of: activeBefore });
   }
 }

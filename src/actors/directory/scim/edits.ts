@@ -1,4 +1,11 @@
-/** Applies a PATCH to a user's stored attributes. Runs in the actor, which has the latest ones. */
+/**
+ * Applies a SCIM PATCH to a user’s stored attributes. It runs in the directory actor, which has the
+ * latest ones.
+ *
+ * A PATCH path has up to three pieces. In `emails[type eq "work"].value`, `emails` is an edit’s
+ * `name`, the filter is its `where`, and the sub-attribute `value` is its `part`. A "member" is one
+ * item of a list such as `emails`.
+ */
 
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -25,23 +32,24 @@ export interface Edit {
 
 type Member = Record<string, unknown>;
 
+/** Applies the edits in order to the JSON text `attributes`, and returns the new text. */
 export function edited(attributes: string, edits: readonly Edit[]): string {
   if (edits.length === 0) return attributes;
-  const kept = fromJson(attributes) as StoredAttributes;
+  const stored = fromJson(attributes) as StoredAttributes;
   for (const edit of edits) {
-    if (!edit.isEnterprise) apply(kept, edit);
+    if (!edit.isEnterprise) apply(stored, edit);
     else {
-      const extension = (kept[ENTERPRISE_USER] ?? {}) as StoredAttributes;
+      const extension = (stored[ENTERPRISE_USER] ?? {}) as StoredAttributes;
       apply(extension, edit);
-      kept[ENTERPRISE_USER] = Object.keys(extension).length === 0 ? undefined : extension;
+      stored[ENTERPRISE_USER] = Object.keys(extension).length === 0 ? undefined : extension;
     }
   }
-  return JSON.stringify(kept);
+  return JSON.stringify(stored);
 }
 
-function apply(kept: StoredAttributes, edit: Edit): void {
+function apply(stored: StoredAttributes, edit: Edit): void {
   const { name, isMany, part } = edit;
-  const before = kept[name];
+  const before = stored[name];
   const value = isMany
     ? editedList((before ?? []) as readonly Member[], edit)
     : part === undefined
@@ -49,8 +57,8 @@ function apply(kept: StoredAttributes, edit: Edit): void {
       : withPart((before ?? {}) as Member, part, edit.value);
   // Check after each edit: edits scan the list, so thousands of adds would block the actor.
   if (Array.isArray(value)) requireShortList(name, value);
-  if (value === undefined || isEmpty(value)) delete kept[name];
-  else kept[name] = value;
+  if (value === undefined || isEmpty(value)) delete stored[name];
+  else stored[name] = value;
 }
 
 function isEmpty(value: unknown): boolean {
@@ -67,9 +75,10 @@ function hasAll(member: Member, parts: Where): boolean {
   return Object.entries(parts).every(([name, wanted]) => isSame(member[name], wanted));
 }
 
+/** Edits the members that `where` selects. If none matches, the edit may add one. */
 function editedList(members: readonly Member[], edit: Edit): readonly Member[] {
   const { op, where, part, value } = edit;
-  if (where === undefined && part === undefined) return editedMembers(members, edit);
+  if (where === undefined && part === undefined) return editedWholeList(members, edit);
   const isTarget = (member: Member): boolean => hasAll(member, where ?? {});
   const changed = (member: Member): Member => {
     if (part !== undefined) return withPart(member, part, value);
@@ -86,16 +95,19 @@ function editedList(members: readonly Member[], edit: Edit): readonly Member[] {
   return withOnePrimary([...members, { ...where, ...changed({}) }], members.length);
 }
 
-function editedMembers(members: readonly Member[], { op, value }: Edit): readonly Member[] {
-  const given = (value ?? []) as readonly Member[];
-  if (op === 'replace') return given;
+/**
+ * Applies an edit without a filter or sub-attribute: it adds, removes or replaces whole members.
+ */
+function editedWholeList(members: readonly Member[], { op, value }: Edit): readonly Member[] {
+  const sent = (value ?? []) as readonly Member[];
+  if (op === 'replace') return sent;
   if (op === 'remove') {
     if (value === undefined) return [];
     // Entra lists the values to remove instead of filtering for them.
-    const targets = given.map((one) => ('value' in one ? { value: one['value'] } : one));
+    const targets = sent.map((one) => ('value' in one ? { value: one['value'] } : one));
     return members.filter((member) => !targets.some((target) => hasAll(member, target)));
   }
-  return given.reduce(withMember, members);
+  return sent.reduce(withMember, members);
 }
 
 /** A value that is already there is not added twice (RFC 7644 §3.5.2.1). */

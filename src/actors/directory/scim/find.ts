@@ -1,4 +1,9 @@
-/** Finds users and groups, through an index if a condition has one and by a scan otherwise. */
+/**
+ * Runs SCIM list queries, such as `userName eq "ann"`, on the users and groups in memory. Each
+ * condition of the filter becomes a `Matcher`. If any matcher has an index, only its candidates are
+ * tested against all matchers; otherwise every resource is.
+ */
+
 import { canonicalUser } from '#policy/request/user-name.js';
 import { fromJson } from '#runtime/json.js';
 import type { DirectoryView } from '../combined-draft.js';
@@ -11,10 +16,10 @@ import { infoOfGroup, infoOfPerson } from './info.js';
 import type { KnownGroup, KnownPerson, Resource } from './records.js';
 import type { Resources } from './resources.js';
 
-interface Matcher<One> {
-  readonly matches: (one: One) => boolean;
+interface Matcher<Entry> {
+  readonly matches: (one: Entry) => boolean;
   /** A superset of the matches, from an index. */
-  readonly candidates?: (() => Iterable<One | undefined>) | undefined;
+  readonly candidates?: (() => Iterable<Entry | undefined>) | undefined;
   /** Too slow to evaluate for every resource: another condition must supply candidates. */
   readonly isCostly?: boolean;
 }
@@ -22,17 +27,23 @@ interface Matcher<One> {
 /**
  * The matcher factories, by attribute. One returns undefined for a condition it does not support.
  */
-type Searches<One> = Readonly<Record<string, (condition: Condition) => Matcher<One> | undefined>>;
+type Searches<Entry> = Readonly<
+  Record<string, (condition: Condition) => Matcher<Entry> | undefined>
+>;
 
 const EMAIL_PARTS = attributeOf(PERSON_ATTRIBUTES, 'emails')?.parts ?? [];
 
 /** Caps the members in a page of groups at a few megabytes, regardless of `count`. */
 const MEMBERS_OF_PAGE_MAX = 50_000;
 
-function resourceSearches<One extends Resource>(all: Resources<One>, name: string): Searches<One> {
+/** The searches that users and groups share: by ID, by external ID and by the attribute `name`. */
+function resourceSearches<Entry extends Resource>(
+  all: Resources<Entry>,
+  name: string,
+): Searches<Entry> {
   const indexed =
-    (stored: (one: One) => string | null, lookUp: (key: string) => Iterable<One | undefined>) =>
-    ({ equals, where }: Condition): Matcher<One> | undefined => {
+    (stored: (one: Entry) => string | null, lookUp: (key: string) => Iterable<Entry | undefined>) =>
+    ({ equals, where }: Condition): Matcher<Entry> | undefined => {
       if (where !== undefined || typeof equals === 'boolean') return undefined;
       if (equals === undefined) return { matches: (one) => stored(one) !== null };
       return { matches: (one) => stored(one) === equals, candidates: () => lookUp(equals) };
@@ -144,11 +155,11 @@ export function findGroups(view: DirectoryView, query: FindGroups): MatchPage<Gr
 }
 
 /** Counts all matches, but collects only the requested page. */
-function pageOf<One extends Resource>(
-  all: Resources<One>,
-  searches: Searches<One>,
+function pageOf<Entry extends Resource>(
+  all: Resources<Entry>,
+  searches: Searches<Entry>,
   { conditions, skip, limit }: FindEntries,
-): { readonly total: number; readonly page: readonly One[] } {
+): { readonly total: number; readonly page: readonly Entry[] } {
   const matchers = conditions.map((condition) => {
     const { attribute } = condition;
     const matcher = Object.hasOwn(searches, attribute) && searches[attribute]?.(condition);
@@ -161,7 +172,7 @@ function pageOf<One extends Resource>(
   if (indexed === undefined && matchers.some(({ isCostly }) => isCostly)) {
     throw filterInvalid('This filter also needs eq on emails.value, id, userName or externalId.');
   }
-  const page: One[] = [];
+  const page: Entry[] = [];
   let total = 0;
   for (const one of indexed === undefined ? all.all() : inOrder(indexed)) {
     if (!matchers.every(({ matches }) => matches(one))) continue;
@@ -171,7 +182,7 @@ function pageOf<One extends Resource>(
   return { total, page };
 }
 
-function inOrder<One extends Resource>(found: Iterable<One | undefined>): readonly One[] {
+function inOrder<Entry extends Resource>(found: Iterable<Entry | undefined>): readonly Entry[] {
   const present = [...new Set(found)].filter((one) => one !== undefined);
   return present.sort((one, other) => one.ordinal - other.ordinal);
 }

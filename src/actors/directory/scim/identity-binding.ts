@@ -1,12 +1,15 @@
 /**
- * Binds user names to SCIM identities (`id` and `externalId`). A binding links the names of one
- * user to their identity at the provider. It serves two rules:
+ * Binds user names to SCIM identities (`id` and `externalId`). A binding is a record that links all
+ * the names of one person to their SCIM user and their OIDC identity. It serves two rules:
  *
- * - A name that is reused for another person is rejected until an administrator relinks it.
- * - A user who is renamed or re-created keeps their binding, so a kill or an administrator's
+ * - If `ann@example.com` leaves and a new hire gets the same name, the new SCIM user is rejected
+ *   until an administrator releases the name with `halo user relink`.
+ * - A user who is renamed or re-created keeps their binding, so a kill or an administrator’s
  *   deprovisioning still applies under the new name.
  *
- * Earlier releases stored SCIM users without bindings. "Seeding" creates the missing ones.
+ * A binding is "closed" if it has an OIDC identity, and only that identity may sign in under its
+ * names. Two closed bindings are two people, and are never merged. Earlier releases stored SCIM
+ * users without bindings; "seeding" creates the missing ones after an upgrade.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -35,7 +38,7 @@ export interface Claim {
   readonly by: Party;
 }
 
-function taken(): Error {
+function nameTaken(): Error {
   const detail =
     'This userName is bound to another identity. An administrator can release it with ' +
     '`halo user relink`.';
@@ -43,8 +46,12 @@ function taken(): Error {
 }
 
 /**
- * Binds the claimed name. Throws `user_name_taken`, in which case the only change is that missing
- * bindings of stored users were created.
+ * Binds the name that a SCIM write claims. Up to three bindings may describe the user: that of the
+ * record before the write, that of the new name, and that of an earlier user with the same
+ * `externalId`. This checks that they can be one person, merges them, and carries an
+ * administrator’s deprovisioning over to the new name.
+ *
+ * Throws `user_name_taken`, in which case the only change is that missing bindings were seeded.
  */
 export function bindPerson(draft: CombinedDraft, claim: Claim): void {
   const { bindings, scim, users, unit } = draft;
@@ -54,25 +61,27 @@ export function bindPerson(draft: CombinedDraft, claim: Claim): void {
   for (const person of [before, ...sameExternalId]) {
     seedPerson(draft, person && scim.people.get(person.id));
   }
-  const own = before && bindings.ofName(before.name);
-  if (own !== undefined && isRevivedAsAnother(own, claim)) throw taken();
-  const named = bindings.ofName(name);
-  const isVacated =
-    named !== undefined && named !== own && validateNameClaim(draft, named, own, after);
+  const recordBinding = before && bindings.ofName(before.name);
+  if (recordBinding !== undefined && isRevivedAsAnother(recordBinding, claim)) throw nameTaken();
+  const nameBinding = bindings.ofName(name);
+  const mustDetachName =
+    nameBinding !== undefined &&
+    nameBinding !== recordBinding &&
+    validateNameClaim(draft, nameBinding, recordBinding, after);
   const previous = previousBinding(draft, externalId);
-  const parts = distinct(own, isVacated ? undefined : named, previous);
-  const names = mergedNames(parts, name);
-  if (parts.filter(isClosed).length > 1 || names.length > NAMES_MAX) throw taken();
-  if (previous !== undefined && previous !== own && previous !== named) {
+  const toMerge = distinct(recordBinding, mustDetachName ? undefined : nameBinding, previous);
+  const names = mergedNames(toMerge, name);
+  if (toMerge.filter(isClosed).length > 1 || names.length > NAMES_MAX) throw nameTaken();
+  if (previous !== undefined && previous !== recordBinding && previous !== nameBinding) {
     const data = { user: name, names: [...previous.names] };
     unit.evidence.record({ kind: 'user.name-linked', by, data });
   }
-  if (isVacated) bindings.detach(name);
+  if (mustDetachName) bindings.detach(name);
   const blocked = blockingNames(users, names).find(isByAdministrator);
   // The `externalId` of an inactive user stays bound: a later reactivation is compared with it.
-  const isFrozen = own !== undefined && (!isActive || blocked !== undefined);
-  const ids = externalId === null || isFrozen ? { scimId: id } : { scimId: id, externalId };
-  bindings.merge(parts, name, ids);
+  const keepsExternalId = recordBinding !== undefined && (!isActive || blocked !== undefined);
+  const ids = externalId === null || keepsExternalId ? { scimId: id } : { scimId: id, externalId };
+  bindings.merge(toMerge, name, ids);
   if (blocked !== undefined && blocked.user !== name && blocked.user !== before?.name) {
     users.carryOverDeprovisioning(name, blocked, by, 'Deprovisioned under another name.');
   }
@@ -82,8 +91,12 @@ export function bindPerson(draft: CombinedDraft, claim: Claim): void {
  * Whether a former user's record is being reactivated for a different user. That happens because
  * SCIM clients match records by `userName`.
  */
-function isRevivedAsAnother(own: Binding, { before, after, isActive, isCreation }: Claim): boolean {
-  if (own.externalId === '' || own.externalId === after.externalId) return false;
+function isRevivedAsAnother(
+  recordBinding: Binding,
+  { before, after, isActive, isCreation }: Claim,
+): boolean {
+  if (recordBinding.externalId === '' || recordBinding.externalId === after.externalId)
+    return false;
   return isCreation || (isActive && before?.removedAtMs !== null && after.externalId !== null);
 }
 
@@ -93,21 +106,28 @@ function isRevivedAsAnother(own: Binding, { before, after, isActive, isCreation 
  */
 function validateNameClaim(
   { scim }: CombinedDraft,
-  named: Binding,
-  own: Binding | undefined,
+  nameBinding: Binding,
+  recordBinding: Binding | undefined,
   person: KnownPerson,
 ): boolean {
-  if (own !== undefined && named.barred !== '' && named.barred === oidcKey(own)) throw taken();
-  if (named.externalId === person.externalId) return false;
-  const isRenamed = scim.people.get(named.scimId) !== undefined;
-  if (named.externalId !== '' || (isRenamed && isClosed(named))) throw taken();
+  // `barred` is the administrator who relinked this name, and who may not take it over.
+  if (
+    recordBinding !== undefined &&
+    nameBinding.barred !== '' &&
+    nameBinding.barred === oidcKey(recordBinding)
+  )
+    throw nameTaken();
+  if (nameBinding.externalId === person.externalId) return false;
+  const isRenamed = scim.people.get(nameBinding.scimId) !== undefined;
+  if (nameBinding.externalId !== '' || (isRenamed && isClosed(nameBinding))) throw nameTaken();
   return isRenamed;
 }
 
 /**
- * The binding that a re-created user with this `externalId` inherits. The binding of an active user
- * who is not killed is never reassigned, because Entra's default ID, `mailNickname`, is not unique
- * across domains.
+ * Returns the binding that a re-created user with this `externalId` inherits. If the binding’s SCIM
+ * user still exists, that user must be killed or deprovisioned. Otherwise the two may be different
+ * people: Entra’s default `externalId` is `mailNickname`, which is `ann` for both `ann@a.com` and
+ * `ann@b.com`.
  */
 function previousBinding(draft: CombinedDraft, externalId: string | null): Binding | undefined {
   const { bindings, scim, users, view, unit } = draft;
@@ -137,13 +157,14 @@ export function mayBeNewUser({ bindings }: CombinedDraft, claim: Claim): boolean
 /** Creates the missing binding of a SCIM user whom an earlier release stored or renamed. */
 export function seedPerson({ bindings }: CombinedDraft, person: KnownPerson | undefined): void {
   if (person === undefined) return;
-  const named = bindings.ofName(person.name);
-  if (named?.scimId) return;
-  const both = distinct(bindings.ofScimId(person.id), named);
-  const isOne =
-    both.filter(isClosed).length < 2 && mergedNames(both, person.name).length <= NAMES_MAX;
+  const nameBinding = bindings.ofName(person.name);
+  if (nameBinding?.scimId) return;
+  const candidates = distinct(bindings.ofScimId(person.id), nameBinding);
+  const canMerge =
+    candidates.filter(isClosed).length < 2 &&
+    mergedNames(candidates, person.name).length <= NAMES_MAX;
   const ids = { scimId: person.id, externalId: person.externalId ?? '' };
-  bindings.merge(isOne ? both : distinct(named), person.name, ids);
+  bindings.merge(canMerge ? candidates : distinct(nameBinding), person.name, ids);
 }
 
 /** Whether some SCIM user has no binding. Drops those that have one from `unseeded` as it scans. */

@@ -1,59 +1,65 @@
-/** Users or groups indexed by their lookup keys, and a write batch's overlay on them. */
+/**
+ * Users or groups indexed by their lookup keys, and a write batch's overlay on them.
+ *
+ * A resource’s ordinal is its position in creation order. `Resources` is the committed state, and
+ * `ResourcesDraft` shows it with one batch’s uncommitted changes.
+ */
+
 import { MultiMap } from '#runtime/collections/multi-map.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { Resource } from './records.js';
 
-export class Resources<One extends Resource> {
-  readonly byId = new Map<string, One>();
-  readonly byName = new Map<string, One>();
-  readonly byExternalId = new MultiMap<One>();
-  private readonly byOrdinal: (One | undefined)[] = [];
+export class Resources<Entry extends Resource> {
+  readonly byId = new Map<string, Entry>();
+  readonly byName = new Map<string, Entry>();
+  readonly byExternalId = new MultiMap<Entry>();
+  private readonly byOrdinal: (Entry | undefined)[] = [];
 
   get nextOrdinal(): number {
     return this.byOrdinal.length;
   }
 
-  at(ordinal: number): One | undefined {
+  at(ordinal: number): Entry | undefined {
     return this.byOrdinal[ordinal];
   }
 
   /** In creation order. */
-  *all(): Generator<One> {
-    for (const one of this.byOrdinal) if (one !== undefined) yield one;
+  *all(): Generator<Entry> {
+    for (const entry of this.byOrdinal) if (entry !== undefined) yield entry;
   }
 
-  put(one: One): void {
-    this.forget(one.ordinal);
-    this.byOrdinal[one.ordinal] = one;
-    this.byId.set(one.id, one);
-    this.byName.set(one.name, one);
-    if (one.externalId !== null) this.byExternalId.add(one.externalId, one);
+  put(entry: Entry): void {
+    this.forget(entry.ordinal);
+    this.byOrdinal[entry.ordinal] = entry;
+    this.byId.set(entry.id, entry);
+    this.byName.set(entry.name, entry);
+    if (entry.externalId !== null) this.byExternalId.add(entry.externalId, entry);
   }
 
   /** Removes and returns a resource. Its ordinal is not reused. */
-  forget(ordinal: number): One | undefined {
+  forget(ordinal: number): Entry | undefined {
     // Pad the array, because V8 turns one with large holes into a hash table.
     while (this.byOrdinal.length <= ordinal) this.byOrdinal.push(undefined);
-    const one = this.byOrdinal[ordinal];
-    if (one === undefined) return undefined;
+    const entry = this.byOrdinal[ordinal];
+    if (entry === undefined) return undefined;
     this.byOrdinal[ordinal] = undefined;
-    this.byId.delete(one.id);
+    this.byId.delete(entry.id);
     // Another resource may already have the name, because a replay is ordered by last change.
-    if (this.byName.get(one.name) === one) this.byName.delete(one.name);
-    if (one.externalId !== null) this.byExternalId.remove(one.externalId, one);
-    return one;
+    if (this.byName.get(entry.name) === entry) this.byName.delete(entry.name);
+    if (entry.externalId !== null) this.byExternalId.remove(entry.externalId, entry);
+    return entry;
   }
 }
 
-export class ResourcesDraft<One extends Resource> {
-  private readonly byId: OverlaidMap<string, One>;
-  private readonly byName: OverlaidMap<string, One>;
-  private readonly changed = new Map<number, One | undefined>();
+export class ResourcesDraft<Entry extends Resource> {
+  private readonly byId: OverlaidMap<string, Entry>;
+  private readonly byName: OverlaidMap<string, Entry>;
+  private readonly changed = new Map<number, Entry | undefined>();
   private next: number;
 
   constructor(
-    private readonly known: Resources<One>,
+    private readonly known: Resources<Entry>,
     unit: OpenUnitOfWork,
   ) {
     this.byId = unit.over(known.byId);
@@ -66,26 +72,26 @@ export class ResourcesDraft<One extends Resource> {
     return this.next - 1;
   }
 
-  get(id: string): One | undefined {
+  get(id: string): Entry | undefined {
     return this.byId.get(id);
   }
 
-  named(name: string): One | undefined {
+  named(name: string): Entry | undefined {
     return this.byName.get(name);
   }
 
-  at(ordinal: number): One | undefined {
+  at(ordinal: number): Entry | undefined {
     return this.changed.has(ordinal) ? this.changed.get(ordinal) : this.known.at(ordinal);
   }
 
-  put(one: One): void {
-    this.forget(one);
-    this.byId.set(one.id, one);
-    this.byName.set(one.name, one);
-    this.changed.set(one.ordinal, one);
+  put(entry: Entry): void {
+    this.forget(entry);
+    this.byId.set(entry.id, entry);
+    this.byName.set(entry.name, entry);
+    this.changed.set(entry.ordinal, entry);
   }
 
-  forget({ id }: One): void {
+  forget({ id }: Entry): void {
     const before = this.byId.get(id);
     if (before === undefined) return;
     this.byId.delete(id);

@@ -23,7 +23,10 @@ export class ScimState {
   /** The times of recent removals, oldest first. */
   readonly removals: number[] = [];
   lastMassRemoval: MassRemoval | undefined;
-  /** IDs of users that may have no binding yet. */
+  /**
+   * IDs of users that may have no binding yet: the record that links a user’s names to their
+   * identity at the provider. `identity-binding.ts` creates the missing ones.
+   */
   readonly unseeded = new Set<string>();
 
   /** Users by email address. It is built on first use, as most SCIM clients never filter by it. */

@@ -2,6 +2,9 @@
  * Remembers the groups that each user's last sign-in claimed, and when the user must sign in again.
  * These outlive the session, so that teams also apply to the user's devices. The sessions actor
  * writes this stream. Release 1.0 does not read it.
+ *
+ * A "claim" is the list of groups that the identity provider sent at a sign-in. It is incomplete if
+ * the provider did not send them all.
  */
 
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
@@ -36,7 +39,7 @@ export function afterSignIn(
   return { ...claim, unconfirmed: earlier.slice(0, UNCONFIRMED_MAX) };
 }
 
-/** Postpones sign-ins that would be due. */
+/** A grace period: no covered user has to sign in again before `untilMs`. */
 export interface Extension {
   readonly untilMs: number;
   /** Only users whose last sign-in was at or after this time are covered. 0 covers everyone. */
@@ -58,13 +61,17 @@ export class SignIns {
     return this.names.has(group);
   }
 
-  /** When a user with these linked names must sign in again. Infinity without a maximum age. */
+  /**
+   * Returns when a user with these linked names must sign in again: `maxAgeMs` after their last
+   * sign-in, or at the end of a grace period that covers them, if that is later. Infinity without a
+   * maximum age.
+   */
   dueAtMs(users: readonly string[], maxAgeMs: number | undefined): number {
     if (maxAgeMs === undefined || this.extension === undefined) return Infinity;
     const { untilMs, coversSinceMs } = this.extension;
     const lastMs = this.latest(users)?.signedInAtMs;
-    const ownMs = lastMs === undefined ? coversSinceMs : lastMs + maxAgeMs;
-    return (lastMs ?? 0) >= coversSinceMs ? Math.max(untilMs, ownMs) : ownMs;
+    const regularDueMs = lastMs === undefined ? coversSinceMs : lastMs + maxAgeMs;
+    return (lastMs ?? 0) >= coversSinceMs ? Math.max(untilMs, regularDueMs) : regularDueMs;
   }
 
   latest(users: readonly string[]): LastSignIn | undefined {
@@ -93,12 +100,12 @@ export class SignIns {
     this.byUser.set(user, {
       user,
       signedInAtMs,
-      groups: this.shared(groups),
-      unconfirmed: this.shared(unconfirmed),
+      groups: this.interned(groups),
+      unconfirmed: this.interned(unconfirmed),
     });
   }
 
-  private shared(groups: readonly string[]): string[] {
+  private interned(groups: readonly string[]): string[] {
     for (const name of groups) if (!this.names.has(name)) this.names.set(name, name);
     return groups.map((name) => this.names.get(name) ?? name);
   }

@@ -30,27 +30,32 @@ export interface SignInGroups {
 /** The users whose groups a record changed. */
 export type GroupsChanged = { readonly user: string } | 'everybody' | 'nobody';
 
+/**
+ * Resolves a user’s group names from SCIM and from sign-ins. It also tracks the names that groups
+ * used to have, because rules refer to groups by name. An "ordinal" is the number by which the
+ * `scim` stream identifies a user or a group.
+ */
 export class UserGroups {
   readonly signIns = new SignIns();
   private readonly memberships = new Memberships();
   /** By ordinal. */
-  private readonly people = new Map<number, string>();
-  private readonly ordinals = new Map<string, number>();
+  private readonly userByOrdinal = new Map<number, string>();
+  private readonly ordinalByUser = new Map<string, number>();
   private readonly groups = new Map<number, KnownGroup>();
   /** Groups by `externalId`. */
-  private readonly ids = new MultiMap<KnownGroup>();
+  private readonly groupsByExternalId = new MultiMap<KnownGroup>();
   private readonly formerIds = new Set<string>();
   /** The number of groups with each name. */
-  private readonly known = new Map<string, number>();
+  private readonly groupCountByName = new Map<string, number>();
   /** When each former group name went out of use. */
-  private readonly former = new Map<string, number>();
+  private readonly retiredAtMs = new Map<string, number>();
   /** Former display names, by their canonical form. */
   private readonly spellings = new Map<string, ReadonlySet<string>>();
   /** The ordinal of the last group that had each former display name. */
   private readonly formerOwners = new Map<string, number>();
 
   apply(stored: StoredRecord): GroupsChanged {
-    if (stored.stream !== SIGN_INS_STREAM) return this.applied(readScimRecord(stored));
+    if (stored.stream !== SIGN_INS_STREAM) return this.applyScim(readScimRecord(stored));
     this.signIns.apply(stored);
     // A session keeps the groups of its own sign-in.
     return 'nobody';
@@ -58,29 +63,30 @@ export class UserGroups {
 
   /** The user's effective groups, unordered. */
   of(signIn: SignInGroups): readonly string[] {
-    if (this.known.size === 0 && this.former.size === 0) return signIn.groups;
+    if (this.groupCountByName.size === 0 && this.retiredAtMs.size === 0) return signIn.groups;
     return [...this.inDirectory(signIn.user), ...this.unmanaged(signIn)];
   }
 
   /** The claimed groups for which the claim applies, and not SCIM. */
   unmanaged({ groups, signedInAtMs }: SignInGroups): readonly string[] {
     return groups.filter(
-      (name) => !this.known.has(name) && signedInAtMs > (this.former.get(name) ?? 0),
+      (name) =>
+        !this.groupCountByName.has(name) && signedInAtMs > (this.retiredAtMs.get(name) ?? 0),
     );
   }
 
   has(name: string): boolean {
-    return this.known.has(name);
+    return this.groupCountByName.has(name);
   }
 
   /** The users of the SCIM directory, and then those who have signed in. A name can repeat. */
   users(): string[] {
-    return [...this.ordinals.keys(), ...this.signIns.byUser.keys()];
+    return [...this.ordinalByUser.keys(), ...this.signIns.byUser.keys()];
   }
 
   /** The user's SCIM groups only. */
   inDirectory(user: string): readonly string[] {
-    const ordinal = this.ordinals.get(user);
+    const ordinal = this.ordinalByUser.get(user);
     if (ordinal === undefined) return [];
     return [...this.memberships.groupsOf(ordinal)].flatMap((group) =>
       this.matchedBy(this.groups.get(group)),
@@ -93,8 +99,8 @@ export class UserGroups {
    */
   withEarlierSpellings(user: string): readonly string[] {
     const names = this.inDirectory(user);
-    const ordinal = this.ordinals.get(user);
-    if (this.former.size === 0 || ordinal === undefined) return names;
+    const ordinal = this.ordinalByUser.get(user);
+    if (this.retiredAtMs.size === 0 || ordinal === undefined) return names;
     const earlier = [...this.memberships.groupsOf(ordinal)].flatMap((at) => {
       const group = this.groups.get(at);
       return group && names.includes(group.writtenName)
@@ -103,22 +109,25 @@ export class UserGroups {
     });
     return [
       ...names,
-      ...earlier.filter((name) => !this.known.has(name) && !this.formerIds.has(name)),
+      ...earlier.filter((name) => !this.groupCountByName.has(name) && !this.formerIds.has(name)),
     ];
   }
 
   /** Whether the user is in the group that last had this name, which no group has now. */
   isInRenamed(user: string, name: string): boolean {
     const group = this.formerOwners.get(name);
-    const ordinal = this.ordinals.get(user);
-    if (group === undefined || ordinal === undefined || this.known.has(name)) return false;
+    const ordinal = this.ordinalByUser.get(user);
+    if (group === undefined || ordinal === undefined || this.groupCountByName.has(name))
+      return false;
     return [...this.memberships.groupsOf(ordinal)].includes(group);
   }
 
   /** The current names of all groups, and those that no group has any longer. */
   names(): { readonly groups: string[]; readonly formerGroups: string[] } {
-    const formerGroups = [...this.former.keys()].filter((name) => !this.known.has(name));
-    return { groups: [...this.known.keys()], formerGroups };
+    const formerGroups = [...this.retiredAtMs.keys()].filter(
+      (name) => !this.groupCountByName.has(name),
+    );
+    return { groups: [...this.groupCountByName.keys()], formerGroups };
   }
 
   /**
@@ -128,17 +137,17 @@ export class UserGroups {
   private matchedBy(group: KnownGroup | undefined): readonly string[] {
     if (group === undefined) return [];
     const isId = (name: string): boolean =>
-      this.formerIds.has(name) || this.ids.of(name).length > 0;
+      this.formerIds.has(name) || this.groupsByExternalId.of(name).length > 0;
     return namesOf(group).filter((name) => name === group.externalId || !isId(name));
   }
 
-  private applied({ type, data }: ScimRecord): GroupsChanged {
+  private applyScim({ type, data }: ScimRecord): GroupsChanged {
     switch (type) {
       case 'person':
-        return this.rename(data.ordinal, data.name);
+        return this.renameUser(data.ordinal, data.name);
       case 'person-deleted':
         this.memberships.forgetPerson(data.ordinal);
-        return this.rename(data.ordinal, undefined);
+        return this.renameUser(data.ordinal, undefined);
       case 'group':
         return this.renameGroup(data.ordinal, data);
       case 'group-deleted':
@@ -146,12 +155,12 @@ export class UserGroups {
         return this.renameGroup(data.ordinal, undefined);
       case 'member': {
         this.memberships.set(data.group, data.person, data.isIn);
-        const user = this.people.get(data.person);
+        const user = this.userByOrdinal.get(data.person);
         return user === undefined ? 'nobody' : { user };
       }
       case 'former-name':
         this.noteSpelling(data.name);
-        this.former.set(data.name, Math.max(data.atMs, this.former.get(data.name) ?? 0));
+        this.retiredAtMs.set(data.name, Math.max(data.atMs, this.retiredAtMs.get(data.name) ?? 0));
         if (data.isId === true) this.formerIds.add(data.name);
         else if (typeof data.group === 'number') this.formerOwners.set(data.name, data.group);
         else this.formerOwners.delete(data.name);
@@ -166,14 +175,15 @@ export class UserGroups {
     this.spellings.set(key, new Set(this.spellings.get(key)).add(name));
   }
 
-  private rename(ordinal: number, name: string | undefined): GroupsChanged {
-    const before = this.people.get(ordinal);
+  private renameUser(ordinal: number, name: string | undefined): GroupsChanged {
+    const before = this.userByOrdinal.get(ordinal);
     if (before === name) return 'nobody';
-    if (before !== undefined && this.ordinals.get(before) === ordinal) this.ordinals.delete(before);
-    if (name === undefined) this.people.delete(ordinal);
+    if (before !== undefined && this.ordinalByUser.get(before) === ordinal)
+      this.ordinalByUser.delete(before);
+    if (name === undefined) this.userByOrdinal.delete(ordinal);
     else {
-      this.people.set(ordinal, name);
-      this.ordinals.set(name, ordinal);
+      this.userByOrdinal.set(ordinal, name);
+      this.ordinalByUser.set(name, ordinal);
     }
     const user = name ?? before;
     return user === undefined ? 'nobody' : { user };
@@ -184,15 +194,16 @@ export class UserGroups {
     if (before?.writtenName === group?.writtenName && before?.externalId === group?.externalId) {
       return 'nobody';
     }
-    if (before?.externalId) this.ids.remove(before.externalId, before);
-    if (group?.externalId) this.ids.add(group.externalId, group);
+    if (before?.externalId) this.groupsByExternalId.remove(before.externalId, before);
+    if (group?.externalId) this.groupsByExternalId.add(group.externalId, group);
     const names = group === undefined ? [] : namesOf(group);
     for (const name of before === undefined ? [] : namesOf(before)) {
-      const count = (this.known.get(name) ?? 0) - 1;
-      if (count > 0) this.known.set(name, count);
-      else this.known.delete(name);
+      const count = (this.groupCountByName.get(name) ?? 0) - 1;
+      if (count > 0) this.groupCountByName.set(name, count);
+      else this.groupCountByName.delete(name);
     }
-    for (const name of names) this.known.set(name, (this.known.get(name) ?? 0) + 1);
+    for (const name of names)
+      this.groupCountByName.set(name, (this.groupCountByName.get(name) ?? 0) + 1);
     if (group === undefined) this.groups.delete(ordinal);
     else this.groups.set(ordinal, group);
     return 'everybody';

@@ -60,18 +60,18 @@ export function parseUser(body: Received): NewPerson {
     userName: writtenName('userName', memberOf(body, 'userName')),
     ...(active === undefined || active === null ? {} : { active: flag('active', active) }),
     ...(externalId === undefined ? {} : { externalId: externalIdOf(externalId) }),
-    attributes: JSON.stringify(keptIn(body)),
+    attributes: JSON.stringify(storedAttributesIn(body)),
   };
 }
 
-function keptIn(body: Received): StoredAttributes {
-  const kept = keptOf(PERSON_ATTRIBUTES, body);
+function storedAttributesIn(body: Received): StoredAttributes {
+  const kept = knownAttributes(PERSON_ATTRIBUTES, body);
   const enterprise = memberOf(body, ENTERPRISE_USER);
-  const extension = isRecord(enterprise) ? keptOf(ENTERPRISE_ATTRIBUTES, enterprise) : {};
+  const extension = isRecord(enterprise) ? knownAttributes(ENTERPRISE_ATTRIBUTES, enterprise) : {};
   return Object.keys(extension).length === 0 ? kept : { ...kept, [ENTERPRISE_USER]: extension };
 }
 
-function keptOf(attributes: readonly Attribute[], object: Received): StoredAttributes {
+function knownAttributes(attributes: readonly Attribute[], object: Received): StoredAttributes {
   const kept: StoredAttributes = {};
   for (const [key, value] of Object.entries(object)) {
     const attribute = attributeOf(attributes, key);
@@ -108,16 +108,21 @@ export function parseUserPatch(body: Received): PersonChange {
   return { ...change, edits };
 }
 
-/** Converts an operation to edits of the stored attributes: none if its attribute is not stored. */
+/**
+ * Converts an operation to edits of the stored attributes: none if its attribute is not stored. The
+ * cases are, in order: a simple attribute (`title`), a sub-attribute or "part" (`name.givenName`),
+ * a whole list (`emails`), a removal, a filtered list (`emails[type eq "work"]`) and an object
+ * (`name`).
+ */
 function editsOf(operation: Operation): readonly Edit[] {
   const { op, path, value } = operation;
-  const ofCore = attributeOf(PERSON_ATTRIBUTES, nameIn(CORE_USER, path));
+  const coreAttribute = attributeOf(PERSON_ATTRIBUTES, nameIn(CORE_USER, path));
   // Entra names the manager without the schema.
   const extended = nameIn(ENTERPRISE_USER, path) || nameIn(CORE_USER, path);
-  const attribute = ofCore ?? attributeOf(ENTERPRISE_ATTRIBUTES, extended);
+  const attribute = coreAttribute ?? attributeOf(ENTERPRISE_ATTRIBUTES, extended);
   if (attribute === undefined) return [];
   const { name, parts, isMany = false } = attribute;
-  const edit = { op, isEnterprise: ofCore === undefined, name, isMany };
+  const edit = { op, isEnterprise: coreAttribute === undefined, name, isMany };
   if (parts === undefined) {
     return [{ ...edit, value: storedValue(attribute, simpleValue(operation, false)) }];
   }
