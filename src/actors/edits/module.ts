@@ -1,4 +1,9 @@
-/** Declares the edits module: its stored data and the audit events of each write. */
+/**
+ * Declares the edits module, which lets administrators change the YAML files of teams, roles and
+ * budgets from the console. The declaration lists what the module stores and what it records in the
+ * audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { editAuditEvents } from './audit-events.js';
 import { edits } from './contract.js';
@@ -16,6 +21,8 @@ export const editsModule = defineModule({
     ],
   },
   auditEvents: editAuditEvents,
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
     request: ['policy.edit-requested'],
     end: ['policy.edit-ended'],

@@ -7,6 +7,9 @@
  *
  * `review` also settles interrupted writes, and ends the budget overrides that would hide a change
  * once it is loaded.
+ *
+ * An edit is an administrator’s change to a policy file. An "override" is a limit that was set for
+ * one user or team at runtime, and takes precedence over `budgets.yaml`.
  */
 
 import type { PullRequestInfo } from '#delivery/pull-requests/proposal.js';
@@ -72,7 +75,7 @@ const EDITED_BY_HAND_WITHIN_MS = 7 * DAY_MS;
 
 export class EditProgress {
   /** The last write or recovery. The next one waits for it, because tasks can run concurrently. */
-  private last: Promise<unknown> = Promise.resolve();
+  private lastWrite: Promise<unknown> = Promise.resolve();
   /** When this actor first saw each edit waiting, on the monotonic clock. */
   private readonly waitingSinceMs = new Map<string, number>();
   /** The policy that was last found to lack each edit. */
@@ -87,7 +90,7 @@ export class EditProgress {
     const edit = (await findEdit(store, id)) as StoredEdit;
     let inEffect = false;
     while (edit.state === 'applied' && !inEffect && clock.monotonicMs() < endMs) {
-      inEffect = await this.isActive(edit);
+      inEffect = await this.isInLoadedPolicy(edit);
       // The pause also follows a match, because the threads adopt a policy a moment apart.
       await delay(clock, POLL_MS);
     }
@@ -108,7 +111,7 @@ export class EditProgress {
       for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
     }
     for (const edit of pending) {
-      if (edit.method === 'pull-request') await this.follow(edit, edit.pullRequest);
+      if (edit.method === 'pull-request') await this.followPullRequest(edit, edit.pullRequest);
       else if (edit.method === 'manual') await this.followHandEdit(edit);
       else if (this.hasWaited(edit, INTERRUPTED_AFTER_MS)) {
         const interrupted = new Error('the server was interrupted before it wrote the file');
@@ -126,7 +129,7 @@ export class EditProgress {
     const { store, ask } = this.environment;
     const edit = await findEdit(store, id);
     if (edit !== undefined && edit.state !== 'abandoned') {
-      if (!(await this.isActive(edit))) return;
+      if (!(await this.isInLoadedPolicy(edit))) return;
       for (const subject of subjects) {
         await ask(budgets).removeLimit({ by, setUntilMs: atMs, ...subject });
       }
@@ -155,7 +158,7 @@ export class EditProgress {
     write: (policy: EditablePolicy, edit: StoredEdit) => Promise<void>,
   ): Promise<void> {
     const { store, ask, editablePolicy: policy } = this.environment;
-    const settled = this.last.then(async () => {
+    const settled = this.lastWrite.then(async () => {
       const edit = await findEdit(store, id);
       if (policy === undefined || edit?.state !== 'pending' || edit.method !== 'write') return;
       const failure = await write(policy, edit).then(
@@ -165,18 +168,23 @@ export class EditProgress {
       );
       await ask(edits).end({ id, failure });
     });
-    this.last = settled.catch(() => undefined);
+    this.lastWrite = settled.catch(() => undefined);
     return settled;
   }
 
-  private async follow(edit: StoredEdit, status: PullRequestInfo | undefined): Promise<void> {
+  private async followPullRequest(
+    edit: StoredEdit,
+    status: PullRequestInfo | undefined,
+  ): Promise<void> {
     const end = (failure?: string) => this.environment.ask(edits).end({ id: edit.id, failure });
     if (status?.state === 'pending') return;
-    if (await this.isActive(edit)) return end();
+    if (await this.isInLoadedPolicy(edit)) return end();
     if (status === undefined) return end('its pull request was not deployed in 90 days');
     if (status.state === 'closed') return end('its pull request was closed');
     if (status.state === 'failed') return end(status.error ?? 'no pull request could be opened');
     if (status.state === 'open' || !this.hasWaited(edit, DEPLOYED_WITHIN_MS)) return;
+    // The pull request is merged. Give up only if a newer policy was loaded and still lacks the
+    // change.
     if ((this.missingFrom.get(edit.id) ?? edit.policy) !== edit.policy) {
       await end('its pull request was merged, but the deployed file differs from it');
     }
@@ -185,13 +193,13 @@ export class EditProgress {
   private async followHandEdit(edit: StoredEdit): Promise<void> {
     const { ask, clock } = this.environment;
     const { id, atMs } = edit;
-    if (await this.isActive(edit)) await ask(edits).end({ id, failure: undefined });
+    if (await this.isInLoadedPolicy(edit)) await ask(edits).end({ id, failure: undefined });
     else if (clock.wallMs() - atMs > EDITED_BY_HAND_WITHIN_MS) {
       await ask(edits).end({ id, failure: 'the file did not get this change within a week' });
     }
   }
 
-  private async isActive(edit: StoredEdit): Promise<boolean> {
+  private async isInLoadedPolicy(edit: StoredEdit): Promise<boolean> {
     const { digest } = this.environment.settings;
     if (this.missingFrom.get(edit.id) === digest) return false;
     const text = await this.activeText(edit);

@@ -29,8 +29,9 @@ export interface EndingOverrides {
 }
 
 /**
- * The overrides to end are stored apart from their edit, because the edit can end before its file
- * is loaded, or on a 1.6 replica.
+ * The budget overrides (limits set at runtime) that would hide an edit, and must be removed once it
+ * is loaded. They are stored apart from the edit, which can end before its file is loaded. During
+ * an upgrade it can also be ended by a replica of release 1.6, which does not remove overrides.
  */
 export const ENDING = new DocumentKind<EndingOverrides>('policy-edit-overrides', null);
 
