@@ -1,3 +1,9 @@
+/**
+ * Declares the findings module, which tracks the secrets that gateways have seen in model calls,
+ * and the conversations that a provider’s safety system has stopped. The declaration lists what the
+ * module stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { findingAuditEvents } from './audit-events.js';
 import { secretFindings } from './contract.js';
@@ -7,6 +13,7 @@ export const findingsModule = defineModule({
   settings: [],
   stored: { documents: ['open-findings', 'closed-findings', 'hidden-findings', 'safety-stops'] },
   auditEvents: findingAuditEvents,
+  // Each write lists the audit events that it records.
   writes: {
     note: ['finding.opened'],
     close: ['finding.closed'],

@@ -1,7 +1,11 @@
 /**
- * The stored findings: for each owner, one document with the open ones, one with the IDs of the
- * closed ones, and one with the hidden ones. Release 1.6 does not read the last kind, and so never
- * shows a hidden secret as leaked.
+ * Stores findings: secrets that gateways have seen in model calls. A finding is open if the secret
+ * reached a provider, hidden if the gateway replaced it first, and closed once a user has dealt
+ * with it. Each owner (a user or an agent) has three documents: the open findings, the IDs of the
+ * closed ones, and the hidden ones.
+ *
+ * The hidden ones are separate because release 1.6 does not know them. During an upgrade or after a
+ * rollback, it would otherwise show a hidden secret as leaked.
  */
 
 import { OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
@@ -129,6 +133,7 @@ function withProvider(finding: Finding, provider: string): Finding {
   return { ...finding, otherProviders: [...otherProviders, provider] };
 }
 
+/** Sets `hasMore` on the last finding, to show that further ones did not fit. */
 function markedIncomplete(open: readonly Finding[]): Finding[] {
   return open.map((one) => (one === open.at(-1) ? { ...one, hasMore: true } : one));
 }
