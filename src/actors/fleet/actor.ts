@@ -89,9 +89,11 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
   readonly appendsTo = [FLEET_STREAM];
   readonly apply = applyFleetRecord;
   readonly reads: Reads<typeof fleet, FleetState>;
+  /** A random ID of this start of the actor, so that HTTP threads notice a restart. */
   private readonly incarnation: string;
   private readonly lastSeen: LastSeenTracker;
   private readonly rate: ReportRate;
+  /** Counts the fleet in the background, for metrics. */
   private readonly census: Census;
   /** The storage clock at the last catch-up read of the background work. */
   private storeTimeMs = 0;
@@ -110,25 +112,26 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
 
   private readonly postureReads: Omit<Reads<typeof fleet, FleetState>, keyof typeof PROFILE_CALLS> =
     {
-      authenticate: (state, digest, context) => this.authenticate(this.at(state, context), digest),
+      authenticate: (state, digest, context) =>
+        this.authenticate(this.snapshotOf(state, context), digest),
       stillAllowed: (_state, _none, { position }) =>
         stillAllowed(this.environment.store, this.incarnation, position),
       devicePosture: (state, { id, ofUser }, context) => {
         const device = state.devices.byId.get(id);
         const isVisible = device !== undefined && (ofUser ?? device.user) === device.user;
         if (!isVisible) return problemFailure(deviceProblems.device_not_found);
-        return this.policyAwaited() ?? postureOf(this.at(state, context), device);
+        return this.policyAwaited() ?? postureOf(this.snapshotOf(state, context), device);
       },
       userPosture: (state, user, context) =>
-        this.policyAwaited() ?? userPostureOf(this.at(state, context), user),
+        this.policyAwaited() ?? userPostureOf(this.snapshotOf(state, context), user),
       devices: async (state, page, context) => ({
-        ...(await listDevices(this.at(state, context), this.clock, page)),
+        ...(await listDevices(this.snapshotOf(state, context), this.clock, page)),
         epoch: context.position.epoch,
       }),
       reports: (state, page) => this.reports(state, page),
-      summary: (state, _none, context) => summarize(this.at(state, context), this.clock),
+      summary: (state, _none, context) => summarize(this.snapshotOf(state, context), this.clock),
       outdated: () => this.census.outdated,
-      pointer: (state, _none, context) => pointerStatusOf(this.at(state, context)) ?? null,
+      pointer: (state, _none, context) => pointerStatusOf(this.snapshotOf(state, context)) ?? null,
     };
 
   readonly writes: Writes<typeof fleet, FleetDraft> = {
@@ -161,7 +164,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
   }
 
   async background(state: FleetState): Promise<void> {
-    await this.census.countIfDue(this.at(state, { storeTimeMs: this.storeTimeMs }));
+    await this.census.countIfDue(this.snapshotOf(state, { storeTimeMs: this.storeTimeMs }));
     await this.lastSeen.flushIfDue();
   }
 
@@ -170,7 +173,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
   }
 
   inspect(state: FleetState): Readonly<Record<string, unknown>> {
-    const pointer = pointerStatusOf(this.at(state, { storeTimeMs: this.storeTimeMs }));
+    const pointer = pointerStatusOf(this.snapshotOf(state, { storeTimeMs: this.storeTimeMs }));
     return {
       reports: state.reports.size,
       hasPosturePolicy: this.environment.settings.of(postureFile) !== null,
@@ -179,7 +182,10 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     } satisfies FleetFacts;
   }
 
-  private at(state: FleetState, context: Pick<ReadContext<StorageTypes>, 'storeTimeMs'>): Snapshot {
+  private snapshotOf(
+    state: FleetState,
+    context: Pick<ReadContext<StorageTypes>, 'storeTimeMs'>,
+  ): Snapshot {
     return {
       state,
       settings: this.environment.settings.of(postureFile),
@@ -195,6 +201,10 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     return this.environment.settings.isAwaited ? problemFailure(httpProblems.stale) : undefined;
   }
 
+  /**
+   * Accepts a device’s credential only if the device is compliant. The caller may cache a `lasting`
+   * result, which requires the current credential and a posture that is not about to expire.
+   */
   private authenticate(at: Snapshot, digest: string): string | Failure | Promise<Failure> {
     const device = checkCredential(at.state.devices, digest, at.nowMs);
     if (isFailure(device)) return device;

@@ -1,6 +1,9 @@
 /**
  * Decides the fleet actor's writes. A report is checked against the rate limit and the number of
  * kinds, masked, and stored in place of the previous one. A device gets its new posture back.
+ *
+ * A report is a set of facts that a reporter, such as a device, sends about itself. A reporter has
+ * one report of each kind. A device’s posture is whether its facts satisfy `posture.yaml`.
  */
 
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
@@ -68,7 +71,8 @@ export class FleetDraft implements Snapshot {
   }
 
   /**
-   * Counts the batch's reports toward the rate limit, only now, as it may be decided repeatedly.
+   * Counts the batch’s reports toward the rate limit. That waits for the commit, because a batch
+   * can be decided several times, and would then be counted several times.
    */
   committed(): void {
     for (const [key, count] of this.accepted) {

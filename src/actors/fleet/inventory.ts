@@ -1,6 +1,9 @@
 /**
  * Counts and lists the fleet. Scans yield to the event loop, because this thread also authenticates
  * devices. Their results are informational: enforcement never uses them.
+ *
+ * A device’s posture is whether its last report satisfies `posture.yaml`, and a device is "silent"
+ * if that report is missing or too old. Its ordinal is its position in enrollment order.
  */
 
 import { isSignIn } from '#identity/agent-sign-in.js';
@@ -42,17 +45,17 @@ export async function scan(
   visit: (device: Device) => boolean,
 ): Promise<void> {
   const ofUser = user === undefined ? undefined : devices.ordinalsOf(user);
-  const named = ids
+  const ofIds = ids
     ?.flatMap((id) => devices.byId.get(id)?.ordinal ?? [])
     .filter((n) => ofUser?.includes(n) ?? true)
     .sort((one, other) => one - other);
-  const some = (named ?? ofUser)?.filter((n) => n > after);
-  const length = some?.length ?? devices.nextOrdinal - after - 1;
+  const selectedOrdinals = (ofIds ?? ofUser)?.filter((n) => n > after);
+  const length = selectedOrdinals?.length ?? devices.nextOrdinal - after - 1;
   for (let at = 0; at < length; at += 1) {
     if (at > 0 && at % DEVICES_PER_ITERATION === 0) {
       await new Promise<void>((resolve) => clock.afterTurn(resolve));
     }
-    const device = devices.byOrdinal[some?.[at] ?? after + 1 + at];
+    const device = devices.byOrdinal[selectedOrdinals?.[at] ?? after + 1 + at];
     if (device === undefined || revocationOf(devices, device) !== undefined) continue;
     if (isSignIn(device) && !withSignIns) continue;
     if (!visit(device)) return;

@@ -2,6 +2,9 @@
  * Evaluates a device's posture from its last report, the rules of `posture.yaml` and the release
  * pointer. Each problem adds a reason. With no reason, the device is `compliant`. A definite
  * failure (`FAILURES`) makes it `noncompliant`, and anything missing or expired makes it `unknown`.
+ *
+ * A report is the set of facts that a device sends about itself. The release pointer is a signed
+ * statement of the release that devices must run.
  */
 
 import { isSignIn } from '#identity/agent-sign-in.js';

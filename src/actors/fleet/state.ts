@@ -1,6 +1,10 @@
 /**
  * The fleet actor's state: the `fleet` stream, and everything else that decides a device's posture.
  * A report replaces the record with its key, so the stream grows with reporters and not over time.
+ *
+ * A report is a set of facts that a reporter, such as a device, sends about itself. A device’s
+ * posture is whether its facts satisfy `posture.yaml`. The stream also has the release pointer,
+ * which names the release that devices must run.
  */
 
 import { bindingsView } from '#identity/bindings/shared-views.js';

@@ -2,6 +2,10 @@
  * Decides whether to accept a fetched release pointer, whose signature is already verified. It must
  * not have expired or last too long, and its sequence number must not go back, so that a registry
  * cannot replay an old pointer. A rejected pointer leaves the stored one in place.
+ *
+ * The release pointer is a signed statement of the release that devices must run. `fetchState`
+ * keeps the highest accepted sequence number for each channel and signing key, and the last
+ * failure.
  */
 
 import { hash } from 'node:crypto';

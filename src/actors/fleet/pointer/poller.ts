@@ -30,6 +30,7 @@ export interface PollerEnvironment extends RegistryEnvironment {
 }
 
 export class PointerPoller {
+  /** The trusted signing keys as text, and since when the policy has listed exactly those. */
   private trust = { text: '', sinceMs: 0 };
   private logged: string | undefined;
 
@@ -67,7 +68,8 @@ export class PointerPoller {
     if (text !== this.trust.text) this.trust = { text, sinceMs: clock.monotonicMs() };
     if (release === undefined) return;
     const { channel, keys } = release;
-    // A new leader's checkout may be briefly out of date, and must not erase a newer key's state.
+    // Discard what is stored for keys that the policy no longer lists, but only after a delay. A
+    // new leader may briefly have an old policy, which lacks a key that was just added.
     if (clock.monotonicMs() - this.trust.sinceMs >= controller.delayMs) {
       await ask(fleet).discardPointerKeys({ fence, keys });
     }

@@ -1,4 +1,7 @@
-/** Downloads the release pointer, with the same address restrictions as webhooks. */
+/**
+ * Downloads the release pointer, a signed statement of the release that devices must run, from the
+ * URL in `posture.yaml`. The same address restrictions apply as for webhooks.
+ */
 
 import { privateAddressRule } from '#http/outbound/address-rule.js';
 import type { OutboundClient } from '#http/outbound/client.js';

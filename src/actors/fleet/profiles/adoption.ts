@@ -1,6 +1,11 @@
 /**
  * Compares the profiles and client versions that devices report with the assigned ones. The results
  * feed `halo profile status`, the Fleet screen, and the verdict on a profile's rollout.
+ *
+ * A profile is the set of coding agent settings that `profiles.yaml` defines, in named versions. A
+ * "client" is a coding agent, such as Claude Code. A profile can bound its version, and a device
+ * outside those bounds is "excluded". During a rollout, some devices get a candidate version
+ * instead of the stable one.
  */
 
 import { CODING_AGENTS, isProfileAgent, PROFILE_AGENTS, perAgent } from '#coding-agents/names.js';
@@ -59,6 +64,7 @@ function reportOf(
   };
 }
 
+/** Compares what one device reports with the profile that it is assigned. */
 function itemOf(
   at: ProfileSnapshot,
   profiles: Profiles,
@@ -72,18 +78,23 @@ function itemOf(
   const report = reportOf(at, device);
   if (report === undefined) return { ...item, state: 'unreported', exclusions: [] };
   const { version, digest, problem } = report;
-  const due = profileOf(profiles, assigned ?? '', membership);
-  const bounded = wanted === undefined ? due : profileOf(profiles, wanted, membership);
+  const assignedProfile = profileOf(profiles, assigned ?? '', membership);
+  const boundingProfile =
+    wanted === undefined ? assignedProfile : profileOf(profiles, wanted, membership);
   const exclusions = PROFILE_AGENTS.flatMap(
     (client) =>
-      exclusionOf(client, report[client], boundsOf(bounded?.settings[client] ?? {})) ?? [],
+      exclusionOf(client, report[client], boundsOf(boundingProfile?.settings[client] ?? {})) ?? [],
   );
-  const isCurrent = version === assigned && digest === due?.digest;
+  const isCurrent = version === assigned && digest === assignedProfile?.digest;
   const state = problem !== undefined ? 'rejected' : isCurrent ? 'current' : 'behind';
   const reported = { ...(version && { version }), ...(problem && { problem }) };
   return { ...item, ...reported, state, exclusions, reportedAtMs: report.atMs };
 }
 
+/**
+ * Scans all devices once. It counts them by state, profile version and client version, and lists
+ * those that need attention.
+ */
 export async function summarizeProfiles(
   at: ProfileSnapshot,
   clock: Clock,
@@ -119,7 +130,7 @@ export async function summarizeProfiles(
   });
   const items = [...listed.values()].flat();
   const usersOf = (version: string | undefined): string[] =>
-    [...versionByUser].flatMap(([user, own]) => (own === version ? user : []));
+    [...versionByUser].flatMap(([user, reported]) => (reported === version ? user : []));
   const { current, candidate } = staged.staging?.config ?? {};
   const tallies = clients.map(({ client, counts }) => ({ client, versions: topCounts(counts) }));
   const otherClients = tallies.filter(

@@ -2,6 +2,9 @@
  * Decides which version of `profiles.yaml` a device gets, and merges that version's settings for
  * the user's teams. A device gets the stable version, unless a rollout or an experiment (`Staging`)
  * assigns it the candidate. A rollout's pilot teams get the candidate first.
+ *
+ * A profile is the set of coding agent settings that `profiles.yaml` defines, in named versions. A
+ * "run" is one period of a rollout or an experiment.
  */
 
 import { assign } from '#client/releases/assignment.js';
@@ -42,8 +45,8 @@ export function assignVersion(
   if (staging === null) return { version: stable };
   const { config } = staging;
   const isPilot = config.kind === 'rollout' && profiles.pilot.some((one) => teams.includes(one));
-  const others = isPilotStep(profiles, staging) ? 0 : (config.share ?? 0);
-  const { value, run, arm } = assign({ ...config, share: isPilot ? 1 : others }, device);
+  const nonPilotShare = isPilotStep(profiles, staging) ? 0 : (config.share ?? 0);
+  const { value, run, arm } = assign({ ...config, share: isPilot ? 1 : nonPilotShare }, device);
   const isTried = arm === 'candidate' && run !== undefined;
   return isTried ? { version: value, trial: { run, stable } } : { version: value };
 }

@@ -2,6 +2,9 @@
  * Validates one version of `profiles.yaml`. A version has layers: `base`, and one per team. This
  * checks each key, and then merges each team with the base and with the other teams, to find
  * conflicts before a device does.
+ *
+ * A profile is a set of settings for coding agents ("clients"). A setting that could be unsafe
+ * applies only on a device whose local consent file lists it, and gets a warning here.
  */
 
 import { PROFILE_AGENTS, type ProfileAgent } from '#coding-agents/names.js';
@@ -20,6 +23,7 @@ import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 const VERSION_BYTES_MAX = 262_144;
 /** Bounds the pairs that are compared. A device still rejects a conflict among the others. */
 const COMPARED_TEAMS_MAX = 100;
+/** The merge rules under which two layers can contradict each other. */
 const CONFLICTING: readonly unknown[] = ['models', 'highest', 'lowest'];
 
 type Path = readonly string[];
@@ -76,6 +80,10 @@ interface Merging {
   readonly teams: Teams;
 }
 
+/**
+ * Merges the base alone, each team with the base, and each pair of teams. A conflict between two
+ * teams is an error if they have a member in common, and otherwise a warning.
+ */
 function checkMerges(yaml: YamlReader, root: Path, { version, client, teams }: Merging): void {
   const names = [...version.teams.keys()];
   const [base, ...ofTeams] = layersOf(version, client, { teams: names }) as [Layer, ...Layer[]];

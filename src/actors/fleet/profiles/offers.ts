@@ -1,6 +1,10 @@
 /**
  * Builds the merged coding agent settings that a device is offered in response to its report, and
  * explains a user's settings for `halo profile show`.
+ *
+ * A profile is the set of coding agent settings that `profiles.yaml` defines, in named versions. A
+ * version has layers (`base`, and one per team), which are merged for the user’s teams. During a
+ * rollout, a device can be offered a candidate version in addition to the stable one.
  */
 
 import { PROFILE_AGENTS } from '#coding-agents/names.js';
@@ -49,11 +53,11 @@ export function offerFor(
     return { version, digest, settings, problems };
   };
   const { version, trial } = assignVersion(profiles, staging, device, membership.teams) ?? {};
-  const own = offered(version);
-  if (own === undefined) return null;
-  if (trial === undefined) return { stable: own };
+  const assignedProfile = offered(version);
+  if (assignedProfile === undefined) return null;
+  if (trial === undefined) return { stable: assignedProfile };
   const stable = offered(trial.stable);
-  return { ...(stable && { stable }), candidate: own, run: trial.run };
+  return { ...(stable && { stable }), candidate: assignedProfile, run: trial.run };
 }
 
 /** One item for each version that a device of the user is assigned, or else the stable one. */
@@ -68,8 +72,8 @@ export async function profilesOfUser(
   if (profiles === null) return { user, teams, items: [] };
   const assigned = new Map<string | undefined, string[]>();
   await scan(at, clock, { after: 0, user, withSignIns: true }, ({ id, name }) => {
-    const own = assignVersion(profiles, staging, id, teams)?.version;
-    assigned.set(own, [...(assigned.get(own) ?? []), name]);
+    const deviceVersion = assignVersion(profiles, staging, id, teams)?.version;
+    assigned.set(deviceVersion, [...(assigned.get(deviceVersion) ?? []), name]);
     return true;
   });
   const usual = assigned.size > 0 ? [...assigned.keys()] : [stableVersion(profiles, staging)];

@@ -1,4 +1,10 @@
-/** `profiles.yaml`: the settings of coding agents, per team and in named versions. */
+/**
+ * Parses and validates `profiles.yaml`, which defines profiles: the settings that Halos gives
+ * coding agents ("clients") on devices. The file has named versions, each with `base` settings and
+ * additions per team. With several versions, a release in `releases.yaml` selects the one that a
+ * device gets, so that a new version can be rolled out gradually.
+ */
+
 import {
   array,
   coerce,

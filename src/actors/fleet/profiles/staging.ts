@@ -1,6 +1,10 @@
 /**
  * Connects profiles to the release in `releases.yaml` that rolls out their versions. Routes get the
  * rollout's state from here, and the release controller gets its verdict on the candidate.
+ *
+ * A profile is the set of coding agent settings that `profiles.yaml` defines, in named versions.
+ * The candidate is the version that is being rolled out. A device that cannot apply it reports a
+ * rejection, and the verdict counts those.
  */
 
 import type { ClientVersions } from '#client/admissions/admission-types.js';
