@@ -115,6 +115,10 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     void this.rosters.writeIfDue(this.epoch);
   }
 
+  /**
+   * Tells the HTTP threads which tokens have ended, so that they close those connections. The first
+   * routine broadcast after a start lists the valid tokens instead, as ends may have been missed.
+   */
   broadcast(
     state: GatewaysWithCreators,
     { position, storeTimeMs }: ReadContext<StorageTypes>,
@@ -158,6 +162,10 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
     return true;
   }
 
+  /**
+   * Returns a page of gateways, each with its connections on all replicas and its processes. With
+   * `behind`, it has only those that have not acknowledged the current kill list.
+   */
   private async list(
     state: GatewaysWithCreators,
     { behind, limit, after, id: only }: ListGateways,
@@ -183,8 +191,8 @@ class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators
       const summary = open.get(gateway.id);
       const roster = rosterOf(gateway.id);
       // This replica's own connections count immediately, and also while nothing can be stored.
-      const own = parseProcessLines(lines.get(gateway.id) ?? '');
-      roster.setConnected(this.connections.start, epoch, own);
+      const localProcesses = parseProcessLines(lines.get(gateway.id) ?? '');
+      roster.setConnected(this.connections.start, epoch, localProcesses);
       const processes = processInfos(roster, epoch, summary?.replicas ?? []);
       const { sharedAtMs } = roster;
       return {

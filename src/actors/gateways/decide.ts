@@ -188,6 +188,7 @@ function newGateway(draft: GatewaysDraft, { name, by }: CreateGateway): Omit<Gat
   };
 }
 
+/** Issues a new token. The old one keeps working for the "overlap". `before` is set for a retry. */
 function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   const { values, nowMs } = draft.unit;
   const { id, overlapSeconds, by, idempotency } = input;
@@ -195,10 +196,11 @@ function rotate(draft: GatewaysDraft, input: RotateGateway): RotatedGateway {
   const gateway = before ? draft.unchangedSince(before) : draft.known(id);
   const token = mintSecret('gateway', draft.random);
   const digest = digestOf(token);
-  // An unused token from a session gets no overlap, because it could not be voided during one. One
-  // from a named admin token keeps it, because a script can rotate before the first use is stored.
-  const isWithheld = draft.state.isUnused(gateway) && !gateway.creator?.isTokenHolder;
-  const overlap = isWithheld ? 0 : overlapSeconds;
+  // A token that a user created becomes void if they leave before it is used (`creators.ts`). That
+  // cannot be done to an old token during its overlap, so an unused token from a session gets none.
+  // One from a named admin token keeps it, as a script can rotate before the first use is stored.
+  const getsNoOverlap = draft.state.isUnused(gateway) && !gateway.creator?.isTokenHolder;
+  const overlap = getsNoOverlap ? 0 : overlapSeconds;
   // A retry replaces only the token from the lost first response.
   const replaced = before ? {} : overlapOf(gateway.digest, overlap, nowMs);
   const creator = draft.state.creatorOf(input);

@@ -1,6 +1,10 @@
 /**
  * Gateways' open WebSocket connections and acknowledgments. HTTP threads report them; they are kept
  * in memory and, with PostgreSQL, shared with the other replicas about once a second.
+ *
+ * An acknowledgment is the newest version of the kill list that a gateway has confirmed. Versions
+ * are comparable only within an epoch, which a restore of storage ends. A replica’s rows are keyed
+ * by `<epoch>.<start>.p`, where `start` is a random ID of this start of the replica.
  */
 
 import { describe } from '#runtime/failure.js';
@@ -19,7 +23,10 @@ const FLUSH_MS = 1_000;
  * still be attached to the stalled server and miss new kills.
  */
 export const ACK_TTL_MS = 25_000;
-/** Marks the rows of a replica that stores its processes. Release 1.4 does not. */
+/**
+ * The suffix of the rows of a replica that also stores which gateway processes are connected.
+ * During a rolling upgrade, replicas of release 1.4 do not, and their rows lack it.
+ */
 const TRACKS_PROCESSES = '.p';
 
 export interface ConnectionSummary {
@@ -91,13 +98,13 @@ export class OpenConnections {
         onOlder: onOlder + (other?.onOlder ?? 0),
       });
     };
-    const own = this.replicaStartId(epoch);
+    const ownStartId = this.replicaStartId(epoch);
     for (const row of isLocalOnly || !this.sql ? [] : await listAcks(this.sql)) {
       // Versions from different epochs are not comparable.
-      if (!row.replicaStart.startsWith(`${epoch}.`) || row.replicaStart === own) continue;
+      if (!row.replicaStart.startsWith(`${epoch}.`) || row.replicaStart === ownStartId) continue;
       add(row, row.expiresAtMs - ACK_TTL_MS, row.replicaStart);
     }
-    for (const ack of this.acks()) add(ack, storeTimeMs, own);
+    for (const ack of this.acks()) add(ack, storeTimeMs, ownStartId);
     return open;
   }
 

@@ -3,6 +3,9 @@
  * and what they have acknowledged. It writes in the background and in batches, so neither a
  * connection nor a kill waits for it. It also notes two cases in which processes cannot be told
  * apart: connections to a replica of release 1.4, and a token shared without a process identity.
+ *
+ * A roster lists the processes that share one gateway’s token. Release 1.4 matters during a rolling
+ * upgrade: its replicas report only how many connections a gateway has.
  */
 
 import { describe } from '#runtime/failure.js';
@@ -81,6 +84,9 @@ export class RosterWriter {
     }
   }
 
+  /**
+   * Stores the rosters whose connected processes have changed, and all of them every `RENEW_MS`.
+   */
   private async writeConnected(epoch: string, nowMs: number): Promise<void> {
     const { written, connections } = this;
     if (nowMs >= this.renewAtMs) {
@@ -104,6 +110,7 @@ export class RosterWriter {
     }
   }
 
+  /** Notes in each roster how many of its gateway’s connections are on replicas of release 1.4. */
   private async writeOlder(epoch: string, nowMs: number): Promise<void> {
     if (nowMs < this.checkOlderAtMs) return;
     if (this.onOlder.length === 0 && !(await this.connections.hasOlderReplicas())) {
@@ -123,7 +130,10 @@ export class RosterWriter {
     this.onOlder = onOlder;
   }
 
-  /** Stores that a token is shared, because the connections no longer show it if one is cut off. */
+  /**
+   * Notes the tokens that have several connections, one of them without a process identity. This is
+   * stored because the sharing would no longer be visible once one of those is cut off.
+   */
   private async writeSharing(epoch: string, nowMs: number): Promise<void> {
     if (nowMs < this.checkSharingAtMs) return;
     const unidentified = this.connections.withoutIdentity(epoch);

@@ -40,7 +40,10 @@ export interface ProcessHealth {
 export interface StoredProcess {
   readonly id: string;
   readonly host: string;
-  /** The longest outage window plus call that it has declared. */
+  /**
+   * How long it can serve calls after losing contact: the time that it may run without the server,
+   * plus its longest call.
+   */
   awaitedMs: number;
   seenAtMs: number;
   /** The starts of the replicas that last reported a connection to it. */
@@ -156,8 +159,9 @@ export class Roster {
   }
 
   /**
-   * Replicas of release 1.4 report only their number of connections. The missing processes are
-   * presumed to be among those, unless there are too few for all of them.
+   * During a rolling upgrade, a process can be connected to a replica of release 1.4, which reports
+   * only its number of connections. Processes that are connected nowhere else are presumed to be
+   * among those, unless there are too few connections for all of them.
    */
   setOlderConnections(connections: number, live: readonly string[]): void {
     const all = [...this.processes.values()];

@@ -53,6 +53,11 @@ const PEER_SILENT_MAX_MS = 40_000;
  */
 const RECONNECT_SPREAD_MS = 2_000;
 
+/**
+ * The open connections, each called a `stream` here. `open` and `changed` add connections to `due`,
+ * and `scheduleSending` serves that set over the following iterations. Each connection also belongs
+ * to one of `slots`, and `sendHeartbeats` visits one slot per call.
+ */
 export class PushConnections {
   readonly gateways = new GatewayIndex();
   private readonly all = new Set<PushConnection>();
@@ -60,7 +65,7 @@ export class PushConnections {
   private readonly due = new Set<PushConnection>();
   private readonly deltas = new Map<number, Buffer>();
   private cachedSnapshot: Snapshot | undefined;
-  private pumping = false;
+  private isSendingScheduled = false;
   private opened = 0;
   private nextSlot = 0;
   private rounds = 0;
@@ -129,14 +134,14 @@ export class PushConnections {
     if (stream.snapshot === undefined) return;
     stream.progressAtMs = this.clock.monotonicMs();
     this.due.add(stream);
-    this.pump();
+    this.scheduleSending();
   }
 
   changed(): void {
     this.deltas.clear();
     this.cachedSnapshot = undefined;
     for (const stream of this.all) this.due.add(stream);
-    this.pump();
+    this.scheduleSending();
   }
 
   /** The epoch changed: gateways must reconnect, and get none of the old epoch's cached frames. */
@@ -185,6 +190,7 @@ export class PushConnections {
     }
   }
 
+  /** Closes the connections whose token is not among these valid ones. */
   endOthers(credentials: readonly string[]): void {
     const live = new Set(credentials);
     this.endCredentials(this.gateways.credentials().filter((known) => !live.has(known)));
@@ -201,6 +207,11 @@ export class PushConnections {
     }
   }
 
+  /**
+   * Chooses a new connection’s first frames from `since`, the version that its client has: a delta
+   * if that version is recent, and otherwise a snapshot. A client that is ahead of this replica is
+   * told to try another.
+   */
   private begin(stream: PushConnection): void {
     const { position } = this.mirror;
     const { since } = stream;
@@ -220,7 +231,7 @@ export class PushConnections {
     }
     if (stream.socket === undefined) return;
     this.due.add(stream);
-    this.pump();
+    this.scheduleSending();
   }
 
   private beginSnapshot(stream: PushConnection): void {
@@ -230,18 +241,18 @@ export class PushConnections {
     stream.snapshot = { ...this.cachedSnapshot, next: 0 };
   }
 
-  private pump(): void {
-    if (this.pumping) return;
-    this.pumping = true;
+  private scheduleSending(): void {
+    if (this.isSendingScheduled) return;
+    this.isSendingScheduled = true;
     this.clock.afterTurn(() => {
-      this.pumping = false;
+      this.isSendingScheduled = false;
       let frames = 0;
       for (const stream of this.due) {
         this.due.delete(stream);
         frames += this.serve(stream);
         if (frames >= TURN_FRAMES_MAX) break;
       }
-      if (this.due.size > 0) this.pump();
+      if (this.due.size > 0) this.scheduleSending();
     });
   }
 

@@ -1,6 +1,8 @@
 /**
- * The gateways actor's state: stored records and their pure transitions. A removal has its own key
- * and is permanent: no record of its gateway can undo it.
+ * The registered gateways in memory, and the records of the `gateways` stream that they are built
+ * from. A gateway authenticates with a token, of which only the digest is stored. After a rotation,
+ * the previous token works for an "overlap". A removal has its own key and is permanent: no record
+ * of its gateway can undo it.
  */
 
 import { httpProblems } from '#http/problems/problems.js';
@@ -93,6 +95,10 @@ export function applyGatewaysRecord(state: GatewaysState, stored: StoredRecord):
   }
 }
 
+/**
+ * Replaces or removes a gateway. Each token that it thereby loses is queued for a broadcast, which
+ * makes the HTTP threads close that token’s connections.
+ */
 function replace(state: GatewaysState, id: string, gateway: Gateway | undefined): void {
   const before = state.byId.get(id);
   for (const digest of before ? digestsOf(before) : []) {
