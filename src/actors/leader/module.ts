@@ -1,3 +1,9 @@
+/**
+ * Declares the leader module, which shows which replica holds each lease and which replicas are
+ * running, and lets an operator ask a holder to step down. The declaration lists what the module
+ * stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { leaderAuditEvents } from './audit-events.js';
 import { leader } from './contract.js';
@@ -7,6 +13,8 @@ export const leaderModule = defineModule({
   settings: [],
   stored: { documents: ['term'] },
   auditEvents: leaderAuditEvents,
+  // Each write lists the audit events that it records. A sentence instead of a list is the reason
+  // why that write needs no audit event.
   writes: {
     stepDown: ['leader.step-down-asked'],
     publishStatus: 'a replica reports its own state, which expires',
