@@ -114,6 +114,8 @@ class Limiter implements PlainParts<typeof limiter, number> {
     return attempts.map(({ write, failure: { key, nth } }) => {
       const total = totals.get(key);
       const inBatch = counted.get(key) ?? 0;
+      // `total` is the cluster’s count after this whole batch. Subtracting the batch and adding
+      // `nth` gives the count at this attempt, so the attempts before the limit are not rejected.
       const isOverBudget =
         nth === 0 || (total !== undefined && total - inBatch + nth > FAILURE_BURST);
       return run(write, isOverBudget ? this.local.blockedForMs(key, nowMs) || BLOCK_MS : 0);

@@ -1,3 +1,8 @@
+/**
+ * Declares the limiter module, which rate-limits failed authentication attempts by address. The
+ * declaration lists what the module stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { limiter } from './contract.js';
 
@@ -6,5 +11,6 @@ export const limiterModule = defineModule({
   settings: [],
   stored: { counters: ['auth-failures'] },
   auditEvents: {},
+  // The sentence is the reason why the write `count` needs no audit event.
   writes: { count: 'Failed attempts are counted in the metrics, not audited.' },
 });
