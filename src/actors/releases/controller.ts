@@ -8,6 +8,10 @@
  * 4. Deletes expired reports.
  *
  * All of its writes are fenced, and a fencing failure ends the term before any further effect.
+ *
+ * A tick is one pass of the controller’s loop. A trial is an experiment or a rollout of a candidate
+ * value, and a run is one period in which it is measured. A term is this replica’s time as the
+ * lease’s holder.
  */
 
 import { CodedError } from '#runtime/failure.js';
@@ -41,9 +45,12 @@ export function receiversOf({ settings, forge }: ControllerEnvironment): Receive
 /** One instance per term, so that no cached state survives a change of leader. */
 export class Controller {
   /** Changes to existing releases that are waiting out the delay, by release ID. */
-  private readonly changes = new Map<string, { readonly spec: string; readonly sinceMs: number }>();
+  private readonly delayedChanges = new Map<
+    string,
+    { readonly spec: string; readonly sinceMs: number }
+  >();
   /** The last verdict stored for each release in this term. */
-  private readonly stored = new Map<string, string>();
+  private readonly storedVerdicts = new Map<string, string>();
   private readonly timing: ControllerTiming;
   private sweepAtMs = 0;
 
@@ -105,6 +112,10 @@ export class Controller {
     if (failures[0] !== undefined) throw failures[0];
   }
 
+  /**
+   * Starts a write for each release whose entry in `releases.yaml` differs from the stored one. A
+   * new release applies immediately, and any other change once it has been stable for `delayMs`.
+   */
   private configure(snapshot: Snapshot): Promise<unknown>[] {
     const { ask, settings, clock, log } = this.environment;
     const { delayMs } = this.timing;
@@ -113,14 +124,14 @@ export class Controller {
     const stored = new Map(snapshot.releases.map(({ spec }) => [spec.id, spec]));
     const taken = new Set([...stored.values()].flatMap(namesOf));
     const nowMs = clock.monotonicMs();
-    const seen = new Map(this.changes);
-    this.changes.clear();
+    const earlierChanges = new Map(this.delayedChanges);
+    this.delayedChanges.clear();
     return [...new Set([...wanted.keys(), ...stored.keys()])].flatMap((id) => {
       const spec = JSON.stringify(wanted.get(id) ?? null);
       if (spec === JSON.stringify(stored.get(id))) return [];
-      const before = seen.get(id);
+      const before = earlierChanges.get(id);
       const sinceMs = before?.spec === spec ? before.sinceMs : nowMs;
-      this.changes.set(id, { spec, sinceMs });
+      this.delayedChanges.set(id, { spec, sinceMs });
       // A new leader's checkout may be briefly out of date, and must not revert anything.
       // A new release also waits if it takes over a name, because commands find trials by name.
       if (namesOf(stored.get(id) ?? wanted.get(id)).some((name) => taken.has(name))) {
@@ -132,12 +143,16 @@ export class Controller {
     });
   }
 
+  /**
+   * Computes the verdict on a release’s active run, and stores it. The transition is first tried on
+   * a copy (`preview`), so that no write is needed if neither the state nor the verdict changed.
+   */
   private async evaluate(release: Release, { nowMs, killed }: Snapshot): Promise<void> {
     const { ask } = this.environment;
     const { id } = release.spec;
     const trial = activeTrial(release);
     if (trial === undefined) {
-      this.stored.delete(id);
+      this.storedVerdicts.delete(id);
       return;
     }
     const { run } = trial;
@@ -145,10 +160,10 @@ export class Controller {
     const preview = new Transition(release, nowMs, () => run);
     preview.conclude(verdict, killed.includes(run));
     const text = JSON.stringify([run, verdict]);
-    if (preview.release === release && this.stored.get(id) === text) return;
+    if (preview.release === release && this.storedVerdicts.get(id) === text) return;
     try {
       await ask(releases).conclude({ release: id, run, verdict, fence: this.term.fence });
-      this.stored.set(id, text);
+      this.storedVerdicts.set(id, text);
     } catch (error) {
       const failure = tolerated(error);
       // Run the side effects of a rollback that could not be stored: a duplicate is better than a

@@ -2,6 +2,9 @@
  * Decides the releases actor's writes: `configure` and `conclude` from the controller, and
  * `command` from operators. Each runs a `Transition` (`lifecycle.ts`), and commits the new state
  * together with its history, audit events and queued side effects.
+ *
+ * A trial is an experiment or a rollout of a candidate value, and a run is one period in which it
+ * is measured. The controller is the loop on the leader that evaluates runs.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -89,6 +92,7 @@ export class ReleasesDraft {
   }
 }
 
+/** Stores a release’s entry of `releases.yaml`, or removes the release if `spec` is undefined. */
 function configure(draft: ReleasesDraft, { release: id, spec }: Configure): boolean {
   const { unit } = draft;
   const before = draft.releases.get(id);
@@ -113,6 +117,7 @@ function configure(draft: ReleasesDraft, { release: id, spec }: Configure): bool
   return true;
 }
 
+/** Applies the controller’s verdict on a run, unless that run has ended since. */
 function conclude(draft: ReleasesDraft, { release: id, run, verdict }: Conclude): boolean {
   const release = draft.releases.get(id);
   const trial = activeTrial(release);

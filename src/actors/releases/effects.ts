@@ -2,6 +2,10 @@
  * The side effects of experiments and rollouts: kills, pull requests and notifications. Each has
  * its own outbox, so that an outage of one delays no other. A rollback's kills are always attempted
  * before its pull request and its notification.
+ *
+ * An outbox is a stored queue of jobs that are retried until they are delivered. A rollback puts
+ * its runs (the periods in which the candidate got traffic) on the kill list, so that gateways stop
+ * serving the candidate even if their configuration is old.
  */
 
 import { type Destination, type Job, Outbox } from '#delivery/outbox/outbox.js';
@@ -38,7 +42,7 @@ const jobOf: Destination<ReleaseJob>['jobOf'] = ({ body }) => fromJson(body) as 
 export class ReleaseEffects {
   /** The controller drains this outbox on each tick. */
   readonly kills: Outbox<ReleaseJob>;
-  private readonly others: readonly Pick<
+  private readonly otherOutboxes: readonly Pick<
     Outbox,
     'begin' | 'end' | 'round' | 'refreshStatus' | 'status'
   >[];
@@ -56,7 +60,7 @@ export class ReleaseEffects {
         },
       });
     const queue = { name: 'release-webhook', kind: NOTICE_KIND, jobOf };
-    this.others = [
+    this.otherOutboxes = [
       afterKills(forgeDestination(environment, releaseProposals, currentEdit)),
       afterKills(
         webhookDestination(environment, queue, () => environment.settings.of(releasesFile).webhook),
@@ -65,26 +69,26 @@ export class ReleaseEffects {
   }
 
   begin(): void {
-    for (const outbox of this.others) outbox.begin();
+    for (const outbox of this.otherOutboxes) outbox.begin();
   }
 
   async end(): Promise<void> {
-    await Promise.all(this.others.map((outbox) => outbox.end()));
+    await Promise.all(this.otherOutboxes.map((outbox) => outbox.end()));
   }
 
   /** Runs the effects of a rollback that could not be stored. Rejects with `fenced`. */
   async performUnstored(jobs: readonly Queued[], term: ActiveTerm): Promise<void> {
     await this.kills.round(term, jobs);
-    await Promise.all(this.others.map((outbox) => outbox.round(term, jobs)));
+    await Promise.all(this.otherOutboxes.map((outbox) => outbox.round(term, jobs)));
   }
 
   async refreshStatus(hasReleases: boolean): Promise<void> {
     if (hasReleases) await this.kills.refreshStatus();
-    for (const outbox of this.others) await outbox.refreshStatus();
+    for (const outbox of this.otherOutboxes) await outbox.refreshStatus();
   }
 
   status(): DeliveryStatus[] {
-    return [this.kills, ...this.others].flatMap((outbox) => outbox.status());
+    return [this.kills, ...this.otherOutboxes].flatMap((outbox) => outbox.status());
   }
 }
 

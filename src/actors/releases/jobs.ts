@@ -2,6 +2,9 @@
  * Turns a trial's events into jobs: kills of rolled-back runs, pull requests and webhook
  * notifications. Each job is a document that is committed with the event, and an outbox in
  * `effects.ts` delivers it.
+ *
+ * A trial is an experiment or a rollout of a candidate value, and a run is one period in which it
+ * is measured. A forge is the Git host on which pull requests are opened.
  */
 
 import {
@@ -85,7 +88,9 @@ export async function killRuns(
 }
 
 /**
- * Returns the events' jobs. Their IDs number the events from `release.jobs`, to keep their order.
+ * Returns the jobs for a release’s events. A rollback kills its runs. A promoted experiment or a
+ * rolled-back rollout opens a pull request for `releases.yaml`, and a later event closes it. The
+ * events in `ANNOUNCED` go to the webhook. Job IDs count on from `release.jobs`, to keep the order.
  */
 export function jobsOf(
   release: Release,

@@ -1,6 +1,13 @@
 /**
- * The state machine of a release's two trials: its experiment and its rollout. At most one is
- * active, and a rollout suspends the experiment.
+ * The state machine of a release: a value, such as a model, that is changed gradually. A "trial"
+ * gives a share of traffic to a candidate value instead of the stable one. A release has two:
+ *
+ * - The experiment compares the candidate that `releases.yaml` names, at a fixed share.
+ * - The rollout starts when `current` in that file differs from the stable value. It moves traffic
+ *   to the new value in growing steps, and then makes it the stable one.
+ *
+ * At most one is active, and a rollout suspends the experiment. A "run" is one period of
+ * measurement, and a "verdict" is the controller's evaluation of a run. A trial's states are:
  *
  * - `running`: the candidate gets its share of traffic. A rollout starts a new run at each step.
  * - `waiting`: its time is up, but a manual gate or the verdict calls for an approval.
@@ -47,7 +54,12 @@ export function newRelease(spec: ReleaseSpec, salt: string): Release {
   return { spec, salt, stable: spec.current, rejected: [], heads: {}, jobs: 0 };
 }
 
-/** One change to one release. A method that throws has changed nothing. */
+/**
+ * One change to one release. The entry points are `configure` (the file changed), `conclude` (a new
+ * verdict), `command` (an operator) and `remove`. The first three end with `reconcile`, which
+ * starts or cancels trials to match the file. Afterward, `release` is the new state and `events` is
+ * what happened. A method that throws has changed nothing.
+ */
 export class Transition {
   readonly events: TrialEvent[] = [];
 
@@ -67,6 +79,7 @@ export class Transition {
     this.cancel(activeTrial(this.release), 'The release was removed.');
   }
 
+  /** Applies a verdict to the active trial: rolls it back, advances it, or leaves it running. */
   conclude(verdict: Verdict, isKilled: boolean): void {
     const trial = activeTrial(this.release);
     if (trial === undefined) return;
@@ -86,17 +99,17 @@ export class Transition {
     { command, run, step, reason }: Pick<Command, 'command' | 'run' | 'step' | 'reason'>,
   ): void {
     if (command === 'approve') {
-      const isSeen = run === trial.run && (step ?? trial.step) === trial.step;
-      if (trial.state !== 'waiting' || !isSeen) {
+      const isApprovedRunCurrent = run === trial.run && (step ?? trial.step) === trial.step;
+      if (trial.state !== 'waiting' || !isApprovedRunCurrent) {
         const where = `at step ${trial.step}, in run ${trial.run}`;
         const detail = `The ${trial.kind} is ${stateText(trial)} ${where}.`;
         throw problemError(releaseProblems.not_waiting, detail);
       }
-      this.advance(this.put('approved', trial, reason));
+      this.advance(this.setWithEvent('approved', trial, reason));
     } else if (command === 'restart') this.restart(trial, reason);
     else if (command === 'rollback') {
-      const isLive = trial.state === 'completed' && this.release.stable === trial.candidate;
-      if (trial.state === 'canceled' || (trial.state === 'completed' && !isLive))
+      const isStableValue = trial.state === 'completed' && this.release.stable === trial.candidate;
+      if (trial.state === 'canceled' || (trial.state === 'completed' && !isStableValue))
         throw inactive(trial);
       if (trial.state !== 'rolled_back') this.rollBack(trial, reason);
     } else if (!isActive(trial)) throw inactive(trial);
@@ -109,6 +122,7 @@ export class Transition {
     this.reconcile();
   }
 
+  /** Advances a trial whose time is up and whose verdict allows it, or has it wait for approval. */
   private proceed(trial: Trial, verdict: Verdict): void {
     const { experiment, steps } = this.release.spec;
     const elapsedMs = this.nowMs - trial.timerFromMs;
@@ -137,7 +151,7 @@ export class Transition {
 
   /** A trial stops waiting if an edit gave it more time. */
   private keepRunning(trial: Trial): void {
-    if (trial.state === 'waiting') this.set(this.entered('running', trial));
+    if (trial.state === 'waiting') this.set(this.withState('running', trial));
   }
 
   private wait(trial: Trial, reason: string | undefined): void {
@@ -167,7 +181,7 @@ export class Transition {
     };
     const proposes = trial.kind === 'rollout' && spec.current === trial.candidate;
     const next = {
-      ...this.entered('rolled_back', trial, reason),
+      ...this.withState('rolled_back', trial, reason),
       ...(proposes && { hasProposal: true }),
     };
     this.set(next);
@@ -178,7 +192,7 @@ export class Transition {
     const { rejected } = this.release;
     const obstacle = restartObstacle(this.release, trial);
     if (obstacle !== undefined) throw problemError(releaseProblems.trial_inactive, obstacle);
-    this.put('restarted', trial, reason);
+    this.setWithEvent('restarted', trial, reason);
     this.release = { ...this.release, rejected: rejected.filter((one) => one !== trial.candidate) };
     if (trial.kind === 'rollout') this.startStep(1);
     else this.startExperiment();
@@ -190,6 +204,7 @@ export class Transition {
     this.reconcileExperiment();
   }
 
+  /** Cancels, starts or adjusts the rollout, so that it moves toward the file’s `current`. */
   private reconcileRollout(): void {
     const { spec, stable, rejected, rollout } = this.release;
     if (rollout?.candidate !== spec.current) this.cancel(rollout, '`current` changed.');
@@ -198,7 +213,7 @@ export class Transition {
     if (rejected.includes(spec.current)) {
       if (isSame && rollout.state === 'rolled_back') return;
       if (isSame && isActive(rollout)) this.rollBack(rollout, 'The value was rolled back.');
-      else this.reject(this.trial('rollout', spec.id, spec.current, 0));
+      else this.reject(this.newTrial('rollout', spec.id, spec.current, 0));
     } else if (!isSame || !isActive(rollout)) this.startStep(1);
     else if (rollout.state !== 'paused') this.followSteps(rollout);
   }
@@ -213,6 +228,10 @@ export class Transition {
     else if (step !== rollout.step) this.set({ ...rollout, step });
   }
 
+  /**
+   * Cancels, suspends or starts the experiment, so that it matches the file. It needs a new run if
+   * the stable value, its share or the metrics have changed.
+   */
   private reconcileExperiment(): void {
     const { spec, stable, rejected, rollout, experiment: before } = this.release;
     const wanted = spec.experiment;
@@ -225,7 +244,7 @@ export class Transition {
     if (wanted === undefined) return;
     const trial = isSame ? before : undefined;
     const fresh = (): Trial =>
-      this.trial('experiment', wanted.name, wanted.candidate, wanted.share);
+      this.newTrial('experiment', wanted.name, wanted.candidate, wanted.share);
     if (trial?.state === 'rolled_back') return;
     if (trial?.state === 'promoted' && trial.current === stable) return;
     if (rejected.includes(wanted.candidate)) this.reject(fresh());
@@ -260,9 +279,9 @@ export class Transition {
   private startExperiment(): void {
     const { experiment } = this.release.spec;
     if (experiment === undefined) return;
-    this.put(
+    this.setWithEvent(
       'started',
-      this.trial('experiment', experiment.name, experiment.candidate, experiment.share),
+      this.newTrial('experiment', experiment.name, experiment.candidate, experiment.share),
     );
   }
 
@@ -271,15 +290,20 @@ export class Transition {
     const { id, current, steps } = this.release.spec;
     const share = steps[step - 1]?.share;
     if (share === undefined) {
-      const last = before ?? this.trial('rollout', id, current, 1);
+      const last = before ?? this.newTrial('rollout', id, current, 1);
       this.enter('completed', 'promoted', { ...last, share: 1 });
       this.release = { ...this.release, stable: current };
       return;
     }
     const earlierRuns = before === undefined ? [] : [...before.earlierRuns, before.run].slice(-100);
-    this.put('started', { ...this.trial('rollout', id, current, share), step, earlierRuns });
+    this.setWithEvent('started', {
+      ...this.newTrial('rollout', id, current, share),
+      step,
+      earlierRuns,
+    });
   }
 
+  /** Marks a trial as rolled back before it gets traffic, because its value already failed once. */
   private reject(trial: Trial): void {
     const reason = 'This value was rolled back earlier. Restart to try it again.';
     this.enter('rolled_back', 'rolled-back', trial, reason);
@@ -289,14 +313,14 @@ export class Transition {
     if (trial !== undefined && isActive(trial)) this.enter('canceled', 'canceled', trial, reason);
   }
 
-  private trial(kind: TrialKind, name: string, candidate: string, share: number): Trial {
+  private newTrial(kind: TrialKind, name: string, candidate: string, share: number): Trial {
     const { stable: current, spec } = this.release;
     const times = { sinceMs: this.nowMs, timerFromMs: this.nowMs };
     const run = { run: this.newRun(), state: 'running' as const, step: 1, earlierRuns: [] };
     return { kind, name, current, candidate, share, metrics: spec.metrics, ...run, ...times };
   }
 
-  private entered(
+  private withState(
     state: Trial['state'],
     { reason: _old, ...trial }: Trial,
     reason?: string,
@@ -304,16 +328,17 @@ export class Transition {
     return { ...trial, state, sinceMs: this.nowMs, ...(reason && { reason }) };
   }
 
+  /** Moves a trial to a state, and records the event. */
   private enter(
     state: Trial['state'],
     event: TrialEvent['event'],
     trial: Trial,
     reason?: string,
   ): void {
-    this.put(event, this.entered(state, trial, reason), reason);
+    this.setWithEvent(event, this.withState(state, trial, reason), reason);
   }
 
-  private put(event: TrialEvent['event'], trial: Trial, reason?: string): Trial {
+  private setWithEvent(event: TrialEvent['event'], trial: Trial, reason?: string): Trial {
     this.set(trial);
     this.events.push({ event, trial, reason });
     return trial;

@@ -1,3 +1,9 @@
+/**
+ * Declares the releases module, which changes a value such as a model or a prompt gradually,
+ * through experiments and rollouts, and rolls back a new value that does worse. The declaration
+ * lists what the module stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { releaseAuditEvents } from './audit-events.js';
 import { releases } from './contract.js';
@@ -19,6 +25,7 @@ export const releasesModule = defineModule({
     ],
   },
   auditEvents: releaseAuditEvents,
+  // Each write lists the audit events that it records.
   writes: {
     command: ['release.changed'],
     configure: ['release.configured', 'release.changed'],

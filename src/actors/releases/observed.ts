@@ -3,6 +3,9 @@
  * Gateways report for which users the candidate worked or failed, and their gaps: values that they
  * cannot serve, or metrics that they do not measure. This merges those reports for a run, and
  * decides whether the failure is obvious. Users are identified by small hashes. Pure.
+ *
+ * The candidate is the new value that an experiment or a rollout tries, and a run is one period in
+ * which it is measured.
  */
 
 import { GAPS_MAX, type Gap, type Observations } from '#client/releases/run-observations.js';
@@ -29,6 +32,7 @@ export interface Observed {
 
 export const NOTHING_OBSERVED: Observed = { ids: [], worked: [], failed: {}, gaps: [] };
 
+/** Adds a gateway’s report to what is stored for the run. A repeated report changes nothing. */
 export function merged(
   before: Observed,
   report: Observations & { readonly id: string; readonly gateway: string },
@@ -61,12 +65,13 @@ export function obviousFailure({ worked, failed }: Observed): string | undefined
   const failing = Object.entries(failed).filter(
     ([user, calls]) => calls >= RELAPSE_MIN || !served.has(+user),
   );
-  const users = failing.length;
-  const others = served.size - failing.filter(([user]) => served.has(+user)).length;
+  const failingUsers = failing.length;
+  const workingUsers = served.size - failing.filter(([user]) => served.has(+user)).length;
   const calls = failing.reduce((total, [, one]) => total + one, 0);
-  if (users < USERS_MIN || users <= others || calls < FAILURES_MIN) return undefined;
-  const which = others === served.size ? 'every call' : 'every recent call';
-  const who = `${users} of its ${users + others} users`;
+  if (failingUsers < USERS_MIN || failingUsers <= workingUsers || calls < FAILURES_MIN)
+    return undefined;
+  const which = workingUsers === served.size ? 'every call' : 'every recent call';
+  const who = `${failingUsers} of its ${failingUsers + workingUsers} users`;
   return `The candidate failed ${which} for ${who}, while the current value worked.`;
 }
 

@@ -1,6 +1,9 @@
 /**
  * The releases actor's reads: the value that a unit (a session or a device) gets, and the trials
  * with their verdicts, histories and pull requests.
+ *
+ * A trial is an experiment or a rollout of a candidate value. Its verdict is the latest evaluation
+ * of its current run, the period that is being measured.
  */
 
 import { assign, type Variant } from '#client/releases/assignment.js';
@@ -38,6 +41,7 @@ export function evaluate(state: ReleasesState, input: Evaluate, nowMs: number): 
   return wanted.flatMap((release) => (release ? assign(state.configOf(release, nowMs), unit) : []));
 }
 
+/** Returns a release’s configuration and its current step, for staged rollouts of profiles. */
 export function stagingOf(state: ReleasesState, id: string, nowMs: number): Staging | null {
   const release = state.byId.get(id);
   if (release === undefined) return null;
@@ -65,6 +69,7 @@ export async function getTrial(
   return found;
 }
 
+/** Describes each release’s trial of this kind, with its documents loaded in one read. */
 async function infosOf(
   store: Store,
   all: readonly Release[],

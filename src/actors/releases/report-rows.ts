@@ -3,6 +3,9 @@
  * are hashed into 64 groups, called reporters. Each gateway process has a row per reporter, and the
  * reports actor keeps the sum of each reporter's rows up to date. A controller tick thus reads 64
  * totals per run, however many gateways report. A run's documents are deleted a week after it ends.
+ *
+ * A run is one period of measurement of an experiment or a rollout, and a tick is one pass of the
+ * loop that evaluates runs.
  */
 
 import { REPORTERS } from '#client/releases/assignment.js';
@@ -78,8 +81,8 @@ export async function deleteExpiredReports(
   const [expiresAt, run] = marker?.id.split('/') ?? [];
   if (marker === undefined || Number(expiresAt) > nowMs) return false;
   const page = await store.listDocuments(REPORT_KIND, `${run}/`, DELETE_BATCH_MAX);
-  const own = page.filter(({ id }) => id.startsWith(`${run}/`));
-  const expired = own.length < DELETE_BATCH_MAX ? [...own, marker] : own;
+  const ofRun = page.filter(({ id }) => id.startsWith(`${run}/`));
+  const expired = ofRun.length < DELETE_BATCH_MAX ? [...ofRun, marker] : ofRun;
   const documents = expired.map(({ kind, id }) => ({ op: 'delete', kind, id }) as const);
   await store.commit({ streams: [], position: await store.position(), fence }, () => ({
     documents,

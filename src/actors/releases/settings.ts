@@ -1,4 +1,16 @@
-/** `releases.yaml`: the values that teams experiment with and roll out. */
+/**
+ * Parses and validates `releases.yaml`. A release is a value, such as a model or a prompt, that is
+ * changed gradually. Each entry has:
+ *
+ * - `current`: the value that all traffic should get.
+ * - `rollout.steps`: after `current` changes, the growing shares of traffic that get the new value.
+ * - `experiment`: a candidate value to compare with `current`, on a fixed share of traffic.
+ * - `metrics`: what is compared, and how much worse a new value may be.
+ * - `force`: the units (sessions or devices) that always get a certain value, for testing.
+ *
+ * The schemas check each field, `checkRelease` checks how the fields relate, and `specOf` converts
+ * an entry to the form that is stored.
+ */
 
 import {
   array,
@@ -18,7 +30,7 @@ import { DAY_MS } from '#runtime/time/units.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { name, word } from '#runtime/yaml/yaml-values.js';
 
-/** The most releases, which keeps a tick short and the configuration that gateways poll small. */
+/** The most releases. It bounds the controller’s work in each pass, and what gateways poll. */
 export const RELEASES_MAX = 100;
 /** The most metrics per release, because each adds to the chance of a false rollback. */
 const METRICS_MAX = 16;
@@ -140,16 +152,16 @@ export const releasesFile: SettingsFile<ReleaseSettings> = {
 function checkRelease(
   yaml: YamlReader,
   index: number,
-  one: WrittenRelease,
+  entry: WrittenRelease,
   seen: Set<string>,
 ): void {
   const report = (message: string, ...path: (string | number)[]): void =>
     yaml.atPath(['releases', index, ...path], message);
-  const { experiment, force = {} } = one;
-  const metrics = Object.keys(one.metrics ?? {});
-  const steps = one.rollout?.steps ?? [];
-  if (seen.has(one.id)) report('another release or experiment has this name', 'id');
-  seen.add(one.id);
+  const { experiment, force = {} } = entry;
+  const metrics = Object.keys(entry.metrics ?? {});
+  const steps = entry.rollout?.steps ?? [];
+  if (seen.has(entry.id)) report('another release or experiment has this name', 'id');
+  seen.add(entry.id);
   if (metrics.length > METRICS_MAX) report(`more than ${METRICS_MAX} metrics`, 'metrics');
   for (const key of metrics.filter((key) => !IDENTIFIER.test(key))) {
     report(`a metric name must be ${IDENTIFIER_EXPECTED}`, 'metrics', key);
@@ -158,7 +170,7 @@ function checkRelease(
     if (seen.has(experiment.name))
       report('another release or experiment has this name', 'experiment', 'name');
     seen.add(experiment.name);
-    if (experiment.candidate === one.current)
+    if (experiment.candidate === entry.current)
       report('the candidate must differ from current', 'experiment', 'candidate');
     if (durationMs(experiment.min) > durationMs(experiment.max))
       report('min must not exceed max (default: 1d and 14d)', 'experiment', 'min');

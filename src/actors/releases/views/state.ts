@@ -1,4 +1,9 @@
-/** The `releases` stream: one record for each release, with its full state. */
+/**
+ * The `releases` stream and its state in memory: one record for each release (a value that is
+ * changed gradually), with its full state. A trial is an experiment or a rollout of a candidate
+ * value, and a run is one period in which it is measured.
+ */
+
 import type { ReleaseConfig } from '#client/releases/assignment.js';
 import type { Followed } from '#runtime/streams/followed.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
@@ -22,6 +27,9 @@ export class ReleasesState {
     return this.kills.isKilled(kind, run, nowMs);
   }
 
+  /**
+   * Returns what a gateway needs to assign the release’s values: the stable one, and any candidate.
+   */
   configOf(release: Release, nowMs: number): ReleaseConfig {
     const { spec, stable, salt, rejected } = release;
     const force = spec.force.filter(({ value }) => !rejected.includes(value));
