@@ -1,13 +1,17 @@
 /**
- * The reports actor.
+ * The reports actor counts how experiments and rollouts are doing. Such a trial sends some traffic
+ * to a candidate, such as a new model, and each period of measurement is a "run". Gateways report a
+ * run’s metrics (`put`), and for which users the candidate worked or failed (`observe`). The
+ * releases actor reads these counts to decide whether to continue or roll back.
  *
- * Owns the outcomes that gateways report for experiments and rollouts, as documents
- * (`../releases/report-rows.ts`). It is separate from the releases actor so that reports never take
- * that stream's lock. Follows the releases, to know which runs are active, and the gateways.
+ * Owns the counts, as documents (`../releases/report-rows.ts`). It is separate from the releases
+ * actor so that frequent reports never take the lock of the `releases` stream. Follows that stream,
+ * to know which runs are active, and the gateways. Logic: `state.ts`.
  *
- * Keeps nothing else in memory, so a crash loses nothing. Bounds: `ROWS_MAX` rows per run,
- * then `shared-rows.ts`.
+ * Keeps nothing else in memory, so a crash loses nothing. Bounds: `ROWS_MAX` rows per run, beyond
+ * which gateway processes share documents (`shared-rows.ts`).
  */
+
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { streamActor } from '#storage/writes/actors.js';

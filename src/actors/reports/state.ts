@@ -2,6 +2,9 @@
  * Applies a batch of gateways' reports on a run. A report has one process's cumulative totals for
  * one reporter (a group of units). It replaces that process's row, and adds the difference to the
  * reporter's totals, so a lost, repeated or reordered report changes nothing in the end.
+ *
+ * A "run" is one period of measurement of an experiment or a rollout. It has two "arms": the
+ * current value and the candidate. Units (sessions or devices) are hashed into the 64 reporters.
  */
 
 import { fromJson } from '#runtime/json.js';
@@ -40,8 +43,8 @@ export function rowsOf({
   instance,
 }: Report): [DocumentKey, DocumentKey, DocumentKey, DocumentKey] {
   const shared = sharedRowsKey(run, reporter, placeOf(gateway, instance).document);
-  const own = rowKey(run, reporter, gateway, instance);
-  return [own, totalsKey(run, reporter), rowCountKey(run), shared];
+  const individual = rowKey(run, reporter, gateway, instance);
+  return [individual, totalsKey(run, reporter), rowCountKey(run), shared];
 }
 
 /** Collects the changes of a batch, to write each document once. */
@@ -63,12 +66,12 @@ export class ReportsDraft {
     const rows = this.get<number>(countRow) ?? 0;
     const shared = this.get<SharedRows>(sharedRow) ?? NO_SHARED_ROWS;
     const { process } = placeOf(report.gateway, report.instance);
-    const own = this.get<Row>(ownRow);
-    const before = own ?? shared.rows.find((one) => one.process === process);
+    const individual = this.get<Row>(ownRow);
+    const before = individual ?? shared.rows.find((one) => one.process === process);
     if (before !== undefined && before.sequence >= row.sequence) return false;
     if (before === undefined && this.unit.fill >= 1) throw problemError(budgetProblems.store_full);
-    if (own !== undefined || rows < ROWS_MAX) {
-      if (own === undefined) this.set(countRow, rows + 1);
+    if (individual !== undefined || rows < ROWS_MAX) {
+      if (individual === undefined) this.set(countRow, rows + 1);
       this.set(ownRow, row);
     } else {
       this.set(sharedRow, withRow(shared, process, row));
@@ -84,6 +87,7 @@ export class ReportsDraft {
     return true;
   }
 
+  /** Merges a report of the users for whom the candidate worked or failed. False for a repeat. */
   observe(input: Observe): boolean {
     this.trialOf(input);
     const key = observedKey(input.run);
