@@ -3,6 +3,9 @@
  * approves or denies it, or it is withdrawn or expires. An approved request is a grant, which ends
  * when its time is up, when someone ends it, or when its user is deprovisioned. A grant that was
  * approved with a temporary role also ends with that role (`approver-checks.ts`).
+ *
+ * A "raise" is a request for more budget (`raises.ts`). An approval’s "backing" is the approver’s
+ * own temporary grants that it relied on.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -61,13 +64,13 @@ function longestSeconds(
     const detail = `requests.yaml does not list this rule with the kind ${EXCEPTION_KIND}.`;
     throw problemError(requestProblems.request_not_listed, detail);
   }
-  const named = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
-  const more = offers.length > named.length ? ', …' : '';
+  const offerNames = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
+  const more = offers.length > offerNames.length ? ', …' : '';
   throw problemError(
     requestProblems.request_not_listed,
-    named.length === 0
+    offerNames.length === 0
       ? 'Nothing can be requested: requests.yaml in the policy directory is missing or empty.'
-      : `These can be requested (kind and item): ${named.join(', ')}${more}.`,
+      : `These can be requested (kind and item): ${offerNames.join(', ')}${more}.`,
   );
 }
 
@@ -163,14 +166,14 @@ function requireDecidable(draft: RequestsDraft, { id, by, team }: DecideRequest)
     throw problemError(requestProblems.request_unknown);
   }
   const { user, askedByType, askedBy } = request;
-  const isByOther = isAdministrator({ type: askedByType, id: askedBy });
-  requireOther(draft, isByOther ? [user, canonicalUser(askedBy)] : [user], by);
+  const isAskedByAdministrator = isAdministrator({ type: askedByType, id: askedBy });
+  requireOther(draft, isAskedByAdministrator ? [user, canonicalUser(askedBy)] : [user], by);
   return request;
 }
 
 function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   const request = requireDecidable(draft, input);
-  if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
+  if (draft.stateOf(request).status !== 'pending') return unchangedResult(draft, request);
   if (isRaise(request)) return approveRaise(draft, request, input);
   requireHeld(request, input.roles);
   requireTime(request.seconds, longestSeconds(draft, request));
@@ -199,10 +202,10 @@ function activate(
   backing: readonly AccessRequest[],
 ): DecidedRequest {
   const endsAtMs = cappedBy(backing, draft.nowMs + request.seconds * SECOND_MS);
-  const data = { ...named(request), endsAt: eventTime(endsAtMs), reason };
+  const data = { ...auditFields(request), endsAt: eventTime(endsAtMs), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
-  const approved = { ...request, ...decided(draft, by, reason, 'approved'), endsAtMs };
-  const result = applied(draft, { ...approved, ...dependencyOn(backing) }, 'approved', ref);
+  const approved = { ...request, ...decisionFields(draft, by, reason, 'approved'), endsAtMs };
+  const result = storeAndNotify(draft, { ...approved, ...dependencyOn(backing) }, 'approved', ref);
   const pullRequest = draft.propose(approved);
   return pullRequest ? { ...result, request: { ...result.request, pullRequest } } : result;
 }
@@ -214,19 +217,24 @@ function approveRaise(
 ): DecidedRequest {
   const { by, reason } = input;
   const raised = applyRaise(draft, request, input);
-  const data = { ...named(request), endsAt: eventTime(raised.endsAtMs), reason };
+  const data = { ...auditFields(request), endsAt: eventTime(raised.endsAtMs), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
-  const approved = { ...request, ...decided(draft, by, reason, 'approved'), ...raised };
-  return applied(draft, approved, 'approved', ref);
+  const approved = { ...request, ...decisionFields(draft, by, reason, 'approved'), ...raised };
+  return storeAndNotify(draft, approved, 'approved', ref);
 }
 
 function deny(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   const { by, reason } = input;
   const request = requireDecidable(draft, input);
-  if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
-  const data = { ...named(request), reason };
+  if (draft.stateOf(request).status !== 'pending') return unchangedResult(draft, request);
+  const data = { ...auditFields(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.denied', by, data });
-  return applied(draft, { ...request, ...decided(draft, by, reason, 'denied') }, 'denied', ref);
+  return storeAndNotify(
+    draft,
+    { ...request, ...decisionFields(draft, by, reason, 'denied') },
+    'denied',
+    ref,
+  );
 }
 
 /**
@@ -240,14 +248,14 @@ function end(draft: RequestsDraft, input: EndRequest): DecidedRequest {
   const isRequester = request.askedByType === by.type && request.askedBy === by.id;
   const isOwnRequest = isRequester || request.user === input.asUser;
   if (status !== 'approved' && !(status === 'pending' && isOwnRequest)) {
-    return unchanged(draft, request);
+    return unchangedResult(draft, request);
   }
   if (status === 'approved' && isRaise(request)) revertRaise(draft, request, input);
-  const data = { ...named(request), reason };
+  const data = { ...auditFields(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.ended', by, data });
   const endReason = draft.unit.evidence.mask('reason', reason);
   const ended = { ...request, endedBy: by.id, endReason, endedAtMs: draft.nowMs };
-  const result = applied(draft, ended, status === 'approved' ? 'ended' : undefined, ref);
+  const result = storeAndNotify(draft, ended, status === 'approved' ? 'ended' : undefined, ref);
   if (status === 'approved') draft.withdrawProposal(request);
   endDependents(draft, id);
   return result;
@@ -270,7 +278,7 @@ function endByServer(
   reason: string,
   endedAtMs: number,
 ): void {
-  const data = { ...named(request), reason };
+  const data = { ...auditFields(request), reason };
   draft.unit.evidence.record({ kind: 'access-request.ended', by: SERVER, data });
   const ended = { ...request, endedBy: SERVER.id, endReason: reason, endedAtMs };
   draft.put(ended);
@@ -278,7 +286,7 @@ function endByServer(
   if (endedAtMs < (request.endsAtMs ?? 0)) draft.withdrawProposal(request);
 }
 
-function named({ id, user, kind, item }: AccessRequest): {
+function auditFields({ id, user, kind, item }: AccessRequest): {
   readonly request: string;
   readonly user: string;
   readonly kind: string;
@@ -287,7 +295,7 @@ function named({ id, user, kind, item }: AccessRequest): {
   return { request: id, user, kind, item };
 }
 
-function decided(
+function decisionFields(
   { unit, nowMs }: RequestsDraft,
   by: Party,
   reason: string,
@@ -298,7 +306,7 @@ function decided(
 }
 
 /** Stores the changed request, and queues `event` for the webhook. A withdrawal has no event. */
-function applied(
+function storeAndNotify(
   draft: RequestsDraft,
   request: AccessRequest,
   event: NotificationEvent | undefined,
@@ -332,7 +340,7 @@ function endOver(draft: RequestsDraft): number {
   return ended.length;
 }
 
-function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest {
+function unchangedResult(draft: RequestsDraft, request: AccessRequest): DecidedRequest {
   return { isDone: false, request: draft.info(request) };
 }
 

@@ -1,3 +1,9 @@
+/**
+ * Declares the access requests module, which handles just-in-time access: a user requests a role,
+ * an exception to a rule or more budget, and another user approves it for a limited time. The
+ * declaration lists what the module stores and what it records in the audit log.
+ */
+
 import { defineModule } from '#storage/writes/module.js';
 import { requestAuditEvents } from './audit-events.js';
 import { requests } from './contract.js';
@@ -11,6 +17,7 @@ export const requestsModule = defineModule({
     documents: ['access-request-proposal', 'access-request-proposal-job', 'request-notice'],
   },
   auditEvents: requestAuditEvents,
+  // Each write lists the audit events that it records.
   writes: {
     create: ['access-request.made'],
     approve: ['access-request.approved', 'budget.limit-set'],

@@ -4,6 +4,9 @@
  *
  * Approval sets the subject's temporary limit in the commit that records it, under the lock of the
  * subject's usage row, so it happens exactly once.
+ *
+ * The "subject" is whose limit it is, such as a user or a team. An "override" is a limit that
+ * replaces the default of `budgets.yaml` for one subject.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -73,7 +76,11 @@ export function applyRaise(
   return { raise: { ...request.raise, ...(isByLead && { isByLead }) }, endsAtMs };
 }
 
-/** Takes back an active raise, unless an administrator has since replaced its override. */
+/**
+ * Takes back an active raise by subtracting its amount from the subject’s override, unless an
+ * administrator has since replaced that override. If only the default would be left, the override
+ * is removed.
+ */
 export function revertRaise(
   draft: RequestsDraft,
   request: RaiseRequest,
@@ -84,12 +91,14 @@ export function revertRaise(
   if (budget?.unit !== unit) return;
   const budgets = lockedBudgets(draft, request, input);
   // The stored amount is in the period of the raise, which the budget may no longer have.
-  const [own, hidden] = budgets.row(budget.name, subject).overridesIn(budget);
-  if (own === undefined || own.untilMs !== request.endsAtMs || own.limit < amount) return;
-  const { untilMs, period = budget.period } = own;
-  const limit = own.limit - amount;
-  const isOther = limit !== defaultLimit(budget, subject, draft.nowMs) && period === budget.period;
-  if (hidden !== undefined || isOther) {
+  const [override, underlying] = budgets.row(budget.name, subject).overridesIn(budget);
+  if (override === undefined || override.untilMs !== request.endsAtMs || override.limit < amount)
+    return;
+  const { untilMs, period = budget.period } = override;
+  const limit = override.limit - amount;
+  const differsFromDefault =
+    limit !== defaultLimit(budget, subject, draft.nowMs) && period === budget.period;
+  if (underlying !== undefined || differsFromDefault) {
     changeLimit(budgets, request, { limit, untilMs, period }, input.by);
     return;
   }
