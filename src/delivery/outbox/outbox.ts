@@ -9,6 +9,9 @@
  * retried with backoff and blocks only its own subject.
  *
  * Bounds: one delivery at a time; a job is dropped after `KEPT_MS`.
+ *
+ * A job’s "subject" is what it is about, such as one release. A "round" is one pass over the queued
+ * jobs, and a "term" is this replica’s time as the lease’s holder. A forge is a Git host.
  */
 import { CodedError, toFailure } from '#runtime/failure.js';
 import { untilAborted } from '#runtime/leases/term-waiting.js';
@@ -88,8 +91,8 @@ export class Outbox<Queued extends Job = Job> {
   private lastRound: Promise<unknown> = Promise.resolve();
   private termToken = 0;
   private errors = 0;
-  private known: DeliveryStatus | undefined;
-  private knownAtMs = Number.NEGATIVE_INFINITY;
+  private lastStatus: DeliveryStatus | undefined;
+  private lastStatusAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly environment: OutboxEnvironment,
@@ -129,16 +132,16 @@ export class Outbox<Queued extends Job = Job> {
    */
   async refreshStatus(): Promise<void> {
     const { store, clock } = this.environment;
-    if (clock.monotonicMs() - this.knownAtMs < STATUS_EVERY_MS) return;
-    this.knownAtMs = clock.monotonicMs();
-    this.known = this.destination.isConfigured()
-      ? await readStatus(store, this.destination, clock.wallMs()).catch(() => this.known)
+    if (clock.monotonicMs() - this.lastStatusAtMs < STATUS_EVERY_MS) return;
+    this.lastStatusAtMs = clock.monotonicMs();
+    this.lastStatus = this.destination.isConfigured()
+      ? await readStatus(store, this.destination, clock.wallMs()).catch(() => this.lastStatus)
       : undefined;
   }
 
   /** Returns the actor's `deliveries` fact, which is empty if the destination is not configured. */
   status(): DeliveryStatus[] {
-    return this.known === undefined ? [] : [{ ...this.known, errors: this.errors }];
+    return this.lastStatus === undefined ? [] : [{ ...this.lastStatus, errors: this.errors }];
   }
 
   private async work(term: ActiveTerm): Promise<void> {
@@ -191,6 +194,10 @@ export class Outbox<Queued extends Job = Job> {
     }
   }
 
+  /**
+   * Delivers one job, and then deletes its document. If that deletion fails, `delivered` keeps the
+   * result, so that the next round only repeats the deletion.
+   */
   private async attempt(
     { kind, id }: JobDocument,
     job: Queued,

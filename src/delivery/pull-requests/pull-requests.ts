@@ -1,4 +1,10 @@
-/** The outbox destination that opens and closes pull requests, and keeps their status current. */
+/**
+ * Opens and closes pull requests on the forge (GitHub, Gitea or Forgejo), and keeps their stored
+ * status current. It is a destination of the outbox, which calls `deliver` for each queued job
+ * until it succeeds, and calls `refresh` periodically. A job with a `proposal` opens a pull
+ * request, and one without closes it. The job’s `subject` is the proposal’s key, which also names
+ * its branch.
+ */
 
 import type { OutboundClient } from '#http/outbound/client.js';
 import { CodedError } from '#runtime/failure.js';
@@ -54,18 +60,18 @@ class PullRequests<Change> {
     private readonly editOf: (change: Change) => FileEdit,
   ) {}
 
+  /** Opens or closes the pull request, and returns its new status for the outbox to commit. */
   async deliver(job: ProposalJob<Change>, term: ActiveTerm): Promise<DocumentChange[]> {
     const { subject, proposal } = job;
     const { store } = this.environment;
     const change = proposal?.summary ?? (await this.statusOf(subject))?.change;
     if (change === undefined) return [];
     // Skip a non-urgent proposal that is already withdrawn, instead of opening it just to close it.
-    if (
+    const isWithdrawn =
       proposal &&
       !job.isUrgent &&
-      (await store.documents([this.queue.closeKeyOf(subject)])).length > 0
-    )
-      return [];
+      (await store.documents([this.queue.closeKeyOf(subject)])).length > 0;
+    if (isWithdrawn) return [];
     const forge = await this.connect(term);
     let result: PullRequest | undefined;
     const effect: Effect = {
@@ -90,6 +96,8 @@ class PullRequests<Change> {
         term,
         intent,
       );
+      // An earlier attempt already did this, so `perform` did not run and the result must be looked
+      // up.
       if (outcome === 'known') result = await forge.findPullRequest(branchOf(subject));
     } catch (error) {
       if (!(error instanceof ObsoleteChange)) throw error;
