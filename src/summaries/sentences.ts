@@ -43,7 +43,7 @@ export function fieldOf({ data }: Pick<AuditRecord, 'data'>, dotted: string): st
 
 function templateOf(kind: string, record: AuditRecord, sentences: Sentences): string {
   const general = sentences[kind] ?? sentenceCase(kind.replace(/^chain/, 'audit log'));
-  // Events of release 1.4 have only the ID of an API key.
+  // Prefer a readable label, such as an API key’s name. Events of release 1.4 have only its ID.
   if (fieldOf(record, 'label')) return general.replace('{subject}', '{label}');
   if (kind !== 'decision.made') return general;
   const template = DECIDED[fieldOf(record, 'decision')] ?? general;

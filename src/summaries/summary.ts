@@ -94,9 +94,14 @@ export function reasonsOf({ reasons }: DecisionData): string[] {
   return Array.isArray(reasons) ? reasons.map(String) : [];
 }
 
+/**
+ * Returns what was called. The record may have only a stand-in: the size and HMAC of arguments that
+ * were too large, or the programs of a command whose text is not kept.
+ */
 function inputOf(data: DecisionData): Partial<CallSummary> {
   const { omitted, programs, hmac } = data.arguments ?? {};
-  // A tool's own arguments can have the same names.
+  // A stand-in has at most three fields, one of them `hmac`. That tells it from a tool’s real
+  // arguments, which can also have a field named `omitted`.
   const isReplaced = typeof hmac === 'string' && Object.keys(data.arguments ?? {}).length <= 3;
   if (isReplaced && omitted === true && 'bytes' in (data.arguments ?? {})) return { omitted };
   const isShell = !!data.hook && data.action !== 'tool:call';
@@ -120,6 +125,10 @@ function restrictionsOf(data: DecisionData): string[] {
   return [...new Set([...((isStopped && rulesOf(reasons)) || []), ...lifted])];
 }
 
+/**
+ * Lists what allowed a call that a rule had stopped: an approval, a mandate (an approval signed in
+ * advance), the user’s confirmation, or an exception to the rule.
+ */
 function allowancesOf(data: DecisionData): Allowance[] {
   const { approval, mandate, hook, caller } = data;
   const all: Allowance[] = [];
