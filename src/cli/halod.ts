@@ -96,11 +96,14 @@ function statePathOf(args: readonly string[]): string | undefined {
 
 /** Reports an old Node. A hook must block its call, since a client runs one whose hook crashed. */
 function rejectOldNode(message: string): void {
-  const [command, client = ''] = process.argv.slice(2);
+  const [command, ...words] = process.argv.slice(2);
   const { placeholder, onWindows, elsewhere } = HALOD_BLOCKS;
-  const blocks = process.platform === 'win32' ? onWindows : elsewhere;
-  const blocked = command === 'hook' ? new Map(Object.entries(blocks)).get(client) : undefined;
-  const { stdout = '', stderr = `${placeholder}\n`, exitCode = 1 } = blocked ?? {};
+  const blocks = Object.entries(process.platform === 'win32' ? onWindows : elsewhere);
+  const isHook = command === 'hook';
+  const blocked = blocks.find(([client]) => isHook && words.includes(client))?.[1];
+  // Exit code 2 also blocks the call of a client whose name is misspelled.
+  const failed = { stdout: '', stderr: `${placeholder}\n`, exitCode: isHook ? 2 : 1 };
+  const { stdout, stderr, exitCode } = blocked ?? failed;
   // Node 12 has no `replaceAll`.
   const filled = (text: string): string => text.split(placeholder).join(`halod: ${message}`);
   process.stdout.write(filled(stdout));

@@ -46,5 +46,8 @@ for (const node of NODES) {
     for (const agent of CODING_AGENTS) {
       t.strictSame(run(downloaded, 'hook', agent), blocked(agent, `halod: ${message}`), agent);
     }
+    const reordered = run(downloaded, 'hook', '--wait', '1s', 'copilot');
+    t.strictSame(reordered, blocked('copilot', `halod: ${message}`), 'with options first');
+    t.equal(run(downloaded, 'hook', 'misspelled').status, 2);
   });
 }

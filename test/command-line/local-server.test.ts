@@ -44,7 +44,6 @@ t.test('commands find a setup from a folder inside it', async (t) => {
   const setup = await insideSetup(t);
   t.equal(setupPath(undefined), '../..');
   matches(t, await halo('init', '--check'), { exitCode: 0 });
-  matches(t, await halo('init', '--provider', 'openai'), { exitCode: 1, err: /already a setup/ });
   matches(t, await halo('kill', 'list'), { exitCode: 1, err: /runs no `halo up` for \S+setup,/ });
   matches(t, await runInProcess(runHaloGateway, ['check']), {
     out: /^\.\.\/\.\.\/gateway\.yaml is valid/,
@@ -96,4 +95,17 @@ t.test('outside a setup, the errors explain how to name one', async (t) => {
     exitCode: 1,
     err: /found no gateway\.yaml here.*--config-file/,
   });
+});
+
+t.test('init rejects a setup’s own directory, and warns in a folder inside it', async (t) => {
+  const setup = await insideSetup(t);
+  const init = () => halo('init', '--provider', 'openai');
+  matches(t, await init(), { exitCode: 0, err: /this new setup is inside the setup/ });
+  process.chdir(setup);
+  matches(t, await init(), { exitCode: 1, err: /already a setup/ });
+  const project = join(setup, '../project');
+  mkdirSync(project);
+  writeFileSync(join(project, 'server.env'), 'PORT=3000\n');
+  process.chdir(project);
+  matches(t, await init(), { exitCode: 0, err: '' }, 'another project can have a server.env');
 });

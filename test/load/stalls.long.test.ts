@@ -41,9 +41,9 @@ t.test('a pause of the host, its disk or the generator is not ours', async (t) =
     false,
     'the host stopped an idle process too, for 180 ms',
   ]);
-  t.strictSame(causeOf({ samples: [running(1_160, 'Lock:tuple', 'IO:WalSync')] }), [
+  t.strictSame(causeOf({ samples: [running(1_160, 'LWLock:WALWrite', 'IO:WalSync')] }), [
     false,
-    'PostgreSQL waited 150 ms for the disk (Lock:tuple, IO:WalSync)',
+    'PostgreSQL waited 150 ms for the disk (LWLock:WALWrite, IO:WalSync)',
   ]);
   t.strictSame(causeOf({}, { ...STALL, sentLateMs: 170 }), [
     false,
@@ -55,6 +55,11 @@ t.test('a slow statement, a busy thread and busy cores are ours', async (t) => {
   t.strictSame(causeOf({ samples: [running(1_160, 'Lock:tuple')] }), [
     true,
     'a statement ran 150 ms (Lock:tuple)',
+  ]);
+  const reading = [running(1_160, 'CPU'), running(1_185, 'IO:DataFileRead')];
+  t.strictSame(causeOf({ samples: reading }), [
+    true,
+    'a statement ran 150 ms (CPU, IO:DataFileRead)',
   ]);
   t.strictSame(causeOf({ samples: [thread(990, 500, 0), thread(1_230, 690, 0)] }), [
     true,

@@ -71,7 +71,8 @@ function database(stall: Stall, { samples }: Recording, neededMs: number): Cause
     .flatMap(({ statements }) => statements.filter(({ ageMs }) => ageMs >= neededMs));
   if (slow.length === 0) return undefined;
   const events = [...new Set(slow.map(({ event }) => event))];
-  const isDisk = events.some((event) => DISK_WAIT.test(event));
+  // A slow statement of ours also reads a page now and then, so one such sample is not enough.
+  const isDisk = 2 * slow.filter(({ event }) => DISK_WAIT.test(event)).length > slow.length;
   const longest = whole(Math.max(...slow.map(({ ageMs }) => ageMs)));
   const what = isDisk ? `PostgreSQL waited ${longest} for the disk` : `a statement ran ${longest}`;
   return { isOurs: !isDisk, text: `${what} (${events.join(', ')})` };

@@ -13,6 +13,7 @@
 
 import { guardTagIn, guardTagOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { isCodingAgent } from '#coding-agents/names.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { parseObject } from '#runtime/json.js';
 import { isGuardedHere } from './coverage/survey.js';
 import type { Device } from './device.js';
@@ -66,7 +67,7 @@ export async function agentToken(
     return { token, isSaved: false };
   } catch (error) {
     const isUnavailable = isOutage(error) || (error instanceof CallError && error.isTransient);
-    if (isUnavailable && isUsable && !(await isAllStopped(agent, device, context))) {
+    if (isUnavailable && isUsable && !(await shouldReportStop(agent, device, context))) {
       return { token: saved, isSaved: true };
     }
     if (!(error instanceof CallError)) throw error;
@@ -80,13 +81,17 @@ export async function agentToken(
   }
 }
 
-/** Whether the server and the agent's gateways are on this machine, and none of them runs. */
-async function isAllStopped(
+/**
+ * Whether to fail instead of using the saved token, so that the user learns the cause: the server
+ * and the agent's gateways are on this machine, none of them runs, and the agent will try again.
+ */
+async function shouldReportStop(
   agent: string,
   device: Device,
   context: DeviceContext,
 ): Promise<boolean> {
-  if (!isCodingAgent(agent) || !(await isStoppedHere(device.identity.url))) return false;
+  if (!isCodingAgent(agent) || !PRODUCTS[agent].retriesAfterHelperError) return false;
+  if (!(await isStoppedHere(device.identity.url))) return false;
   const installations = await recordedInstallations(agent, context.state).catch(() => []);
   const gatewayUrls = installations.flatMap((one) => choicesOf(one, context)?.gatewayUrl ?? []);
   const areStopped = await Promise.all(gatewayUrls.map(isStoppedHere));

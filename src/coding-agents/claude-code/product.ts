@@ -11,6 +11,7 @@ export const product: Product = {
   modelPatterns: ['claude-*'],
   defaultModel: 'claude-opus-5-6',
   offersSearchAlways: false,
+  retriesAfterHelperError: true,
   canConfirm: true,
   installCommand: (version) => `claude install ${version}`,
 };

@@ -24,6 +24,11 @@ export interface Product {
   readonly defaultModel: string;
   /** Whether it offers the provider's web search in every model call, or only in calls for that. */
   readonly offersSearchAlways: boolean;
+  /**
+   * It shows the error of its token helper, and retries the call. For a refused connection, it only
+   * blames a firewall, so the helper should fail if it knows that Halos is stopped.
+   */
+  readonly retriesAfterHelperError?: true;
   /** Whether its hook can ever prompt the user to confirm a tool call. */
   readonly canConfirm: boolean;
   /** Returns the shell command that installs a version, which can be `latest`. */

@@ -82,6 +82,8 @@ export function processConsole(): Console {
 /** Asks a question. Anything but "y" or "yes" means no, including end of input. */
 async function confirm(question: string): Promise<boolean> {
   process.stderr.write(`${question} [y/N] `);
+  // An earlier question has released the input, and the process would exit instead of waiting.
+  process.stdin.ref();
   const lines = createInterface({ input: process.stdin, terminal: false });
   const answer = await Promise.race([once(lines, 'line'), once(lines, 'close')]);
   lines.close();

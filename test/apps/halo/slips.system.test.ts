@@ -28,10 +28,10 @@ t.test('halo and halod find the running setup from a folder inside it', async (t
 
 t.test('a restore does not replace the data of a setup above unless that is named', async (t) => {
   await setup.must('halo', 'backup', 'saved');
-  matches(t, await runIn('halos/policy', 'halo', 'restore', '../../saved'), {
-    code: 2,
-    err: /this folder is inside the setup/,
-  });
+  mkdirSync(join(setup.home, 'halos/drill'));
+  const { err } = await runIn('halos/drill', 'halo', 'restore', '../../saved');
+  t.match(err, /this folder is inside the setup .*, but the restore is into \.\/halos/);
+  t.notMatch(err, /is running|in use/, 'the running setup’s data is not the target');
 });
 
 t.test('a second `halo up` names the first', async (t) => {

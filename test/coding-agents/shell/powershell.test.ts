@@ -188,6 +188,7 @@ t.test('a loop’s body is read with the values that later iterations may have',
   // What the first iteration does is still known.
   for (const [start, path, change] of [
     ['$d = @($HOME)', '$d', "$d += 'dist'"],
+    ['$d = $HOME', '$d', "$script:d = 'dist'"],
     ['', '$env:USERPROFILE', "$env:USERPROFILE = 'dist'"],
   ] as const) {
     t.equal(decide(loop(start, path, change), 'powershell'), decide('ri -r ~', 'powershell'));

@@ -15,7 +15,6 @@ import { rm } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#command-line/api/local-server.js';
 import { type Console, printable } from '#command-line/program/console.js';
-import { UsageError } from '#command-line/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
 import { isDiskFull } from '#runtime/files/disk-full.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
@@ -65,7 +64,7 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
   const print = (line: string): void => console.out(`${printable(line)}\n`);
   const folder = resolve(request.folder);
   const manifest = await readVerified(folder);
-  const path = targetPath(request.directory);
+  const path = targetPath(request.directory, console);
   const settings = existsSync(join(path, ENVIRONMENT_FILE)) ? path : join(folder, SETUP);
   const setup = await readSetup(path, console, join(settings, ENVIRONMENT_FILE));
   const swap = new DataSwap(setup.dataDir);
@@ -96,16 +95,17 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
 
 /**
  * Finds the setup to restore. On a new machine, only the keys mark the working directory as one. A
- * setup above the working directory must be named, because a restore replaces its data.
+ * setup above the working directory counts only if it is named, since a restore replaces its data.
  */
-function targetPath(named: string | undefined): string {
+function targetPath(named: string | undefined, console: Console): string {
   const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync('secrets/signing-key.pem');
   const path = setupPath(named ?? (isHere ? '.' : undefined));
   if (named !== undefined || !path.startsWith('..')) return path;
-  throw new UsageError(
-    `this folder is inside the setup ${resolve(path)}: after the backup’s folder, name that ` +
-      'directory to replace its data, or a new one',
+  console.err(
+    `warning: this folder is inside the setup ${resolve(path)}, but the restore is into ./halos. ` +
+      'To replace that setup’s data, name its directory after the backup’s folder.\n',
   );
+  return DEFAULT_SETUP_DIR;
 }
 
 async function lockData(dataDir: string): Promise<DirectoryLock | undefined> {

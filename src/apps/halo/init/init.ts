@@ -4,7 +4,7 @@
  * templates are in `files.ts`.
  */
 import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { CLOUD_TYPES, isRegional } from '#apps/gateway/clouds/cloud.js';
@@ -13,6 +13,7 @@ import {
   DEFAULT_SETUP_DIR,
   ENVIRONMENT_FILE,
   findSetupDirectory,
+  GATEWAY_FILE,
 } from '#command-line/api/local-server.js';
 import { readText, whyUnreadable } from '#command-line/files/private-file.js';
 import { systemUser } from '#command-line/files/system-user.js';
@@ -57,6 +58,10 @@ export async function init(
   const installation = installationIn(directory);
   // Checked before the prompt, so that the user does not enter a key for nothing.
   rejectExistingSetup(named);
+  const enclosing = named === undefined ? findSetupDirectory() : undefined;
+  if (enclosing !== undefined && isWrittenSetup(enclosing)) {
+    warnings.push(`this new setup is inside the setup ${enclosing}`);
+  }
   const existing = starterFiles({ providers, user, domain, installation }, systemRandom)
     .map(([path]) => join(directory, path))
     .find(exists);
@@ -90,14 +95,23 @@ With either, enable systemd/halos-backup.timer for daily backups.
 `);
 }
 
-/** Throws if the named directory is a setup. Without a name, it checks the working directory. */
+/** A project of another kind can have a `server.env` too. */
+function isWrittenSetup(directory: string): boolean {
+  return [ENVIRONMENT_FILE, GATEWAY_FILE].every((name) => exists(join(directory, name)));
+}
+
+/**
+ * Throws if the named directory is a setup. Without a name, it checks `./halos` and the working
+ * directory, whose own setup a new `./halos` would hide from every command.
+ */
 function rejectExistingSetup(named: string | undefined): void {
-  const setup = named ?? findSetupDirectory();
-  if (setup === undefined || !exists(join(setup, ENVIRONMENT_FILE))) return;
+  const setup = (named === undefined ? [DEFAULT_SETUP_DIR, '.'] : [named]).find(isWrittenSetup);
+  if (setup === undefined) return;
   const where = named === undefined ? '' : ` ${shellWord(named)}`;
   throw new Error(
-    `${setup} is already a setup; nothing was written. Run it with \`halo up${where}\`, list ` +
-      `what it lacks with \`halo init${where} --check\`, or name another directory.`,
+    `${named ?? resolve(setup)} is already a setup; nothing was written. ` +
+      `Run it with \`halo up${where}\`, list what it lacks with \`halo init${where} --check\`, ` +
+      'or name another directory.',
   );
 }
 

@@ -28,7 +28,7 @@ export async function keySteps(
   if (keyless.length > 0 || !(await console.confirm?.(QUESTION))) {
     return [...keyless.map((one) => `Put your API key into ${keyFile(one)}`), check];
   }
-  const results = await testProviders(configFile, console);
+  const results = await testProviders(configFile, option, console);
   if (providers.every(({ name }) => results.get(name) === 'ok')) return [];
   const corrections = providers
     .filter(({ name }) => results.get(name) === 'failed')
@@ -41,14 +41,21 @@ export async function keySteps(
 }
 
 /** Prints the findings, and returns each provider's result. Never rejects: the setup exists. */
-async function testProviders(configFile: string, console: Console): Promise<Map<string, string>> {
+async function testProviders(
+  configFile: string,
+  configOption: string,
+  console: Console,
+): Promise<Map<string, string>> {
   const { readGatewayConfig } = await import('#apps/gateway/config/config.js');
   const { checkConnections, findingsText } = await import(
     '#apps/gateway/clouds/connection-check.js'
   );
   try {
     const findings = await checkConnections(await readGatewayConfig(configFile), systemClock);
-    console.out(`${findingsText(findings)}\n`);
+    // A finding can suggest a further check, which must name the same file.
+    console.out(
+      `${findingsText(findings).replaceAll('--call`', () => `--call${configOption}\``)}\n`,
+    );
     return new Map(findings.map(({ name, result }) => [name, result]));
   } catch (error) {
     console.err(`warning: nothing was tested: ${printable((error as Error).message)}\n`);

@@ -67,7 +67,8 @@ export class Variables {
       const later = unknown(`$${name}`);
       if (this.assigned.has(name)) {
         const isAppended = operator.endsWith('+=');
-        this.set(name, isAppended ? applied('+', this.get(name), [later]) : [later]);
+        const replaced = [either([...this.get(name), later], `$${name}`)];
+        this.set(name, isAppended ? applied('+', this.get(name), [later]) : replaced);
       } else if (this.isPredefined(name)) {
         this.set(name, [either([...this.initialValue(name), later], `$${name}`)]);
       }
