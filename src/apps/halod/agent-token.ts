@@ -34,6 +34,7 @@ export interface TokenRequest {
   readonly scope: string | undefined;
 }
 
+/** Whether this is a coding agent's plain token for model calls, the only kind that is saved. */
 function isModelToken({ agent, audiences, scope }: TokenRequest): boolean {
   return isCodingAgent(agent) && scope === undefined && audiences?.join() === MODEL_AUDIENCE;
 }
@@ -56,14 +57,16 @@ export async function agentToken(
   const isFresh =
     saved !== undefined && expiryMsOf(saved, device) > host.clock.wallMs() + REMAINING_MS_MIN;
   const isGuarded = isCodingAgent(agent) && (await isGuardedHere(agent, context));
-  // A session without the guard neither uses the other sessions' saved token, nor replaces it.
-  const isOfOthers = isFresh && !isGuarded && guardTagIn(saved) !== undefined;
-  const isUsable = isFresh && !isOfOthers;
+  // All sessions of an agent share one saved token. If that token declares the guard and this
+  // session lacks it, the session must not use the token, and does not overwrite it with its own. A
+  // rejection by the server still erases it, below.
+  const isSavedForGuardedSessions = isFresh && !isGuarded && guardTagIn(saved) !== undefined;
+  const isUsable = isFresh && !isSavedForGuardedSessions;
   try {
     const guard = isGuarded ? guardTagOf(device.identity.url) : undefined;
     const body = { agent, audiences: [MODEL_AUDIENCE], guard };
     const token = await device.agentToken(body, isUsable ? ATTEMPT_MS : undefined);
-    if (!isOfOthers) state.saveToken(agent, token);
+    if (!isSavedForGuardedSessions) state.saveToken(agent, token);
     return { token, isSaved: false };
   } catch (error) {
     const isUnavailable = isOutage(error) || (error instanceof CallError && error.isTransient);
@@ -73,7 +76,8 @@ export async function agentToken(
     if (!(error instanceof CallError)) throw error;
     const { message, status, code } = error;
     if (isUnavailable) throw new CallError(`Halos is unavailable: ${message}`, status, code);
-    // A caller that has been denied must not regain access by going offline.
+    // The server has rejected the request. Erase the saved token, whichever session saved it, so
+    // that a denied caller cannot regain access by going offline.
     state.saveToken(agent, undefined);
     if (status !== 403) throw error;
     const advice = code === SIGN_IN_REQUIRED ? '' : ' Ask your Halos administrator.';
@@ -102,6 +106,6 @@ async function shouldReportStop(
 function expiryMsOf(token: string, { identity }: Device): number {
   const claims = Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
   const seconds = parseObject(claims)?.['exp'];
-  const isOwn = claims.includes(JSON.stringify(identity.id));
-  return isOwn && typeof seconds === 'number' ? seconds * 1_000 : 0;
+  const isForThisDevice = claims.includes(JSON.stringify(identity.id));
+  return isForThisDevice && typeof seconds === 'number' ? seconds * 1_000 : 0;
 }

@@ -18,6 +18,7 @@ import type { Device } from './device.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';
 
+/** A budget that applies to the device's user, with its limit and current usage. */
 export type OwnBudget = typeof ownBudget.TYPE;
 
 export type OwnLimits = typeof effectiveLimits.TYPE;
@@ -37,6 +38,10 @@ export const BUDGET_OPTIONS = [
   ...SHARED,
 ];
 
+/**
+ * Runs one of three actions. `list` prints the budgets and any denied requests. `request 50` asks
+ * an approver to raise a budget by 50. `cap 200` temporarily sets the most that one prompt may use.
+ */
 export async function budgetCommand(
   given: Given,
   console: Console,
@@ -49,14 +54,14 @@ export async function budgetCommand(
     throw new UsageError(`specify an amount, as in \`halod budget ${action} ${example}\``);
   }
   const device = await deviceOf(given, console, host);
-  const { items: own = [], deniedRequests = [] } = await fetchBudgets(device);
+  const { items: budgets = [], deniedRequests = [] } = await fetchBudgets(device);
   if (action === 'list') {
-    const rows = [...own.map(budgetRow), ...deniedRequests.map(denialRow)];
+    const rows = [...budgets.map(budgetRow), ...deniedRequests.map(denialRow)];
     console.out(rows.length === 0 ? 'No budget applies to you.\n' : factsText(rows));
     return EXIT_DONE;
   }
   const change = action === 'request' ? requestMore : setCap;
-  console.out(`${printable(await change(device, own, amount ?? '', given))}\n`);
+  console.out(`${printable(await change(device, budgets, amount ?? '', given))}\n`);
   return EXIT_DONE;
 }
 
@@ -66,6 +71,7 @@ export function fetchBudgets(
   return device.call(operation('GET /api/v1/me/budgets'));
 }
 
+/** Formats a budget as a row. It subtracts `held`, the amount reserved for calls still running. */
 export function budgetRow(usage: OwnBudget): [string, string] {
   const { budget, subject, limit, used, held, resetAt } = usage;
   const [spent, most] = [used - held, limit].map((amount) => roundedText(amount, budget.unit));
@@ -83,18 +89,19 @@ function denialRow({ item, raise, decision }: AccessRequest): [string, string] {
   return ['request', `${amount} more in ${item} was denied by ${denial}`];
 }
 
+/** Requests a raise of the named budget, or else the fullest. Returns the text to print. */
 async function requestMore(
   device: Device,
-  own: readonly OwnBudget[],
+  budgets: readonly OwnBudget[],
   text: string,
   given: Given,
 ): Promise<string> {
   const reason = given.text('reason');
   if (!reason?.trim()) throw new UsageError('--reason is required');
-  const fullest = own
+  const fullest = budgets
     .filter(({ budget }) => budget.per !== 'prompt')
-    .sort((one, other) => share(other) - share(one));
-  const { budget, subject } = chosen(fullest, given, 'no budget applies to you');
+    .sort((one, other) => usedFraction(other) - usedFraction(one));
+  const { budget, subject } = chooseBudget(fullest, given, 'no budget applies to you');
   const amount = amountOf(text, budget.unit);
   const input = { path: { name: budget.name }, body: { amount, reason, subject } };
   const { id } = await device.call(operation('POST /api/v1/me/budgets/{name}/requests', input));
@@ -111,20 +118,21 @@ async function requestMore(
  * Returns the used fraction of a budget. A rate limit ranks last: it is often full, but a raise of
  * it would last only a minute.
  */
-function share({ budget, used, limit }: OwnBudget): number {
+function usedFraction({ budget, used, limit }: OwnBudget): number {
   if (budget.period === '1m') return -1;
   return limit === 0 ? 1 : used / limit;
 }
 
+/** Sets the user's cap per prompt for the time in `--for`. Returns the text to print. */
 async function setCap(
   device: Device,
-  own: readonly OwnBudget[],
+  budgets: readonly OwnBudget[],
   text: string,
   given: Given,
 ): Promise<string> {
   const ms = parseDurationMs(given.origin('for'), given.text('for') ?? '12h', CAP_BOUNDS);
-  const caps = own.filter(({ budget }) => budget.per === 'prompt');
-  const { budget } = chosen(caps, given, 'no cap per prompt applies to you');
+  const caps = budgets.filter(({ budget }) => budget.per === 'prompt');
+  const { budget } = chooseBudget(caps, given, 'no cap per prompt applies to you');
   const limit = amountOf(text, budget.unit);
   const input = { path: { name: budget.name }, body: { limit, seconds: Math.floor(ms / 1_000) } };
   await device.call(operation('POST /api/v1/me/budgets/{name}/cap', input));
@@ -134,7 +142,7 @@ async function setCap(
 }
 
 /** Returns the budget that `--budget` names, or else the first candidate. */
-function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string): OwnBudget {
+function chooseBudget(candidates: readonly OwnBudget[], given: Given, ifNone: string): OwnBudget {
   const name = given.text('budget');
   const found = candidates.find(({ budget }) => budget.name === (name ?? budget.name));
   if (found !== undefined) return found;

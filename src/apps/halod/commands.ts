@@ -1,6 +1,10 @@
 /**
  * The table of `halod` commands, and the implementation of `enroll`, `service`, `run`, `status` and
  * `token`. `program.ts` builds the command line from the table.
+ *
+ * Facts are the properties that a device reports, such as its OS version. Its posture is the
+ * server's verdict on them. Upkeep is one round of the daemon's work (report, rotate the
+ * credential, update settings), which other commands start in the background if it is due.
  */
 
 import { hostname } from 'node:os';
@@ -237,6 +241,7 @@ async function serviceCommand(given: Given, console: Console, host: Host, [word 
   return EXIT_DONE;
 }
 
+/** Runs `halod run`: the daemon until a signal stops it, or a single round with `--once`. */
 async function runCommand(given: Given, console: Console, host: Host): Promise<number> {
   const interval = given.text('interval') ?? '5m';
   const intervalMs = parseDurationMs(given.origin('interval'), interval, INTERVAL_BOUNDS);
@@ -277,6 +282,10 @@ async function statusCommand(given: Given, console: Console, host: Host): Promis
   return hasProblems(status) ? EXIT_FAILED : EXIT_DONE;
 }
 
+/**
+ * Runs `halod token`. With `--explain`, a failure is printed as a notice in place of the token. The
+ * agent sends that to the gateway, which shows its text to the user.
+ */
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
   if (given.on('usage')) {
     const context = { state: stateOf(given, host), environment: console.environment, host };
@@ -294,6 +303,10 @@ async function tokenCommand(given: Given, console: Console, host: Host): Promise
   return EXIT_DONE;
 }
 
+/**
+ * Returns the token that the options select: for a workload (a CI job or a pod), for an agent on
+ * this device, or else the device credential.
+ */
 async function tokenOf(given: Given, console: Console, host: Host): Promise<string> {
   const agent = given.text('agent');
   const scope = given.text('scope');

@@ -4,6 +4,10 @@
  * One round (`runOnce`) sends a report, rotates the credential if that is due, updates the coding
  * agents' settings and the profile, and reports the agents. The daemon repeats rounds on a
  * `Schedule`. Without a daemon, `upkeep.ts` starts single rounds.
+ *
+ * Facts are properties such as the OS version, from which the server evaluates the device's posture
+ * (whether it is compliant). A profile holds the settings that an organization gives to its coding
+ * agents.
  */
 import { type Console, printable } from '#command-line/program/console.js';
 import { reportCoverage } from './coverage/report.js';
@@ -24,12 +28,16 @@ import { isNewVersion, PROFILE_MS, RETRY_MS_MAX } from './upkeep.js';
 /** After a failure, the calls of clients start no background attempt for this long. */
 const RETRY_MS = 60_000;
 
-/** Requires the state directory's lock. Its methods throw only if the device is revoked. */
+/**
+ * Runs the rounds for one device. The caller must hold the state directory's lock. Its methods
+ * throw only if the device is revoked.
+ */
 export class Daemon {
   /** The last message per topic, so that an unchanged condition is logged once. */
   private readonly logged = new Map<string, string>();
   /** The facts of the last report, as JSON. */
-  private reported = '';
+  private reportedFacts = '';
+  /** The outcome of the latest server calls. It is saved for `halod status` and other commands. */
   private contact: Contact;
 
   constructor(
@@ -45,7 +53,7 @@ export class Daemon {
   /** Runs rounds until `stop` aborts. */
   async run(intervalMs: number, stop: AbortSignal): Promise<void> {
     const schedule = new Schedule(intervalMs, this.host, stop);
-    const haveFactsChanged = (): boolean => JSON.stringify(this.facts()) !== this.reported;
+    const haveFactsChanged = (): boolean => JSON.stringify(this.facts()) !== this.reportedFacts;
     while (!stop.aborted) await schedule.wait(await this.runOnce(), haveFactsChanged);
   }
 
@@ -55,8 +63,8 @@ export class Daemon {
     const failure = await this.attempt('report', async () => {
       const data = this.facts();
       const contact = await sendReport(this.device, data, this.host, timeoutMs);
-      this.reported = JSON.stringify(data);
-      this.record(contact);
+      this.reportedFacts = JSON.stringify(data);
+      this.saveContact(contact);
       const hasRecovered = this.logged.get('report');
       if (hasRecovered) this.logged.delete('posture');
       this.log('posture', [`reported, ${postureSummary(contact.posture)}`]);
@@ -65,6 +73,7 @@ export class Daemon {
     return failure;
   }
 
+  /** Runs one round, and returns what `Schedule` needs to time the next one. */
   async runOnce(): Promise<Attempt> {
     const failure = await this.reportOnce();
     // Rotation must continue even if the facts are rejected or the reports route is missing.
@@ -85,6 +94,10 @@ export class Daemon {
     };
   }
 
+  /**
+   * Updates the settings that `halod setup` wrote. If the report succeeded, it also refreshes the
+   * profile, and reports which coding agents are connected.
+   */
   private async updateSettings(hasReported: boolean): Promise<void> {
     const { device, state, console, host } = this;
     const context = { state, environment: console.environment, host };
@@ -92,7 +105,7 @@ export class Daemon {
     const converge = () =>
       convergeSettings(context, hasReported && !hasProfile, hasReported ? device : undefined);
     await this.attempt('update the settings', converge);
-    if (isNewVersion(this.contact, host)) this.record({ settingsCheckedBy: host.version });
+    if (isNewVersion(this.contact, host)) this.saveContact({ settingsCheckedBy: host.version });
     if (hasReported && hasProfile) {
       await this.attempt('refresh the profile', () => refreshProfile(device, context));
     }
@@ -105,7 +118,7 @@ export class Daemon {
   private recordFailure(failure: CallError | undefined): void {
     if (failure === undefined || this.stop?.aborted) return;
     const waitMs = Math.min(Math.max(RETRY_MS, failure.retryAfterMs), RETRY_MS_MAX);
-    this.record({ error: failure.message, retryAtMs: this.host.clock.wallMs() + waitMs });
+    this.saveContact({ error: failure.message, retryAtMs: this.host.clock.wallMs() + waitMs });
   }
 
   private async rotate(): Promise<void> {
@@ -127,7 +140,7 @@ export class Daemon {
       return undefined;
     } catch (error) {
       if (isRejected(error, 'device_revoked')) {
-        this.record({ error: error.message, isRevoked: true, posture: undefined });
+        this.saveContact({ error: error.message, isRevoked: true, posture: undefined });
         throw error;
       }
       const failure = error instanceof CallError ? error : new CallError((error as Error).message);
@@ -139,7 +152,7 @@ export class Daemon {
   /**
    * Saves the outcome of a contact. A failure is only logged: a full disk must not stop reports.
    */
-  private record(changes: Partial<Contact>): void {
+  private saveContact(changes: Partial<Contact>): void {
     this.contact = { ...this.contact, ...changes };
     try {
       this.state.saveContact(this.contact);

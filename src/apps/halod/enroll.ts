@@ -39,8 +39,11 @@ interface Issued {
 }
 
 /**
- * Enrolls the device. Requires the state directory's lock. An earlier identity is replaced only
- * once the new one exists.
+ * Enrolls the device. Requires the state directory's lock.
+ *
+ * If the saved identity came from the same token and the server accepts it, it is kept. An identity
+ * from another token is replaced only with `--force`, or if the server no longer accepts it, and
+ * only once the new one exists. A first call then confirms the new credential.
  */
 export async function enroll(
   enrollment: Enrollment,
@@ -95,6 +98,10 @@ export function readable(state: StateDirectory): Identity | undefined {
   }
 }
 
+/**
+ * Exchanges the enrollment token for a credential, with a signature that proves possession of the
+ * device's key. If the token already is a device credential, it only looks up the device.
+ */
 async function obtainCredential(
   { token, name }: Enrollment,
   client: ServerClient,

@@ -1,4 +1,7 @@
-/** The system dependencies of `halod`. Tests replace some of them to inject faults. */
+/**
+ * The system dependencies of `halod`. Tests replace some of them to inject faults. So does a
+ * resident process, the background `halod` that decides tool calls on behalf of short-lived hooks.
+ */
 import { realpathSync } from 'node:fs';
 import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { type Random, systemRandom } from '#runtime/random.js';

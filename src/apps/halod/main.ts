@@ -2,6 +2,10 @@
  * The entry of the `halod` bundle, which `cli/halod.ts` loads. Coding agents wait for `hook` and
  * `policy-helper`, so those run without loading the command line parser. Every other command goes
  * to `program.ts`.
+ *
+ * A resident process is a background `halod` that keeps the hook's code loaded. `cli/halod.ts`
+ * first offers a hook's call to one, and calls `run` only if none has decided it. `run` then
+ * decides the call, and starts a resident process for later calls.
  */
 import { resolve } from 'node:path';
 import { isCodingAgent } from '#coding-agents/names.js';
@@ -62,14 +66,15 @@ export async function run(args: readonly string[], unfinished?: Unfinished): Pro
     const reason = `halod: ${printable(message)}`;
     if (isCodingAgent(client) && !hasPrinted) {
       const { platform } = process;
-      const whole = { text: reason, forUser: reason };
-      process.exit(block(client, whole, withAsciiOutput(console, platform), platform));
+      const denial = { text: reason, forUser: reason };
+      process.exit(block(client, denial, withAsciiOutput(console, platform), platform));
     }
     console.err(`${reason}\n`);
     process.exit(EXIT_USAGE);
   });
   try {
-    // A process that cannot reach the server, as in a sandbox, must not answer for other hooks.
+    // A resident process inherits this one's restrictions. If this one cannot reach the server, as
+    // in a sandbox, it must not start a process that other hooks would rely on.
     let startsResident = unfinished !== undefined;
     const onUnreachable = (): void => {
       startsResident = false;

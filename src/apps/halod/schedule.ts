@@ -36,7 +36,11 @@ export class Schedule {
     private readonly stop: AbortSignal,
   ) {}
 
-  /** Resolves when the next report is due, or when the daemon stops. */
+  /**
+   * Resolves when the next report is due, or when the daemon stops. That is after the interval, or
+   * a backoff if the last round failed. It comes earlier if the machine wakes from sleep or a fact
+   * (a reported property of the device) changes, but never before the server's `Retry-After`.
+   */
   async wait(last: Attempt, haveFactsChanged: () => boolean): Promise<void> {
     const { random } = this.host;
     this.failures = last.isFailed ? this.failures + 1 : 0;

@@ -150,11 +150,14 @@ export function newWrite({ random }: Pick<Host, 'random'>): WriteIdentity {
 }
 
 /**
- * Follows no redirects. A call is repeated within its timeout, as far as its route allows, so that
- * one bad replica does not fail it.
+ * Calls one server or gateway, through a proxy if one is set. It follows no redirects.
+ *
+ * A request passes through `exchange` (the deadline and the quick repetitions, as far as its route
+ * allows them), `attempt` (one try, with its failure as a `CallError`), and `send` (the socket).
  */
 export class ServerClient {
   private readonly url: string;
+  /** Limits the quick repetitions, so that they do not multiply the load during an outage. */
   private readonly budget = new AttemptBudget(ATTEMPTS_BURST);
 
   constructor(
@@ -172,8 +175,8 @@ export class ServerClient {
   }
 
   /**
-   * Any field can be absent, because the server can be older. Returns `{}` for 204. Throws
-   * `CallError`, or `UsageError` for an invalid proxy setting.
+   * Sends a request, and returns its JSON body, or `{}` for 204. Any field can be absent, because
+   * the server can be older. Throws `CallError`, or `UsageError` for an invalid proxy setting.
    */
   call<T>(call: DeviceRequest<T>, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
     return this.exchange(

@@ -91,12 +91,17 @@ export async function decideOnce<Result>(
   }
 }
 
-/** The last entry of each hook that arrived before this one in its round. */
+/**
+ * Returns the last entry of each hook that arrived before this one in its round. For example,
+ * arrivals with the commands A, B, A are two rounds, so the second A waits for no one.
+ */
 function earlierHooks<Result>(file: string, command: string): Entry<Result>[] {
   const entries = readEntries<Result>(file);
-  const own = entries.findLastIndex((one) => one.pid === process.pid && one.command === command);
+  const ownIndex = entries.findLastIndex(
+    (one) => one.pid === process.pid && one.command === command,
+  );
   let round: Entry<Result>[] = [];
-  for (const entry of entries.slice(0, own + 1).filter((one) => one.command !== undefined)) {
+  for (const entry of entries.slice(0, ownIndex + 1).filter((one) => one.command !== undefined)) {
     round = round.some((one) => one.command === entry.command) ? [entry] : [...round, entry];
   }
   return round.slice(0, -1).map((arrival) => {

@@ -3,6 +3,10 @@
  * the outcome of its last report, and saved tokens. The identity, key and status files are written
  * only under its lock, and are replaced atomically, so `halod token` and `halod status` read them
  * without the lock.
+ *
+ * The lock is held by the daemon, or by a command that enrolls or reports. The profile holds the
+ * settings that the organization gives to its coding agents. Its cache has a lock of its own. Hooks
+ * keep short-lived files in the scratch folder.
  */
 
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';

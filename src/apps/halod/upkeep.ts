@@ -13,11 +13,15 @@ import type { Contact, StateDirectory } from './state.js';
 
 /** The daemon's default interval. */
 export const REPORT_MS = 300_000;
-/** The interval with a profile. With Claude Code's own minute, a change arrives within five. */
+/**
+ * The interval for a device with a profile (its organization's settings for coding agents). Claude
+ * Code rereads those every minute, so a change arrives within five minutes.
+ */
 export const PROFILE_MS = 180_000;
 /**
- * Parallel callers start one process per slot. Nothing has to release a slot, so a killed process
- * delays the next attempt by at most this long.
+ * Time is divided into slots of this length. The first caller in a slot creates a file named after
+ * it, and starts the process. Nothing has to release a slot, so a killed process delays the next
+ * attempt by at most this long.
  */
 const SLOT_MS = 10_000;
 /** The longest that `retryAtMs` is honored, in case the clock was set back. */

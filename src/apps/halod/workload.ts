@@ -34,7 +34,10 @@ const HOLDER_KEY = 'workload-key.pem';
 interface TokenRequest {
   readonly audiences: readonly string[];
   readonly scope?: string | undefined;
-  /** The tag of the hook's guard, with which a gateway can hide secrets. Release 1.6 ignores it. */
+  /**
+   * Declares that the job's hook denies tool calls with the placeholder of a hidden secret, so that
+   * a gateway can hide secrets. A server that still runs release 1.6 ignores it.
+   */
   readonly guard?: string | undefined;
 }
 
@@ -52,7 +55,7 @@ export interface Workload {
   readonly options: readonly string[];
   /** Returns an agent token from a new exchange, so repeating the call renews the token. */
   token(audiences: readonly string[], scope?: string): Promise<string>;
-  /** Obtains the issuer's token. */
+  /** Obtains the issuer's ID token, which RFC 8693 calls the subject token. */
   subject(): Promise<string>;
   /** Exchanges the issuer's token, without waiting for a restart of the server. */
   exchange(subject: string, request: TokenRequest, timeoutMs?: number): Promise<Exchanged>;

@@ -43,6 +43,11 @@ interface SavedSignIn {
   readonly isSignedIn: boolean;
 }
 
+/**
+ * Returns the conflict with another gateway, or undefined if there is none or it does no harm. It
+ * checks first for a setting that requires the sign-in, and then for an existing sign-in. `timing`
+ * specifies whether the agent's program may be started to find out.
+ */
 export async function findOtherGateway(
   connected: AgentConnection,
   timing: TrialTiming,
@@ -65,7 +70,7 @@ export async function findOtherGateway(
     return { conflict: 'required', finding: problem(text, GATEWAY_CONFLICTS.required.fix) };
   }
   const isSignedIn =
-    (await isReported(gatewaySignIn, connected, timing, context)) ||
+    (await isSignInReported(gatewaySignIn, connected, timing, context)) ||
     (await gatewaySignIn.isInFile(userFile));
   if (!isSignedIn) return undefined;
   const text = `${title} is signed in to another gateway, which ${effect}.`;
@@ -73,7 +78,7 @@ export async function findOtherGateway(
 }
 
 /** Whether the agent's own status command reports a sign-in, now or when it last ran. */
-async function isReported(
+async function isSignInReported(
   signIn: GatewaySignIn,
   { agent, userFile }: AgentConnection,
   timing: TrialTiming,

@@ -31,6 +31,7 @@ export interface Program {
   readonly changedAtMs: number;
 }
 
+/** Looks up and runs programs with a `PATH` from which project directories are removed. */
 export class Programs {
   private readonly home: string;
   private readonly workingDirectory: string;
@@ -83,11 +84,15 @@ export class Programs {
 
   /** Looks for the command's program outside of projects, and then beside `agentProgram`. */
   run(command: readonly string[], agentProgram: Program | undefined): Promise<CommandResult> {
-    const own = agentProgram === undefined ? [] : [dirname(agentProgram.path)];
-    const PATH = [...this.directories, ...own].join(delimiter);
+    const agentDirectories = agentProgram === undefined ? [] : [dirname(agentProgram.path)];
+    const PATH = [...this.directories, ...agentDirectories].join(delimiter);
     return runCommand(command, { ...this.environment, PATH }, parse(this.home).root);
   }
 
+  /**
+   * Whether the path is in the working directory, in its repository, or in any other Git repository
+   * that is not an installer's. A directory that contains the home directory is never a project.
+   */
   private isInProject(path: string): boolean {
     const real = realPathOf(path);
     // A repository of dotfiles does not turn the home directory into a project.

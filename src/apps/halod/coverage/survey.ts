@@ -5,6 +5,10 @@
  * - `unconfirmed`: its hook is turned off, it uses another gateway, or the hook has not run since
  *   the setup or since the agent's last major upgrade.
  * - `governed`: its hook has run since then.
+ *
+ * The hook is `halod hook`, which the agent runs before each tool call. The guard is the part of
+ * the hook that denies a tool call with the placeholder of a secret that the gateway has hidden
+ * from the model. Managed settings are the machine-wide ones that an administrator installs.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -44,6 +48,7 @@ const VERSION_MS = DAY_MS;
  */
 export type VersionChecks = 'all' | 'changed' | 'none';
 
+/** When the checks of sandbox and sign-in may start programs, for each kind of version check. */
 const TRIALS = { all: 'now', changed: 'if-due', none: 'never' } as const;
 
 export interface AgentStatus {
@@ -83,14 +88,19 @@ interface Connection extends AgentConnection {
   readonly hasGuard: boolean;
 }
 
+/**
+ * Returns the status of each agent that is installed or set up. The basic state comes from its
+ * settings and hook runs. A sign-in to another gateway then overrides that state, and the state of
+ * the sandbox is added.
+ */
 export async function surveyAgents(
   context: DeviceContext,
   checks: VersionChecks,
 ): Promise<AgentStatus[]> {
   const all = CODING_AGENTS.map(async (agent) => {
     const connection = await connectionOf(agent, context);
-    const own = connection === undefined && checks === 'changed' ? 'none' : checks;
-    const program = await programOf(agent, own, context);
+    const agentChecks = connection === undefined && checks === 'changed' ? 'none' : checks;
+    const program = await programOf(agent, agentChecks, context);
     if (connection === undefined && program === undefined) return [];
     const status = statusOf(agent, connection, program, new HookRuns(context.state, agent));
     if (connection === undefined) return [status];
@@ -162,12 +172,12 @@ async function connectionOf(
   const { host, environment } = context;
   const managed = SETUP_PARTS[agent].managedFiles(host).map((file) => ({ file, applied: [] }));
   for (const { file, applied } of [...managed, ...(await installationsOf(agent, context))]) {
-    const { script, file: usual } = SETUP_PARTS[agent].files.userFiles(
+    const { script, file: usualUserFile } = SETUP_PARTS[agent].files.userFiles(
       homeOf(environment),
       environment,
     );
     const isManaged = managed.some((one) => one.file === file);
-    if (project !== undefined && !isManaged && file !== usual) continue;
+    if (project !== undefined && !isManaged && file !== usualUserFile) continue;
     const scripts = applied.some((one) => one.file === script) && script ? [script] : [];
     const tables = await Promise.all([file, ...scripts].map(tableOrEmpty));
     const commands = tables.flatMap((table) => commandsIn(agent, table));
@@ -181,12 +191,15 @@ async function connectionOf(
     );
     const isRemoved = (!hasHook && applied.some(isToolHook)) || !scripts.every(existsSync);
     const isOff = isRemoved || overrides.some(({ severity }) => severity === 'problem');
-    const userFile = isManaged ? usual : file;
+    const userFile = isManaged ? usualUserFile : file;
     // A user can add the models to a managed setup that has only the hook.
-    const own = isManaged ? commandsIn(agent, await tableOrEmpty(usual)) : [];
-    const usesModels = [...commands, ...own].some(({ gatewayUrl }) => gatewayUrl !== undefined);
+    const userCommands = isManaged ? commandsIn(agent, await tableOrEmpty(usualUserFile)) : [];
+    const usesModels = [...commands, ...userCommands].some(
+      ({ gatewayUrl }) => gatewayUrl !== undefined,
+    );
     const hook = hasHook || isRemoved ? 'tool' : 'prompt';
-    // A managed hook can be older than the user's own key helper.
+    // The key helper (`halod token`) declares the guard on the hook's behalf. A managed hook can be
+    // an older `halod` than the user's own key helper, so both must be the same program.
     const isSameProgram =
       !isManaged || commands.some(({ isKeyHelper }) => isKeyHelper) || isManagedProgram(host);
     const isSkipped =
@@ -214,9 +227,10 @@ async function programOf(
   const found = programs.find(agent, known?.path);
   if (found === undefined) return undefined;
   const nowMs = host.clock.wallMs();
-  const isSame = found.stamp === known?.stamp;
-  const isFresh = isSame && Math.abs(nowMs - known.checkedAtMs) < VERSION_MS;
-  if ((isFresh && checks === 'changed') || (isSame && checks === 'none')) return known;
+  // The stamp changes when the program file is updated.
+  const isSameProgram = found.stamp === known?.stamp;
+  const isFresh = isSameProgram && Math.abs(nowMs - known.checkedAtMs) < VERSION_MS;
+  if ((isFresh && checks === 'changed') || (isSameProgram && checks === 'none')) return known;
   const version = checks === 'none' ? undefined : await programs.versionOf(found);
   const fresh = {
     ...found,
@@ -226,7 +240,7 @@ async function programOf(
   };
   if (known?.version === undefined) return save(state, agent, fresh);
   // The last known version stays saved, to be compared with the next one.
-  if (version === undefined) return isSame ? known : fresh;
+  if (version === undefined) return isSameProgram ? known : fresh;
   // The user can also have switched to a program that was installed long ago.
   const switchedAtMs = found.changedAtMs > known.checkedAtMs ? found.changedAtMs : nowMs;
   const isSameMajor = majorOf(version) === majorOf(known.version);

@@ -2,6 +2,9 @@
  * For `halod finish`: finds the tools that a CI job's agent ran without the hook, by comparing the
  * agent's transcripts with the hook's journal. Unlike a gateway's check, this notices a single
  * command, and needs no gateway.
+ *
+ * A transcript is the agent's own log of a session. The journal is the hook's log of the calls that
+ * it saw. A call that ran according to the first, and is missing from the second, is unchecked.
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,7 +43,10 @@ export async function countUncheckedTools(
     const client = record.clients[name];
     if (!client?.hasHook || transcripts === undefined) continue;
     // An agent that was started without the job's variables uses the default directory.
-    for (const directory of new Set([client.settingsDirectory, usualOf(name, environment)])) {
+    for (const directory of new Set([
+      client.settingsDirectory,
+      defaultSettingsDirectoryOf(name, environment),
+    ])) {
       const isShared = folder.path === undefined || directory !== client.settingsDirectory;
       const search = { record, journal, transcripts, isShared };
       for (const file of filesSince(join(directory, transcripts.folder), record.startedAtMs)) {
@@ -51,7 +57,7 @@ export async function countUncheckedTools(
   return unchecked.size;
 }
 
-function usualOf(name: CodingAgent, environment: Environment): string {
+function defaultSettingsDirectoryOf(name: CodingAgent, environment: Environment): string {
   const { files } = SETUP_PARTS[name];
   return settingsDirectory(files, files.userFiles(homeOf(environment), {}).file);
 }
@@ -74,12 +80,12 @@ async function uncheckedIn(file: string, search: Search): Promise<string[]> {
   const begun = new Set<string>();
   const finished: string[] = [];
   const scripts = new Set<string>();
-  let isOwn = !isShared;
+  let isOfThisJob = !isShared;
   let firstMs = Infinity;
   let lastMs = 0;
   for await (const line of recordsIn(file)) {
     const { directory, calls, ran } = transcripts.read(line);
-    isOwn ||= directory !== undefined && isWithin(realPathOf(directory), checkout);
+    isOfThisJob ||= directory !== undefined && isWithin(realPathOf(directory), checkout);
     const atMs = Date.parse(String(line['timestamp']));
     // A resumed session also has the calls of earlier jobs.
     if (!(atMs >= record.startedAtMs)) continue;
@@ -91,8 +97,10 @@ async function uncheckedIn(file: string, search: Search): Promise<string[]> {
     }
     finished.push(...ran.filter((id) => begun.has(id)));
   }
-  // A script need not call every tool that it names, so any hook call in its session counts.
+  // Some calls are scripts, which invoke tools under IDs that the transcript does not show, and
+  // need not invoke every tool that they name. So a script counts as checked if the hook ran at any
+  // time during this transcript.
   const hadHook = journal.timesMs.some((atMs) => firstMs <= atMs && atMs <= lastMs);
   const wasChecked = (id: string): boolean => (scripts.has(id) ? hadHook : journal.calls.has(id));
-  return isOwn ? finished.filter((id) => !wasChecked(id)) : [];
+  return isOfThisJob ? finished.filter((id) => !wasChecked(id)) : [];
 }

@@ -23,7 +23,7 @@ type Result = HookResult;
 /**
  * How a wait ended. With `late`, the request stays pending, so that an identical call can use it.
  */
-type End = 'settled' | 'late' | 'canceled';
+type WaitOutcome = 'settled' | 'late' | 'canceled';
 
 export interface WaitingCall {
   readonly client: CodingAgent;
@@ -34,8 +34,10 @@ export interface WaitingCall {
   readonly deadlineMs: number;
 }
 
+/** The wait of one tool call. `run` is the entry point, and `caller` reaches the server. */
 export class ApprovalWait {
-  private readonly turn: () => TurnState;
+  /** Reads the state of the agent's turn, which is its work on the current prompt. */
+  private readonly turnState: () => TurnState;
 
   constructor(
     private readonly call: WaitingCall,
@@ -44,7 +46,7 @@ export class ApprovalWait {
     private readonly host: Host,
   ) {
     const event = parseObject(call.event.trim()) ?? {};
-    this.turn = () => HOOK_PARTS[call.client].turnStateOf?.(event) ?? 'running';
+    this.turnState = () => HOOK_PARTS[call.client].turnStateOf?.(event) ?? 'running';
   }
 
   /**
@@ -54,27 +56,32 @@ export class ApprovalWait {
   async run(first: Result, decide: () => Promise<Result>): Promise<Result> {
     let result = first;
     while (result.decision === 'needs_approval') {
-      const end = await this.waitFor(result.approval ?? '');
-      if (end === 'canceled') return CANCELED;
-      if (end === 'late') return result;
+      const outcome = await this.waitFor(result.approval ?? '');
+      if (outcome === 'canceled') return CANCELED;
+      if (outcome === 'late') return result;
       result = await decide();
     }
     return this.interruption() === undefined ? result : CANCELED;
   }
 
-  private async waitFor(ref: string): Promise<End> {
+  /**
+   * Waits for one approval request, and withdraws it if the call is canceled. `cleanup` is a
+   * detached process that withdraws the request if this hook is killed, or if its own attempt
+   * fails.
+   */
+  private async waitFor(ref: string): Promise<WaitOutcome> {
     const cleanup = withdrawOnExit(ref, this.caller, this.state, this.host);
-    const end = await this.poll(ref).catch((error: unknown) => {
+    const outcome = await this.poll(ref).catch((error: unknown) => {
       cleanup.cancel();
       throw error;
     });
-    if (end !== 'canceled' || (await withdraw(ref, this.caller))) cleanup.cancel();
+    if (outcome !== 'canceled' || (await withdraw(ref, this.caller))) cleanup.cancel();
     else cleanup.startNow();
-    return end;
+    return outcome;
   }
 
   /** Polls until the request is settled or the wait ends. Polling leaves no audit records. */
-  private async poll(ref: string): Promise<End> {
+  private async poll(ref: string): Promise<WaitOutcome> {
     let isSettled = false;
     for (;;) {
       const interruption = this.interruption();
@@ -87,10 +94,11 @@ export class ApprovalWait {
   }
 
   /** Returns `canceled` if the call was aborted, and `late` if the agent's turn has completed. */
-  private interruption(): End | undefined {
-    const turn = this.turn();
-    if (this.call.stop.aborted || turn === 'aborted' || this.host.isCallerGone()) return 'canceled';
-    return turn === 'completed' ? 'late' : undefined;
+  private interruption(): WaitOutcome | undefined {
+    const turnState = this.turnState();
+    if (this.call.stop.aborted || turnState === 'aborted' || this.host.isCallerGone())
+      return 'canceled';
+    return turnState === 'completed' ? 'late' : undefined;
   }
 
   /**

@@ -1,11 +1,16 @@
 /**
- * Determines whether a delete or an overwrite would lose work that is not the session's own. The
- * results become the facts `discardsWork` and `unrecoverable`, for which a policy can require
- * confirmation.
+ * Determines whether a delete or an overwrite would lose "earlier work": content that Git cannot
+ * restore, and that the coding agent's current session did not write. For example, `rm -r notes/`
+ * loses work if the user's uncommitted files are in there, but not if the session created them all.
+ * Those are mostly scratch files, and asking about them would be a nuisance.
  *
- * A file counts as such work if Git cannot restore it and it does not come from this session. Files
- * that the session has created are mostly scratch files, and asking about those would be a
- * nuisance. If a search exceeds its limit, or a path cannot be read, it is assumed to hold work.
+ * The results are two facts of the tool call, for which a policy can require confirmation:
+ * `discardsWork` (`isLost`) and `unrecoverable` (`isUnrecoverable`). Both expand the path's
+ * wildcards, ask Git what is unsaved there, and then check who wrote those files. If a search
+ * exceeds its limit, or a path cannot be read, it is assumed to hold work.
+ *
+ * An edit gives a file a new time, after which the file would look like the session's own. So
+ * `onWrite` and `onRewrite` note a file's origin before it changes.
  */
 import type { Stats } from 'node:fs';
 import { basename, dirname, relative, sep } from 'node:path';
@@ -25,14 +30,21 @@ import type { SessionFiles } from './session-files.js';
 const DEADLINE_MS = 3_000;
 
 export interface Session {
+  /** Determines from a file's times whether this session or another writer changed it. */
   readonly authorship: Authorship;
+  /** The session's project directory, and the other worktrees of its repository. */
   readonly projects: readonly string[];
+  /** The saved notes on which earlier files this session has edited or replaced. */
   readonly files: SessionFiles;
 }
 
+/**
+ * Inspects the paths of one tool call. A `loss` specifies what the call destroys at a path: one
+ * file's `content`, each matching `file`, or the whole `tree` below it.
+ */
 export class EarlierWork {
   private deadlineMs: number | undefined;
-  private roots: string[] | undefined;
+  private projectRoots: string[] | undefined;
 
   constructor(
     private readonly session: Session,
@@ -40,18 +52,19 @@ export class EarlierWork {
   ) {}
 
   /**
-   * Computes `discardsWork`: whether unsaved files from before the session would be lost. The fact
-   * must not cover more, or existing policies would ask more often.
+   * Computes `discardsWork`: whether unsaved files from before the session's start would be lost.
+   * Ignored files inside a deleted directory do not count. Existing policies rely on this narrow
+   * meaning: if the fact covered more, they would ask for confirmation more often.
    */
   isLost(path: string, loss: Loss): boolean {
     const { startMs } = this.session.authorship.activity.head;
     const hasOldFile = (one: string): boolean =>
-      this.isLate || new Search().hasFile(one, (_, stats) => stats.mtimeMs < startMs);
-    const wasDenied = watchDeniedReads();
-    const parts = this.unsavedParts(new Search(false), path, loss, hasOldFile);
+      this.isPastDeadline || new Search().hasFile(one, (_, stats) => stats.mtimeMs < startMs);
+    const wasReadDenied = watchDeniedReads();
+    const unsaved = this.unsavedPaths(new Search(false), path, loss, hasOldFile);
     const isLost = (one: Unsaved): boolean =>
       !(one.isBelow && one.kind === 'ignored') && hasOldFile(one.path);
-    return (parts?.some(isLost) ?? true) || wasDenied();
+    return (unsaved?.some(isLost) ?? true) || wasReadDenied();
   }
 
   /**
@@ -63,9 +76,10 @@ export class EarlierWork {
     const mayHoldWork = (one: string): boolean =>
       this.holdsWork(one, this.projectOf(one), 'other', false) &&
       !(loss === 'content' && this.isSaved(one));
-    const wasDenied = watchDeniedReads();
-    const parts = this.unsavedParts(new Search(), path, loss, mayHoldWork, follows);
-    if (parts !== undefined) return parts.some((part) => this.isWork(part)) || wasDenied();
+    const wasReadDenied = watchDeniedReads();
+    const unsaved = this.unsavedPaths(new Search(), path, loss, mayHoldWork, follows);
+    if (unsaved !== undefined)
+      return unsaved.some((entry) => this.isWork(entry)) || wasReadDenied();
     // Too many files match. Their extension, or the folder around them, can still rule out a loss.
     if (!basename(path).includes('*') || follows) return true;
     return !isGenerated(basename(path), 'other') && this.isUnrecoverable(dirname(path), 'tree');
@@ -75,12 +89,13 @@ export class EarlierWork {
    * Notes an edit or replacement of earlier work. Call this before the file changes, while its
    * times still show where it came from.
    */
-  onWrite(pattern: string, isWhole: boolean, content?: string): void {
+  onWrite(pattern: string, replacesFile: boolean, content?: string): void {
     const { files } = this.session;
     for (const path of new Search().matching(pattern).map(realPathOf)) {
       const stats = statsOf(path);
-      if (!stats?.isFile() || stats.size === 0 || !this.isEarlier(path, stats, !isWhole)) continue;
-      if (isWhole) {
+      if (!stats?.isFile() || stats.size === 0 || !this.isEarlier(path, stats, !replacesFile))
+        continue;
+      if (replacesFile) {
         if (this.isUnrecoverable(path, 'content')) files.noteReplacement(path, stats, content);
       } else if (this.isSaved(path)) files.forget(path, stats);
       else files.noteEdit(path, stats);
@@ -91,7 +106,7 @@ export class EarlierWork {
   onRewrite(directory: string): void {
     const repository = repositoryOf(realPathOf(directory));
     for (const path of repository === undefined ? [] : this.repositories.modified(repository)) {
-      if (this.isLate) return;
+      if (this.isPastDeadline) return;
       const stats = statsOf(path);
       if (stats?.isFile() && this.isEarlier(path, stats, true)) {
         this.session.files.noteEdit(path, stats);
@@ -104,44 +119,52 @@ export class EarlierWork {
     return repository !== undefined && this.repositories.isSaved(repository, path);
   }
 
-  private get isLate(): boolean {
+  private get isPastDeadline(): boolean {
     this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
     return systemClock.monotonicMs() > this.deadlineMs;
   }
 
   /**
-   * Lists the parts of the matching paths that Git cannot restore, or returns undefined if they are
+   * Lists what Git cannot restore at or below the matching paths, or returns undefined if that is
    * unknown. Git is queried only for the paths that `mayMatter` accepts.
    */
-  private unsavedParts(
+  private unsavedPaths(
     search: Search,
     pattern: string,
     loss: Loss,
     mayMatter: (path: string) => boolean,
-    follows = false,
+    followsLinks = false,
   ): Unsaved[] | undefined {
     const paths = loss === 'content' ? [realPathOf(pattern)] : search.matching(pattern);
-    if (search.isExhausted || this.isLate) return undefined;
+    if (search.isExhausted || this.isPastDeadline) return undefined;
     const byRepository = new Map<string | undefined, string[]>();
     for (const one of paths) {
-      const stats = statsOf(follows ? realPathOf(one) : one);
+      const stats = statsOf(followsLinks ? realPathOf(one) : one);
       if (!stats?.isFile() && !(loss === 'tree' && stats?.isDirectory())) continue;
       const path = realPathOf(one);
       if (!mayMatter(path)) continue;
       const repository = repositoryOf(path);
       byRepository.set(repository, [...(byRepository.get(repository) ?? []), path]);
     }
-    const parts = [...byRepository].map(([repository, own]) => {
+    const unsaved = [...byRepository].map(([repository, repositoryPaths]) => {
       const listed =
-        repository === undefined ? undefined : this.repositories.unsaved(repository, own);
+        repository === undefined
+          ? undefined
+          : this.repositories.unsaved(repository, repositoryPaths);
       return (
         listed ??
-        own.map((path): Unsaved => ({ path, kind: 'unknown', listed: path, isBelow: false }))
+        repositoryPaths.map(
+          (path): Unsaved => ({ path, kind: 'unknown', listed: path, isBelow: false }),
+        )
       );
     });
-    return parts.flat();
+    return unsaved.flat();
   }
 
+  /**
+   * Whether an unsaved path holds earlier work. Its Git status decides where names such as `build/`
+   * start to count as a sign of generated files.
+   */
   private isWork({ path, kind, listed }: Unsaved): boolean {
     const project = this.projectOf(path);
     if (kind === 'tracked') return this.holdsWork(path, project, 'other', true);
@@ -153,7 +176,7 @@ export class EarlierWork {
 
   /**
    * Whether the path has an earlier file that is not generated. Only the names below `root` can
-   * mark a file as generated.
+   * mark a file as generated, and `standing` is the Git status with which they are evaluated.
    */
   private holdsWork(
     path: string,
@@ -164,7 +187,7 @@ export class EarlierWork {
     const nameOf = (one: string): string =>
       (root === undefined ? one : relative(root, one)).replaceAll(sep, '/');
     return (
-      this.isLate ||
+      this.isPastDeadline ||
       new Search().hasFile(
         path,
         (file, stats) =>
@@ -189,7 +212,7 @@ export class EarlierWork {
 
   private projectOf(path: string): string | undefined {
     // A worktree can be inside another, so the longest path comes first.
-    this.roots ??= this.session.projects.map(realPathOf).sort((a, b) => b.length - a.length);
-    return this.roots.find((project) => isWithin(path, project));
+    this.projectRoots ??= this.session.projects.map(realPathOf).sort((a, b) => b.length - a.length);
+    return this.projectRoots.find((project) => isWithin(path, project));
   }
 }

@@ -57,8 +57,10 @@ export interface SentEvent extends ToolEvent {
 /**
  * Parses an event with the adapter of the agent that sent it. Throws `UnusableCall`.
  *
- * Some agents also run another agent's hook. Such an agent has its own name once it is set up.
- * Until then the policy may not declare it, and kills of the hook's agent keep covering it.
+ * The sender is usually `source.client`, for which the hook was installed. But some agents also run
+ * the hooks in another agent's settings. Such a guest is evaluated under its own name once it has a
+ * settings file of its own. Until then the policy may not declare it, so it is evaluated as
+ * `source.client`, whose kills then stop it too.
  */
 export function parseEvent(text: string, source: EventSource): SentEvent {
   const { client, home, environment } = source;
@@ -66,39 +68,50 @@ export function parseEvent(text: string, source: EventSource): SentEvent {
   if (parsed === undefined) throw new UnusableCall('the event is not a JSON object');
   const adapter =
     CODING_AGENTS.find((one) => HOOK_PARTS[one].isGuestEvent?.(parsed, environment)) ?? client;
-  const part = HOOK_PARTS[adapter];
-  const isSetUp = adapter !== client && existsSync(part.files.userFiles(home, environment).file);
-  const event = part.toolEventOf(parsed, source);
-  const session = part.timeline.sessionOf({ ...parsed, ...event.fields }, source);
+  const hookPart = HOOK_PARTS[adapter];
+  const isSetUp =
+    adapter !== client && existsSync(hookPart.files.userFiles(home, environment).file);
+  const event = hookPart.toolEventOf(parsed, source);
+  const session = hookPart.timeline.sessionOf({ ...parsed, ...event.fields }, source);
   const statePath = source.state?.path;
   const authorship = new Authorship(
     statePath,
-    new SessionActivity(statePath, session, part.timeline),
+    new SessionActivity(statePath, session, hookPart.timeline),
   );
   return { adapter, agent: isSetUp ? adapter : client, authorship, ...event };
 }
 
-/** Builds the request for an event, which inspects the disk. Rejects with `UnusableCall`. */
-export async function bodyOf(given: string | SentEvent, source: EventSource): Promise<HookBody> {
+/**
+ * Builds the request for an event: its actions, such as `shell:run` and `file:write`, and its
+ * directory and repository. An MCP call that a gateway will decide is reported without actions of
+ * its own. Inspects the disk, and rejects with `UnusableCall`.
+ */
+export async function bodyOf(
+  textOrEvent: string | SentEvent,
+  source: EventSource,
+): Promise<HookBody> {
   const { home } = source;
-  const sentEvent = typeof given === 'string' ? parseEvent(given, source) : given;
+  const sentEvent = typeof textOrEvent === 'string' ? parseEvent(textOrEvent, source) : textOrEvent;
   const { fields: event, start, canConfirm, mayUseGateway, server, adapter, agent } = sentEvent;
   const sender = sentEvent.sender ?? (adapter === agent ? undefined : adapter);
   const { tool, session, directory, input } = fieldsOf(event, isAbsolute);
   const { authorship, hasOtherEnvironment } = sentEvent;
   const position = { cwd: directory, start, authorship, hasOtherEnvironment };
   const workspace = workspaceOf(position, input, source, realPath);
-  const own =
+  const toolCall =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
       ? gatewayCall(tool, input)
       : localCall(adapter, tool, input, workspace);
-  const others = (sentEvent.otherNames ?? []).map(
+  const aliasActions = (sentEvent.otherNames ?? []).map(
     (name) => ({ action: 'tool:call', resource: toolId(adapter, name) }) as const,
   );
-  const reads = (sentEvent.attachments ?? []).flatMap(
+  const attachmentReads = (sentEvent.attachments ?? []).flatMap(
     (path) => builtInCall({ kind: 'read', key: 'path' }, { path }, workspace).actions,
   );
-  const call = { actions: [...own.actions, ...others, ...reads], arguments: own.arguments };
+  const call = {
+    actions: [...toolCall.actions, ...aliasActions, ...attachmentReads],
+    arguments: toolCall.arguments,
+  };
   requireWithinLimit(call);
   const repository = repositoryName(workspace.directory, home);
   const checkout =
@@ -118,7 +131,7 @@ function realPath(path: string, links = 0): string {
   if (exists(path)) return realPathOf(path);
   if (dirname(path) === path) return path;
   const parent = realPath(dirname(path), links);
-  const own = join(parent, basename(path));
-  const target = links < LINKS_MAX ? attempt(() => readlinkSync(own)) : undefined;
-  return target === undefined ? own : realPath(resolve(parent, target), links + 1);
+  const inRealParent = join(parent, basename(path));
+  const target = links < LINKS_MAX ? attempt(() => readlinkSync(inRealParent)) : undefined;
+  return target === undefined ? inRealParent : realPath(resolve(parent, target), links + 1);
 }

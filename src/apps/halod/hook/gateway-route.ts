@@ -36,10 +36,13 @@ export interface McpCall {
 export async function goesToGateway(call: McpCall, source: EventSource): Promise<boolean> {
   const { client, gatewayServers } = source;
   if (!call.tool.startsWith('mcp__')) return false;
+  // A name such as `mcp__a__b__c` is ambiguous: its server can be `a` or `a__b`.
   const servers = toolSplits(toolId(client, call.tool)).map(({ server }) => server);
   const { serverSpelling, files } = HOOK_PARTS[client];
   const name = gatewayServers.find((one) => servers.includes(serverSpelling(one)));
   if (name === undefined) return false;
+  // Some agents report which server they call. For the others, every configured server that the
+  // tool's name could refer to must be the gateway's.
   const reported = call.server;
   if (reported && (reported.name !== name || !reported.isTrusted)) return false;
   const isGateway = ([, settings]: Server): boolean =>
@@ -47,10 +50,10 @@ export async function goesToGateway(call: McpCall, source: EventSource): Promise
   const keys = servers.map(serverKey);
   const couldServe = ([one]: Server): boolean => keys.includes(serverKey(one));
   try {
-    const { own, ofProjects } = await configuredServers(call.directory, source);
-    if (reported) return own.filter(([one]) => one === name).every(isGateway);
-    const isOwn = (server: Server): boolean => server[0] === name && isGateway(server);
-    return !ofProjects.some(couldServe) && own.filter(couldServe).every(isOwn);
+    const { userServers, projectServers } = await configuredServers(call.directory, source);
+    if (reported) return userServers.filter(([one]) => one === name).every(isGateway);
+    const isNamedGateway = (server: Server): boolean => server[0] === name && isGateway(server);
+    return !projectServers.some(couldServe) && userServers.filter(couldServe).every(isNamedGateway);
   } catch {
     return false;
   }
@@ -73,22 +76,22 @@ function fetchesHalosToken(settings: unknown, helperKey: string | undefined): bo
 async function configuredServers(
   directory: string,
   { client, home, environment }: EventSource,
-): Promise<{ own: Server[]; ofProjects: Server[] }> {
+): Promise<{ userServers: Server[]; projectServers: Server[] }> {
   // Loaded lazily, because most calls do not need the TOML parser.
   const { readTable } = await import('#coding-agents/settings/read-settings.js');
-  const part = HOOK_PARTS[client];
-  const { mcpKey: key, projectMcpFile } = part.files;
-  const ownFile = part.files.userFiles(home, environment).mcpFile;
+  const hookPart = HOOK_PARTS[client];
+  const { mcpKey: key, projectMcpFile } = hookPart.files;
+  const userFile = hookPart.files.userFiles(home, environment).mcpFile;
   const folders = withParents(directory);
   const files = folders
     .map((folder) => join(folder, projectMcpFile))
-    .filter((file) => !isSameFile(file, ownFile));
-  const own = await readTable(ownFile);
-  const local = part.localTablesIn?.(own, folders) ?? [];
-  const ofProjects = [...local, ...(await Promise.all(files.map((file) => readTable(file))))];
+    .filter((file) => !isSameFile(file, userFile));
+  const userTable = await readTable(userFile);
+  const local = hookPart.localTablesIn?.(userTable, folders) ?? [];
+  const projectTables = [...local, ...(await Promise.all(files.map((file) => readTable(file))))];
   const serversIn = (table: unknown): Server[] =>
     isRecord(table) && isRecord(table[key]) ? Object.entries(table[key]) : [];
-  return { own: serversIn(own), ofProjects: ofProjects.flatMap(serversIn) };
+  return { userServers: serversIn(userTable), projectServers: projectTables.flatMap(serversIn) };
 }
 
 /** Compares real paths, because the home directory can be a link. */

@@ -6,6 +6,11 @@
  * Clients run the tool if their hook crashes or times out, so every step has a deadline, and a
  * failure blocks the call. The exceptions are an outage after the server has sent
  * `onOutage: allow`, and an unreadable event in observe mode.
+ *
+ * The "client" is the coding agent, and the "caller" is the identity with which the hook calls the
+ * server: the enrolled device, or a CI job. In observe mode, the server records what the policy
+ * would deny, and enforces only kills. This code runs either in the hook's own process or in a
+ * resident process, a background `halod` to which hooks hand their calls to save startup time.
  */
 
 import { opendirSync } from 'node:fs';
@@ -81,14 +86,14 @@ export interface HookOptions {
 
 /** Runs the hook, and returns its exit code. Never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
-  const part = HOOK_PARTS[options.client];
+  const hookPart = HOOK_PARTS[options.client];
   let received = '';
-  const note = (result: HookResult | Reason): void => {
+  const noteInJobJournal = (result: HookResult | Reason): void => {
     if (options.job?.folder) noteCall(options.job.folder, received, result, host.clock.wallMs());
   };
   const fail = (error: Error): number => {
     const reason = reasonOfFailure(error);
-    note(reason);
+    noteInJobJournal(reason);
     return block(options.client, reason, console, host.platform);
   };
   const giveUp = (): void => host.exit(fail(new Error('it took too long. Try it again.')));
@@ -103,22 +108,23 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     });
     const onWait = (pending: HookResult): void => {
       // The hook can be killed while it waits.
-      note(pending);
+      noteInJobJournal(pending);
       const { link } = pending;
       const text = `Halos is waiting for an approver${link ? ` (${link})` : ''}`;
-      if (part.progressOutput !== undefined) console.out(part.progressOutput(printable(text)));
+      if (hookPart.progressOutput !== undefined)
+        console.out(hookPart.progressOutput(printable(text)));
     };
     const result = await decideEvent(event, source, host, onWait).catch((error: unknown) => {
       const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
       if (!isUnusable) throw error;
       return decideUnreadable(error, source, host);
     });
-    note(result);
-    const response = responseOf(part, result);
+    noteInJobJournal(result);
+    const response = responseOf(hookPart, result);
     if (response !== '') console.out(response);
     if (response === '') return 0;
     const parsed = parseObject(received.trim()) ?? {};
-    if (!part.needsExitCode?.(parsed, host.platform, result.decision === 'confirm')) return 0;
+    if (!hookPart.needsExitCode?.(parsed, host.platform, result.decision === 'confirm')) return 0;
     console.err(`${reasonOf(result).text}\n`);
     return EXIT_BLOCKED;
   } catch (error) {
@@ -128,6 +134,10 @@ export async function runHook(options: HookOptions, console: Console, host: Host
   }
 }
 
+/**
+ * Decides a readable event: checks it for the placeholder of a hidden secret, builds the request,
+ * and sends it. `decideOnce` lets several hooks that run for the same tool call share one decision.
+ */
 async function decideEvent(
   arriving: Promise<string>,
   source: HookOptions & EventSource,
@@ -140,7 +150,9 @@ async function decideEvent(
   const sent = parseEvent(event, source);
   const body = await bodyOf(sent, source);
   if (host.handBack !== undefined) {
-    // This process may be in the sandbox of another session, which also binds the Git that it runs.
+    // This is a resident process. Another session may have started it inside a sandbox, which also
+    // restricts the Git that it runs. If a read was denied, the facts can be wrong, so the call
+    // goes back to the hook's own process.
     look(() => opendirSync(body.directory).closeSync());
     if (wasDenied()) host.handBack();
   }
@@ -151,8 +163,8 @@ async function decideEvent(
   if (isDevice(caller)) startUpkeep(caller, source.state, host);
   const hook = new Hook(body, caller, source.state, host);
   // A job and a device on one machine have different rules and kills, so they share no result.
-  const shared = isDevice(caller) ? body : { job: body };
-  const call = { event, id: sent.callId, body: shared, command: host.args };
+  const comparedBody = isDevice(caller) ? body : { job: body };
+  const call = { event, id: sent.callId, body: comparedBody, command: host.args };
   const result = await decideOnce(call, source.state, host, () =>
     hook.decide(source.waitMs, event, onWait),
   );
@@ -199,8 +211,8 @@ async function decideUnreadable(
 }
 
 /**
- * Whether an outage would allow this call. It never allows a call that a resident process began,
- * because the server may already have denied that.
+ * Whether this call may run if the server is unavailable. Never for a call that a resident process
+ * began and then gave up (`begunAgoMs`), because the server may already have denied that attempt.
  */
 function mayRunUnchecked(
   call: HookBody | Pick<HookBody, 'agent'>,
@@ -291,7 +303,7 @@ class Hook {
   private async send(deadlineMs: number, allowsOutage = false): Promise<HookResult> {
     const { caller, state } = this;
     const leftMs = Math.max(deadlineMs - this.host.clock.monotonicMs(), 0);
-    const whole = isDevice(caller)
+    const fullBody = isDevice(caller)
       ? this.body
       : { ...this.body, waitSeconds: Math.round(leftMs / 1_000) };
     const requests = new HookRequests(caller, state, this.host);
@@ -305,7 +317,7 @@ class Hook {
       throw new ForeignResponse('the server returned no decision', 200);
     };
     const attempt = () =>
-      withFallback(whole, post).catch(async (error: CallError) => {
+      withFallback(fullBody, post).catch(async (error: CallError) => {
         if (await requests.isIntercepted(error)) throw new InterceptedCall(error);
         throw allowsOutage && isOutage(error) ? new AllowedOutage() : error;
       });

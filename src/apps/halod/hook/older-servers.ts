@@ -4,6 +4,10 @@
  * An older replica rejects a call that has a fact or an agent that it does not know. `withFallback`
  * repeats the call without the unknown facts. For an unknown agent, `decideOnOlderServer` retries
  * in the hope of reaching a newer replica, and then allows the call only in observe mode.
+ *
+ * A fact is a field that describes an action for the policy, such as `recursive`. A confirmation is
+ * a decision that the agent's own user must approve the call. In observe mode, only kills are
+ * enforced.
  */
 
 import type { HookResult } from '#actors/decisions/hooks/responses.js';
@@ -30,7 +34,7 @@ const REMOTE = 'remote';
  * The facts of release 1.1, which are sent together or not at all. A server infers them for a call
  * without `project`, and otherwise takes an absent one for its default.
  */
-const FIRST_FACTS: readonly string[] = [
+const RELEASE_1_1_FACTS: readonly string[] = [
   'project',
   'repository',
   'subcommands',
@@ -60,11 +64,14 @@ type Send = (body: HookBody) => Promise<HookResult>;
  */
 export async function withFallback(body: HookBody, send: Send): Promise<HookResult> {
   const result = await sendKnown(body, send, isOptional);
-  const needsLink = result.decision === 'deny' && result.reasons?.[0] === 'confirmation_required';
-  const hadFacts = !result.omitted.some(isFirstFact);
-  if (!needsLink || result.link !== undefined || hadFacts) return result;
-  // Only a newer replica knows confirmations. A rejected attempt is quick and leaves no record.
-  const toNewer = () => sendKnown(body, send, (name) => !isFirstFact(name) && isOptional(name));
+  const needsConfirmation =
+    result.decision === 'deny' && result.reasons?.[0] === 'confirmation_required';
+  const hadFacts = !result.omitted.some(isRelease11Fact);
+  if (!needsConfirmation || result.link !== undefined || hadFacts) return result;
+  // The denial came from a replica that rejected the facts of release 1.1, and that has no link to
+  // confirm the call either. So try to reach a newer one, by insisting on those facts. An older
+  // replica rejects such an attempt quickly, and keeps no record of it.
+  const toNewer = () => sendKnown(body, send, (name) => !isRelease11Fact(name) && isOptional(name));
   for (let attempt = 0; attempt < CONFIRMATION_ATTEMPTS; attempt += 1) {
     const newer = await unlessRejected(toNewer);
     if (newer !== undefined) return newer;
@@ -72,8 +79,8 @@ export async function withFallback(body: HookBody, send: Send): Promise<HookResu
   return result;
 }
 
-function isFirstFact(name: string): boolean {
-  return FIRST_FACTS.includes(name);
+function isRelease11Fact(name: string): boolean {
+  return RELEASE_1_1_FACTS.includes(name);
 }
 
 function isOptional(name: string): boolean {
@@ -96,7 +103,7 @@ async function sendKnown(
     const unknown = error instanceof CallError ? error.unknownFields : [];
     const canOmit = (name: string) => mayOmit(name) && !omitted.includes(name);
     if (unknown.length === 0 || !unknown.every(canOmit)) throw error;
-    const more = unknown.some(isFirstFact) ? [...unknown, ...FACT_NAMES] : unknown;
+    const more = unknown.some(isRelease11Fact) ? [...unknown, ...FACT_NAMES] : unknown;
     return sendKnown(body, send, mayOmit, [...omitted, ...more]);
   }
 }

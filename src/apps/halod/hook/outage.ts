@@ -43,7 +43,7 @@ const SHORT_CALL_MS_MAX = 1_000;
 const SHORT_CALLS_MS = 60_000;
 /** Holds the time of the last full timeout. */
 const TIMED_OUT_FILE = 'hook-timed-out';
-/** Holds the debt of extra attempts, because each hook is a process of its own. */
+/** Holds how much of the retry budget is used, so that all hooks share one limit on retries. */
 const DEBT_FILE = 'hook-extra-attempts';
 
 /** Halos responds, but something on the way rejects this call. That is never an outage. */

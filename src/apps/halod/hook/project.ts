@@ -26,9 +26,12 @@ export interface Position {
   readonly start: string | undefined;
 }
 
-/** The project, followed by the other worktrees of its repository. */
-export function projectsOf({ cwd, start: given }: Position, home: string): string[] {
-  const start = resolve(given && isAbsolute(given) ? given : cwd);
+/**
+ * Returns the project, followed by the other worktrees of its repository. `main` is the Git
+ * directory that they share, whose `worktrees` folder has an entry for each linked worktree.
+ */
+export function projectsOf({ cwd, start: reportedStart }: Position, home: string): string[] {
+  const start = resolve(reportedStart && isAbsolute(reportedStart) ? reportedStart : cwd);
   const repository = repositoryOf(start);
   // A repository of dotfiles does not turn the home directory into the project.
   if (repository === undefined || containsHome(repository, home)) return [start];
@@ -51,11 +54,14 @@ export function projectsOf({ cwd, start: given }: Position, home: string): strin
  * directions, because a copied or reused directory has only one.
  */
 function isWorktreeOf(directory: string, main: string): boolean {
-  const own = realPathOf(gitDirectoryOf(directory));
-  // Nothing links back to a main worktree, so a file that names `main` proves nothing.
-  if (own === main) return basename(main) !== '.git' || realPathOf(directory) === dirname(main);
-  const back = dirname(own) === join(main, 'worktrees') ? linkedWorktree(own) : undefined;
-  return back !== undefined && realPathOf(back) === realPathOf(directory);
+  const gitDirectory = realPathOf(gitDirectoryOf(directory));
+  // Git keeps no link back to the main worktree, and any `.git` file could name `main`. So if
+  // `main` is a `.git` folder, only its parent counts.
+  if (gitDirectory === main)
+    return basename(main) !== '.git' || realPathOf(directory) === dirname(main);
+  const linkedBack =
+    dirname(gitDirectory) === join(main, 'worktrees') ? linkedWorktree(gitDirectory) : undefined;
+  return linkedBack !== undefined && realPathOf(linkedBack) === realPathOf(directory);
 }
 
 /** The worktree that an entry of `.git/worktrees` names. */
@@ -88,6 +94,6 @@ export function textOf(path: string, bytesMax = FILE_BYTES_MAX): string | undefi
 
 /** The Git directory that all worktrees of a repository share. */
 export function mainGitDirectory(repository: string): string {
-  const own = gitDirectoryOf(repository);
-  return resolve(own, textOf(join(own, 'commondir'))?.trim() ?? '.');
+  const gitDirectory = gitDirectoryOf(repository);
+  return resolve(gitDirectory, textOf(join(gitDirectory, 'commondir'))?.trim() ?? '.');
 }

@@ -50,11 +50,17 @@ interface Head {
 interface OpenCall extends RunningCall {
   readonly startMs: number;
   readonly log: string;
+  /** How far `log` has been searched for the call's end. */
   readonly offset: number;
   /** The next prompt, which stands in for a foreground call's end until the log shows that. */
   readonly promptMs?: number | undefined;
 }
 
+/**
+ * The activity of one session, stored in its folder of the state directory: the file `session` (the
+ * `Head`), one `call-…` file per open call, and `periods` with a line per ended call. `source`
+ * identifies the session and call of the current event, and `timeline` interprets the agent's log.
+ */
 export class SessionActivity {
   /** The session's identity. For a sub-agent, it is that of the user's session. */
   readonly head: Head;
@@ -69,8 +75,12 @@ export class SessionActivity {
   ) {
     const { id, parent = id, start, log } = source;
     const startMs = typeof start === 'string' ? statsOf(start)?.birthtimeMs : Number(start);
-    const own = { id: String(parent), startMs: startMs || clock.wallMs(), log: String(log ?? '') };
-    this.head = this.headOf(own.id) ?? own;
+    const newHead = {
+      id: String(parent),
+      startMs: startMs || clock.wallMs(),
+      log: String(log ?? ''),
+    };
+    this.head = this.headOf(newHead.id) ?? newHead;
   }
 
   /** Whether the session can have written a file that has this time. */
@@ -86,10 +96,11 @@ export class SessionActivity {
    */
   notePrompt(): void {
     if (this.statePath === undefined) return;
-    // A session that is older than all notes made its calls before an update of halod.
+    // If the session began before this device kept any notes, `halod` was updated meanwhile. The
+    // session may then have made calls that have no note.
     const notesSinceMs = statsOf(join(this.statePath, FOLDER))?.birthtimeMs || Infinity;
     this.register(this.head.startMs < notesSinceMs);
-    if (this.source.parent === undefined) this.settle(this.clock.wallMs());
+    if (this.source.parent === undefined) this.closeEndedCalls(this.clock.wallMs());
   }
 
   /**
@@ -98,7 +109,7 @@ export class SessionActivity {
   noteCall(isDetached: boolean): void {
     if (this.statePath === undefined) return;
     this.register(true);
-    this.settle();
+    this.closeEndedCalls();
     const startMs = this.clock.wallMs();
     if (isDetached) this.append([startMs, startMs + UNSEEN_END_MS]);
     const { parent, call = '' } = this.source;
@@ -134,8 +145,10 @@ export class SessionActivity {
 
   private readPeriods(): Period[] {
     if (this.headOf(this.head.id) === undefined) return [[this.head.startMs, Infinity]];
-    // In this order, so that a call that another hook is just ending is in one of the two.
-    const open = this.settle().map(assumedPeriod);
+    // Open calls are read before the periods. Another hook may be ending a call right now, by
+    // appending its period and then removing its note, and in this order one of the two reads sees
+    // it.
+    const open = this.closeEndedCalls().map(assumedPeriod);
     const text = textOf(join(this.folder, PERIODS), PERIODS_BYTES_MAX) ?? '';
     const ended = Array.from(
       text.matchAll(/^(\d+) (\d+)$/gm),
@@ -145,7 +158,7 @@ export class SessionActivity {
   }
 
   /** Turns the calls that have ended into periods, and returns the others. */
-  private settle(promptMs?: number): OpenCall[] {
+  private closeEndedCalls(promptMs?: number): OpenCall[] {
     const all = attempt(() => readdirSync(this.folder)) ?? [];
     const names = all.filter((name) => name.startsWith(CALL_PREFIX)).sort();
     return names.flatMap((name, at) => {
@@ -188,6 +201,10 @@ export class SessionActivity {
   }
 }
 
+/**
+ * Returns the period of a call whose end is unknown. It lasts until the next prompt, unless the
+ * call has background tasks, and at most `UNSEEN_END_MS`.
+ */
 function assumedPeriod({ startMs, tasks, promptMs = Infinity }: OpenCall): Period {
   return [startMs, Math.min(tasks.length > 0 ? Infinity : promptMs, startMs + UNSEEN_END_MS)];
 }

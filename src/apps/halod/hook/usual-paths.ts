@@ -3,6 +3,9 @@
  * them to another directory, and a link can lead into a repository of dotfiles. The hook evaluates
  * such a file under its usual path too, so every rule that names that path protects it, on any
  * version of the server.
+ *
+ * For example, if `~/.ssh` links to `~/dotfiles/ssh`, then a read of `~/dotfiles/ssh/id_rsa` is
+ * also evaluated as a read of `~/.ssh/id_rsa`.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
@@ -75,7 +78,9 @@ export function usualPathFinder(context: PathContext): (path: string) => string[
 /** Lists the protected files and directories that are not at their usual path. */
 function displacedLocations(context: PathContext): Location[] {
   const { home, projects, realPath } = context;
-  const below = (root: string, locations: readonly Location[]): Location[] => {
+  // Resolves the links of each location, and keeps those that end up elsewhere. A location does not
+  // count as displaced if only `root` itself is a link.
+  const displacedBelow = (root: string, locations: readonly Location[]): Location[] => {
     const realRoot = realPath(root);
     return locations
       .flatMap((one) => [one, ...linkedFiles(one)])
@@ -89,9 +94,9 @@ function displacedLocations(context: PathContext): Location[] {
   };
   const projectNames = [...SETTINGS_DIRECTORIES, ...AGENT_FILES.map((one) => one.projectMcpFile)];
   return [
-    ...below(home, homeLocations(context)),
+    ...displacedBelow(home, homeLocations(context)),
     ...otherHomeLocations(context),
-    ...projects.flatMap((project) => below(project, inPlace(project, projectNames))),
+    ...projects.flatMap((project) => displacedBelow(project, inPlace(project, projectNames))),
   ];
 }
 

@@ -1,8 +1,14 @@
 /**
- * Withdraws the approval request of a call that its client has canceled. Codex ends a hook with
- * SIGKILL, so a waiting hook leaves a marker file and starts a detached `halod hook-cleanup`, which
- * withdraws the request if the hook exits without removing its marker. A resident process does not
- * exit, so a hook whose own attempt has failed writes into the marker.
+ * Withdraws the approval request of a call that its coding agent has canceled.
+ *
+ * Codex ends a hook with SIGKILL, so the hook cannot always do that itself. A waiting hook
+ * therefore creates an empty marker file, and starts a detached `halod hook-cleanup` that watches
+ * it:
+ * - The marker is removed: the wait has ended normally, and there is nothing to do.
+ * - The hook has exited, and the marker is still there: withdraw the request.
+ * - The marker is no longer empty: the hook's own withdrawal has failed, so repeat it now. This
+ *   signal is needed because the hook can run in a resident process, a background `halod` that
+ *   serves many calls and does not exit.
  */
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,7 +31,10 @@ const CALL_MS_MAX = 1_000;
 const POLL_MS = 200;
 /** How long the cleanup process watches a hook: as long as the clients' hook timeout. */
 const WATCH_MS_MAX = 600_000;
-/** Rides out a restart, or replicas of release 1.0, which lack the route. */
+/**
+ * The retries outlast a restart. During a rolling upgrade, they also get past replicas of release
+ * 1.0, which lack the route.
+ */
 const RETRY_DELAYS_MS = [0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000];
 
 interface Waiter {

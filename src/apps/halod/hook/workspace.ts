@@ -1,6 +1,8 @@
 /**
- * Builds the `Workspace` through which the analysis of a tool call sees this device: its
- * directories and variables, and callbacks that inspect files and Git repositories on demand.
+ * Builds the `Workspace` through which the analysis of a tool call sees this device. The analysis
+ * derives actions such as `file:write` from a command, and needs the device's directories and
+ * variables for that. It also gets callbacks that inspect files and Git repositories, so that only
+ * the calls that need such a check pay for it.
  */
 
 import { isAbsolute, resolve } from 'node:path';
@@ -18,7 +20,17 @@ import { LocalRepositories } from './repositories.js';
 import { SessionFiles } from './session-files.js';
 import { settingsVariables, usualPathFinder } from './usual-paths.js';
 
-/** Returns the workspace of one tool call, which runs in `position.cwd`. */
+/**
+ * Returns the workspace of one tool call. The second argument is the tool's input. The call runs in
+ * `position.cwd`, unless the input has a command with its own `workdir`. The collaborators are:
+ *
+ * - `authorship` determines whether the agent's session or another writer changed a file.
+ * - `earlierWork` determines whether a delete or an overwrite loses uncommitted work that the
+ *   session did not write. `editTracker` notes such files before the session edits them.
+ * - `junctions` finds where a recursive delete would leave its tree through a link. A junction is
+ *   the directory link of Windows.
+ * - `usualPaths` maps moved or linked settings and credentials back to the paths that rules name.
+ */
 export function workspaceOf(
   position: Position & Pick<ToolEvent, 'hasOtherEnvironment'> & { readonly authorship: Authorship },
   { command, workdir }: JsonObject,
@@ -34,29 +46,36 @@ export function workspaceOf(
   const statePath = source.state?.path;
   const files = new SessionFiles(statePath, authorship.activity.head.id);
   const earlierWork = new EarlierWork({ authorship, projects, files }, repositories);
-  // Edits get their own deadlines, so that many of them cannot use up the time for the call's other
-  // facts.
-  const edits = new EarlierWork(
+  // A second instance, because each has its own deadline. Otherwise a call with many edits could
+  // use up the time for checking what it deletes.
+  const editTracker = new EarlierWork(
     { authorship, projects, files },
     new LocalRepositories(environment),
   );
   const directory = hasOwnDirectory ? resolve(cwd, workdir) : cwd;
-  // Looking for linked settings in every worktree would slow down each call.
-  const inUse = projects.filter((one, at) => at === 0 || isWithin(directory, one));
+  // The main project, and the worktree in which the call runs. Looking for linked settings in every
+  // worktree would slow down each call.
+  const projectsInUse = projects.filter((one, at) => at === 0 || isWithin(directory, one));
   const junctions = new Junctions();
   return {
     home,
     directory,
     projects,
     settingsVariables: settingsVariables(environment),
-    usualPaths: usualPathFinder({ home, projects: inUse, environment, statePath, realPath }),
+    usualPaths: usualPathFinder({
+      home,
+      projects: projectsInUse,
+      environment,
+      statePath,
+      realPath,
+    }),
     temporary: temporary && isAbsolute(temporary) ? temporary : undefined,
     job: job && { variables: environment, folder: job.folder?.path ?? job.folder?.state.path },
     repositories,
     losesWork: (path, loss) => earlierWork.isLost(path, loss),
     isUnrecoverable: (path, loss, details) => earlierWork.isUnrecoverable(path, loss, details),
-    onWrite: (path, isWhole, content) => edits.onWrite(path, isWhole, content),
-    onRewrite: (directory) => edits.onRewrite(directory),
+    onWrite: (path, isWhole, content) => editTracker.onWrite(path, isWhole, content),
+    onRewrite: (directory) => editTracker.onRewrite(directory),
     linkTargets: (path) => junctions.targetsOf(path),
     ...(!position.hasOtherEnvironment && { variable: (name: string) => environment[name] ?? '' }),
     readText,

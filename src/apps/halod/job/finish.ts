@@ -28,6 +28,11 @@ const RECORDS_DELAY_MS = 2_000;
 /** Covers the time between this process and the server's reading of its clock. */
 const MARGIN_SECONDS = 60;
 
+/**
+ * Reads the record that `halod setup` left in the job's folder, and the journal in which the hook
+ * logged each tool call. Withdraws the approval requests that are still pending, fetches the job's
+ * cost and denials from the server, and prints the summary.
+ */
 export async function finishCommand(given: Given, console: Console, host: Host): Promise<number> {
   const { environment } = console;
   const path = given.text('job-dir');
@@ -55,16 +60,23 @@ export async function finishCommand(given: Given, console: Console, host: Host):
 }
 
 /**
- * Throws if a later setup in the same folder has replaced this job's journal, because the job could
- * then pass although it was blocked. Only GitHub's variables reveal that, since a token file's path
- * is in the record.
+ * Throws if another job's setup has replaced the record and the journal in this folder, because
+ * this job could then pass although it was blocked. The fingerprint identifies a job. The check
+ * works only on GitHub, where it comes from the job's variables. A token file's path comes from the
+ * record itself, so it would always match.
  */
 async function requireOwnRecord(record: JobRecord, workload: Workload): Promise<void> {
-  const own = await workload.fingerprint().catch(() => undefined);
-  if (own === undefined || record.fingerprint === undefined || own === record.fingerprint) return;
+  const fingerprint = await workload.fingerprint().catch(() => undefined);
+  if (
+    fingerprint === undefined ||
+    record.fingerprint === undefined ||
+    fingerprint === record.fingerprint
+  )
+    return;
   throw new UsageError('another job was set up in this folder: give each job its own --job-dir');
 }
 
+/** Returns the options of the job's setup, which the record stores as `--name`, `value` pairs. */
 function optionsOf({ options }: JobRecord): Given {
   return {
     text: (name) => options.find((_, at) => at % 2 === 1 && options[at - 1] === `--${name}`),

@@ -19,8 +19,9 @@ import { claimsOf, type Workload } from '../workload.js';
 
 export const EGRESS_AUDIENCE = 'halo:egress';
 /**
- * A second token for the gateway, which declares the hook's guard. Both are saved, because only the
- * key helper learns whether its session has the hook, and it may be unable to obtain a token then.
+ * A second token for the gateway, which declares the guard: the hook's check for placeholders of
+ * hidden secrets. Both tokens are saved. Only the key helper (`halod token`) learns whether its
+ * session has the hook, and by then it may be unable to obtain a token.
  */
 export const GUARDED_GATEWAY = 'guarded-gateway';
 const NAMES = {
@@ -36,10 +37,11 @@ type TokenKind = keyof typeof NAMES;
 type JobAudience = Exclude<TokenKind, typeof GUARDED_GATEWAY>;
 
 interface SavedToken {
+  /** Identifies the job that saved the token. */
   readonly fingerprint: string;
   readonly token: string;
   readonly renewAtMs: number;
-  /** Release 1.6 leaves it out. */
+  /** Absent in a token that `halod` 1.6 saved, which is then not used as a fallback. */
   readonly expiresAtMs?: number;
 }
 
@@ -62,6 +64,7 @@ export function isJobAudience(audience: string): audience is JobAudience {
   return audience !== GUARDED_GATEWAY && Object.hasOwn(NAMES, audience);
 }
 
+/** The saved tokens of one job. Callers try `fresh` first, and then `renewed` or `obtain`. */
 export class JobTokens {
   private readonly state: StateDirectory;
 
@@ -83,21 +86,22 @@ export class JobTokens {
    */
   async renewed(kind: TokenKind, timeoutMs?: number): Promise<string> {
     const saved = await this.saved(kind);
-    const lasting = this.host.clock.wallMs() < (saved?.expiresAtMs ?? 0) ? saved?.token : undefined;
-    let subject: string;
+    const unexpiredToken =
+      this.host.clock.wallMs() < (saved?.expiresAtMs ?? 0) ? saved?.token : undefined;
+    let idToken: string;
     try {
-      subject = await this.workload.subject();
+      idToken = await this.workload.subject();
       // Without a saved token, the server reports the expiry.
-      if (saved && this.hasExpired(subject)) throw new Error('its ID token has expired too');
+      if (saved && this.hasExpired(idToken)) throw new Error('its ID token has expired too');
     } catch (error) {
-      if (lasting !== undefined) return lasting;
+      if (unexpiredToken !== undefined) return unexpiredToken;
       throw new NoIdToken(error as Error, saved !== undefined);
     }
     try {
-      return await this.exchange(subject, kind, timeoutMs);
+      return await this.exchange(idToken, kind, timeoutMs);
     } catch (error) {
       const isUnavailable = isOutage(error) || (error instanceof CallError && error.isTransient);
-      if (isUnavailable && lasting !== undefined) return lasting;
+      if (isUnavailable && unexpiredToken !== undefined) return unexpiredToken;
       throw error;
     }
   }
@@ -122,18 +126,20 @@ export class JobTokens {
     const saved = parseObject(attempt(() => this.state.savedToken(NAMES[kind])) ?? '');
     if (typeof saved?.['token'] !== 'string') return undefined;
     const fingerprint = await this.workload.fingerprint().catch(() => undefined);
-    const isOwn =
+    // A process without the job's variables cannot compute the fingerprint. It trusts the token
+    // only if the folder is private to one job.
+    const isOfThisJob =
       fingerprint === undefined
         ? this.workload.folder !== undefined
         : fingerprint === saved['fingerprint'];
-    return isOwn ? (saved as unknown as SavedToken) : undefined;
+    return isOfThisJob ? (saved as unknown as SavedToken) : undefined;
   }
 
-  private hasExpired(subject: string): boolean {
-    return Number(claimsOf(subject)['exp']) * 1_000 <= this.host.clock.wallMs();
+  private hasExpired(idToken: string): boolean {
+    return Number(claimsOf(idToken)['exp']) * 1_000 <= this.host.clock.wallMs();
   }
 
-  private async exchange(subject: string, kind: TokenKind, timeoutMs?: number) {
+  private async exchange(idToken: string, kind: TokenKind, timeoutMs?: number) {
     const { workload } = this;
     const fingerprint = await workload.fingerprint();
     const startMs = this.host.clock.wallMs();
@@ -141,7 +147,7 @@ export class JobTokens {
       kind === GUARDED_GATEWAY
         ? { audiences: [MODEL_AUDIENCE], guard: guardTagOf(workload.url) }
         : { audiences: [kind] };
-    const { token, ttlMs } = await workload.exchange(subject, request, timeoutMs);
+    const { token, ttlMs } = await workload.exchange(idToken, request, timeoutMs);
     const expiresAtMs = startMs + ttlMs;
     const renewAtMs = expiresAtMs - Math.min(RENEWAL_MS, ttlMs / 2);
     const saved: SavedToken = { fingerprint, token, renewAtMs, expiresAtMs };

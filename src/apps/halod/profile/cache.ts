@@ -1,6 +1,9 @@
 /**
  * The profile that this device last received. Its user can edit the file, so the settings are
  * validated again on every use, and a damaged file counts as no profile.
+ *
+ * A profile holds the settings that an organization gives to its coding agents. The cache also has
+ * the model lists, with which the user's teams restrict models.
  */
 
 import { join } from 'node:path';

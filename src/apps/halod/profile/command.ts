@@ -1,6 +1,10 @@
 /**
  * `halod profile`, which fetches and shows the settings that the organization gives to coding
  * agents. It also has the steps with which `halod setup` and `halod status` handle that profile.
+ *
+ * A client is a coding agent, such as Claude Code. The last fetched profile is cached on the
+ * device, and its values are written into the client's settings file, alongside those of `halod
+ * setup`.
  */
 
 import { existsSync } from 'node:fs';

@@ -33,7 +33,10 @@ export function isDenied(agent: CodingAgent, written: string, lists: ModelOffer[
   return modelPatterns.some((one) => matches(one, model)) && !allowsModel(lists, model);
 }
 
-/** Returns a profile's entries with an allowed `model`, if the one that would apply is denied. */
+/**
+ * Takes the entries of a profile, the settings that an organization gives to its agents. If the
+ * model that would apply is denied, returns them with the offer's default as `model`.
+ */
 export function withAllowedModel(
   agent: ProfileAgent,
   entries: readonly Entry[],
@@ -47,8 +50,9 @@ export function withAllowedModel(
 }
 
 /**
- * Returns what to keep of an offer. A 1.5 replica sends none, and no default can be derived while
- * no gateway runs, so in both cases the device keeps what still holds.
+ * Merges the server's offer with the cached one. During a rolling upgrade, a replica of release 1.5
+ * sends no offer, so the cached one stays. While no gateway runs, the server can derive no
+ * defaults, so cached defaults stay if the new lists still allow them.
  */
 export function nextModelOffer(
   offered: unknown,

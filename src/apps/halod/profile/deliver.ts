@@ -2,6 +2,10 @@
  * Delivers a profile to each coding agent that uses Halos on this device. Usually that means
  * writing the accepted keys into the user's settings files (`user-section.ts`). Where managed
  * settings make the agent run `halod policy-helper`, that helper prints them instead.
+ *
+ * A profile holds the settings that an organization gives to its coding agents. Managed settings
+ * are the machine-wide ones that an administrator installs. Consent is the machine's permission for
+ * profile keys that are not safe in themselves.
  */
 
 import {
@@ -29,7 +33,11 @@ import { ignorePlaceholders } from './ignored-placeholders.js';
 import { createCaches } from './package-caches.js';
 import { inspectSection, type SectionState, writeSection } from './user-section.js';
 
-/** Reads the machine's configuration once, so that two profiles are compared on equal terms. */
+/**
+ * Validates profiles against this machine (`problemsOf`), writes one (`write`), and checks that it
+ * is in place (`inspect`). It reads the machine's configuration once, so that a rollout's stable
+ * and candidate profiles are compared on equal terms.
+ */
 export class Delivery {
   private readonly consent: Consent;
   /** The machine's own settings, for each client that gets its profile from the helper. */
@@ -156,10 +164,16 @@ async function usesGateway(
   file: string,
   { state, host }: DeviceContext,
 ): Promise<boolean> {
-  const part = SETUP_PARTS[client];
-  const own = (await recordedInstallations(client, state)).find((one) => one.file === file);
-  if (own !== undefined && part.choicesIn(own.applied).gatewayUrl !== undefined) return true;
-  const tables = await Promise.all(part.managedFiles(host).map(tableOrEmpty));
+  const setupPart = SETUP_PARTS[client];
+  const installation = (await recordedInstallations(client, state)).find(
+    (one) => one.file === file,
+  );
+  if (
+    installation !== undefined &&
+    setupPart.choicesIn(installation.applied).gatewayUrl !== undefined
+  )
+    return true;
+  const tables = await Promise.all(setupPart.managedFiles(host).map(tableOrEmpty));
   return tables.some((table) => commandsIn(client, table).some(({ isKeyHelper }) => isKeyHelper));
 }
 

@@ -2,6 +2,9 @@
  * `halod policy-helper`: prints the machine's managed settings, tightened by the cached profile.
  * Claude Code runs it when it starts and then every minute. The client does not start if the helper
  * fails, so the helper never calls the server and always prints a valid result.
+ *
+ * A profile holds the settings that an organization gives to its coding agents. It can set a
+ * minimum and a maximum version of the client, which are called bounds here.
  */
 
 import {
@@ -53,6 +56,10 @@ export function printManagedOutput(
   return EXIT_DONE;
 }
 
+/**
+ * Adds the cached profile to the managed settings, without bounds that are over a day old. Starts a
+ * background refresh if the cache is stale, or if a bound stops this client.
+ */
 function withProfile(
   managed: Settings,
   consent: Consent,

@@ -5,6 +5,9 @@
  * The server offers a stable version and, during a rollout, a candidate. A device takes a candidate
  * whole or not at all. Of the stable version it takes every key that it can, so that a rollback
  * always arrives, and a missing consent lifts no restriction.
+ *
+ * A profile holds the settings that an organization gives to its coding agents. The server's
+ * response with both versions is the offer.
  */
 
 import { operation } from '#client/api/operations.js';
@@ -30,10 +33,15 @@ const PROBLEM_LENGTH_MAX = 500;
 interface Choice {
   readonly profile: OfferedProfile | undefined;
   readonly problems: readonly string[];
+  /** The ID of the rollout whose candidate this device has rejected. */
   readonly rejectedRun?: string | undefined;
 }
 
-/** Throws if the server cannot be reached. The cached profile then stays. */
+/**
+ * Sends the previous report to get the offer, chooses a version, writes it to the agents' settings,
+ * and caches it. A second report follows if the outcome has changed. Throws if the server cannot be
+ * reached, and the cached profile then stays.
+ */
 export function refreshProfile(device: Device, context: DeviceContext): Promise<void> {
   const { state, environment, host } = context;
   return state.profileLocked(async () => {
@@ -104,13 +112,13 @@ function choose(offer: ProfileOffer, delivery: Delivery, before: Cache | undefin
   const stable = offer.stable ?? (candidate && cachedProfile(before));
   const problemsOf = (profile: OfferedProfile | undefined): string[] =>
     profile ? [...profile.problems.map(String), ...delivery.problemsOf(profile.settings)] : [];
-  const known = problemsOf(stable);
-  if (candidate === undefined) return { profile: stable, problems: known };
+  const stableProblems = problemsOf(stable);
+  if (candidate === undefined) return { profile: stable, problems: stableProblems };
   const problems = problemsOf(candidate);
   // A problem that the stable version has too is not the candidate's fault.
-  const added = problems.filter((problem) => !known.includes(problem));
-  if (added.length === 0) return { profile: candidate, problems };
-  return { profile: stable, problems: added, rejectedRun: run };
+  const newProblems = problems.filter((problem) => !stableProblems.includes(problem));
+  if (newProblems.length === 0) return { profile: candidate, problems };
+  return { profile: stable, problems: newProblems, rejectedRun: run };
 }
 
 /** Stands in for a stable version that was removed from the policy during its rollout. */

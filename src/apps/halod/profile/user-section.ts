@@ -4,6 +4,10 @@
  *
  * Each update reverts the previous section, which leaves the user's own values, and then applies
  * the entries that tighten those. The file's mark (`section-mark.ts`) lists what was applied.
+ *
+ * A profile holds the settings that an organization gives to its coding agents. The mark is stored
+ * in the settings file itself, so it travels with a copy. The record is a second list of the same
+ * entries, in the state directory.
  */
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -55,7 +59,9 @@ export interface SectionState {
 interface Plan {
   readonly current: Marked;
   readonly desired: Marked;
+  /** The entries of the previous section, which are reverted. */
   readonly earlier: readonly Applied[];
+  /** The entries of the new section. */
   readonly applied: readonly Applied[];
   readonly problems: string[];
 }
@@ -122,21 +128,24 @@ function recordOf({ file, state }: Section): string {
  */
 async function planOf(section: Section, entries: readonly Entry[]): Promise<Plan | undefined> {
   const { client, file, host } = section;
-  const others = entries.filter(({ rule }) => !rule.isManagedOnly);
-  const isIdle = others.length === 0 && !existsSync(recordOf(section));
+  const userEntries = entries.filter(({ rule }) => !rule.isManagedOnly);
+  const isIdle = userEntries.length === 0 && !existsSync(recordOf(section));
   const current = await readMarked(file).catch((error: unknown) => {
     if (!isIdle) throw error;
   });
   if (current === undefined || (isIdle && current.mark === undefined)) return undefined;
   const earlier = await earlierEntries(section, current);
-  const own = structuredClone(current.table);
-  for (const one of earlier.toReversed()) revert(own, one);
+  const userTable = structuredClone(current.table);
+  for (const one of earlier.toReversed()) revert(userTable, one);
   const machine = await DELIVERY_PARTS[client].machineSettings(host);
-  const wanted = others.filter((entry) => !loosens(entry, machine));
-  const changes = tightenWithImplied(client, own, file, wanted);
-  const problems = [...changes.problems, ...ignoredKeys(client, wanted, { own, machine })];
-  const table = structuredClone(own);
-  const applied = settingsFor(file, own, changes.entries).map((one) => apply(table, one));
+  const wanted = userEntries.filter((entry) => !loosens(entry, machine));
+  const changes = tightenWithImplied(client, userTable, file, wanted);
+  const problems = [
+    ...changes.problems,
+    ...ignoredKeys(client, wanted, { own: userTable, machine }),
+  ];
+  const table = structuredClone(userTable);
+  const applied = settingsFor(file, userTable, changes.entries).map((one) => apply(table, one));
   const desired = { ...current, table, mark: markOf(applied) };
   const texts = problems.map((problem) => problemText(client, problem));
   return { current, desired, earlier, applied, problems: texts };
@@ -179,10 +188,10 @@ function loosens({ path, value, rule }: Entry, machine: Settings): boolean {
  * Converts entries to settings. A list's items are recorded one by one, so that the user and the
  * client can add their own.
  */
-function settingsFor(file: string, own: Table, changed: readonly Entry[]): Setting[] {
+function settingsFor(file: string, userTable: Table, changed: readonly Entry[]): Setting[] {
   return changed.flatMap(({ path, value, rule }): Setting[] => {
     if (rule.merge !== 'all') return [{ file, path, value }];
-    const items = without(value as unknown[], (valueIn(own, path) ?? []) as unknown[]);
+    const items = without(value as unknown[], (valueIn(userTable, path) ?? []) as unknown[]);
     return items.map((item) => ({ file, path, value: item, isItem: true }));
   });
 }

@@ -72,6 +72,11 @@ export async function promptCommand(
   return EXIT_DONE;
 }
 
+/**
+ * The hook itself. It records the prompt, starts `halod prompt --fetch` in the background, and
+ * polls the file in which that process saves the notices, for up to `WAIT_MS`. It then prints the
+ * notices that no other session has shown.
+ */
 async function showNotices(
   client: CodingAgent,
   files: NoticeFiles,
@@ -95,7 +100,7 @@ async function showNotices(
   const caFile = given.text('ca-file');
   const ca = caFile === undefined ? [] : ['--ca-file', caFile];
   let fetched = files.read();
-  const before = fetched?.startedAtMs;
+  const previousFetchAtMs = fetched?.startedAtMs;
   host.startDetached(['prompt', client, '--fetch', body, '--state-dir', state.path, ...ca]);
   // Each notice is shown only once, so it is kept for a session in which the user sees it.
   if (!HOOK_PARTS[client].showsNotices(event, console.environment)) return;
@@ -107,12 +112,14 @@ async function showNotices(
   }
   // After a slow call, no prompt waits until one has been quick again.
   const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
-  while (fetched?.startedAtMs === before && clock.monotonicMs() < untilMs) {
+  while (fetched?.startedAtMs === previousFetchAtMs && clock.monotonicMs() < untilMs) {
     await delay(clock, POLL_MS);
     fetched = files.read();
   }
   if (fetched === undefined || Math.abs(startedAtMs - fetched.startedAtMs) > USABLE_MS) return;
-  const lines = claimed(files, fetched.notices, startedAtMs).map(({ text }) => `Halos: ${text}`);
+  const lines = claimNotices(files, fetched.notices, startedAtMs).map(
+    ({ text }) => `Halos: ${text}`,
+  );
   if (lines.length > 0) out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
 }
 
@@ -132,14 +139,15 @@ async function notePrompt(
   await new UnconfinedSessions(client, context).observePrompt(event);
 }
 
-function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {
+/** Returns the notices to show now, and marks them so that no other session shows them. */
+function claimNotices(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {
   files.forgetExpired(nowMs);
-  const own: Notice[] = [];
+  const claimed: Notice[] = [];
   for (const notice of notices) {
-    if (own.length < SHOWN_MAX && notice.expiresAtMs > nowMs && files.claim(notice))
-      own.push(notice);
+    if (claimed.length < SHOWN_MAX && notice.expiresAtMs > nowMs && files.claim(notice))
+      claimed.push(notice);
   }
-  return own;
+  return claimed;
 }
 
 /** Reads the client's event. It includes the prompt's text, which never leaves this process. */
@@ -162,7 +170,8 @@ async function fetchNotices(
   const startedAtMs = host.clock.wallMs();
   try {
     const device = await deviceOf(given, console, host);
-    // A conversation without tool calls must get a changed profile too.
+    // The upkeep fetches changes to the profile, the organization's settings for its agents. The
+    // tool hook starts it too, but a conversation may have no tool calls.
     const state = stateOf(given, host);
     if (state.contact(device.identity).hasProfile) startUpkeep(device, state, host);
     // The hook has built this body, and passed it as an argument.

@@ -6,6 +6,10 @@
  * and prints the result. If no process is idle, or the process declines or stops responding, the
  * hook decides the call itself. This runs before the rest of `halod` is compiled, so every import
  * here adds to each tool call.
+ *
+ * The surroundings are a fingerprint of the program and of what a process inherits at startup. A
+ * hook uses only a resident process whose surroundings equal its own, so that the decision is the
+ * same.
  */
 import { connect, type Socket } from 'node:net';
 import { PassThrough, type Readable } from 'node:stream';
@@ -48,6 +52,7 @@ export interface Unfinished {
   readonly isCanceled?: boolean;
 }
 
+/** Tries each matching socket, until a process takes the call. `digest` identifies this program. */
 export async function handOver(statePath: string, digest: string): Promise<Finished | Unfinished> {
   const sockets = new ResidentSockets(statePath);
   const directory = attempt(() => process.cwd());
@@ -69,13 +74,17 @@ export async function handOver(statePath: string, digest: string): Promise<Finis
  */
 type Outcome = Finished | Unfinished | 'taken' | 'dead';
 
+/**
+ * One attempt on one socket. Until the greeting arrives, `pid` is undefined and a failure only
+ * moves on to the next socket. After that, a failure returns the call to the hook (`takeBack`).
+ */
 class Handover {
   readonly outcome: Promise<Outcome>;
   private settle: (outcome: Outcome) => void = () => undefined;
   private readonly send: (message: FromHook) => void;
   /** The resident process's ID, once it has the call. */
   private pid: number | undefined;
-  private readonly chunks: Buffer[] = [];
+  private readonly forwardedInput: Buffer[] = [];
   private missedHeartbeats = 0;
   private hasPrinted = false;
   private isCanceled = false;
@@ -102,7 +111,7 @@ class Handover {
   };
 
   private readonly forward = (chunk: Buffer): void => {
-    this.chunks.push(chunk);
+    this.forwardedInput.push(chunk);
     this.send({ input: chunk.toString('base64') });
   };
 
@@ -159,7 +168,7 @@ class Handover {
   private takeBack(wasBegun: boolean): void {
     for (const name of STOP_SIGNALS) process.off(name, this.cancel);
     const input = new PassThrough().on('close', () => process.stdin.destroy());
-    for (const chunk of this.chunks) input.write(chunk);
+    for (const chunk of this.forwardedInput) input.write(chunk);
     process.stdin.off('data', this.forward).pipe(input);
     this.end({ input, wasBegun, isCanceled: this.isCanceled });
   }

@@ -21,7 +21,8 @@ import { serveCall } from './serve-call.js';
 import { ResidentSockets, startupVariables, surroundingsOf } from './sockets.js';
 
 /**
- * How long a process stays idle. It outlasts a session's usual pauses, but not the scratch sweep.
+ * How long a process stays idle. That is longer than a session's usual pauses, and ends before the
+ * cleanup of old scratch files would remove the socket.
  */
 const IDLE_MS_MAX = 600_000;
 /**
@@ -35,13 +36,15 @@ export function startResident(statePath: string, host: Host): void {
   const program = [process.execPath, ...process.execArgv, host.args[0] ?? ''];
   const startDetached = (args: readonly string[]): void =>
     spawnDetached([...program, ...args], { cwd: '/', env: startupVariables() });
-  if (!hasRoom(new ResidentSockets(statePath), host)) return;
+  if (!hasCapacity(new ResidentSockets(statePath), host)) return;
   const state = new StateDirectory(statePath, host);
   attempt(() => startOncePerSlot('resident', ['hook-resident'], state, { ...host, startDetached }));
 }
 
+/** The loop of a resident process: listen on a socket, serve the hook that connects, and repeat. */
 export class Resident {
   private readonly sockets: ResidentSockets;
+  /** A fingerprint of the program and its startup conditions. Only hooks that share it connect. */
   private readonly surroundings: string;
   private readonly programChangedMs: number | undefined;
 
@@ -63,7 +66,7 @@ export class Resident {
     const onUnreachable = (): void => {
       isCutOff = true;
     };
-    while (!isCutOff && this.sockets.isPrivate && hasRoom(this.sockets, this.host)) {
+    while (!isCutOff && this.sockets.isPrivate && hasCapacity(this.sockets, this.host)) {
       const socket = await this.nextHook();
       if (socket === undefined) return;
       await serveCall(socket, this.surroundings, { ...this.host, onUnreachable });
@@ -99,7 +102,7 @@ export class Resident {
 }
 
 /** Whether another process may listen. Old sockets, which killed processes leave, do not count. */
-function hasRoom(sockets: ResidentSockets, { clock }: Host): boolean {
+function hasCapacity(sockets: ResidentSockets, { clock }: Host): boolean {
   const isRecent = (name: string): boolean =>
     clock.wallMs() - (statsOf(join(sockets.folder, name))?.mtimeMs ?? 0) < IDLE_MS_MAX;
   return sockets.names().filter(isRecent).length < IDLE_PROCESSES_MAX;

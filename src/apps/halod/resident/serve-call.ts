@@ -1,6 +1,9 @@
 /**
  * The resident side of a hand-over: runs one hook's call in this process, which adopts the hook's
  * environment and directory meanwhile. Input, output and cancellation pass over the socket.
+ *
+ * A resident process is a background `halod` that keeps the hook's code loaded, and decides calls
+ * for hooks so that they need not compile it. The hook's side is in `hand-over.ts`.
  */
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
@@ -19,7 +22,10 @@ import {
 const CALL_ARRIVES_MS_MAX = 10_000;
 
 /**
- * Serves one call. If this rejects, the process must end, and the hook then takes the call back.
+ * Serves one call: greets the hook, receives its call, runs the hook command while sending
+ * heartbeats, and returns the exit code. The greeting has `surroundings`, a fingerprint that the
+ * hook compares with its own. If this rejects, the process must end, and the hook decides the call
+ * itself.
  */
 export async function serveCall(socket: Socket, surroundings: string, host: Host): Promise<void> {
   const hook = new HookProcess(socket, host);
@@ -27,21 +33,21 @@ export async function serveCall(socket: Socket, surroundings: string, host: Host
   const call = await hook.call;
   if (call === undefined) return;
   const heartbeat = repeat(host.clock, HEARTBEAT_MS, () => hook.send({}));
-  const own = { directory: '/', environment: { ...process.env } };
+  const idleContext = { directory: '/', environment: { ...process.env } };
   const given = plainHookOptions(call.args.slice(1), call.environment);
-  if (given !== undefined && adopt(call)) {
+  if (given !== undefined && switchTo(call)) {
     const exitCode = await hookCommand(given, hook.console, hook.hostOf(call), call.args.slice(2));
     hook.send({ exitCode });
   } else hook.send({ isDeclined: true });
   heartbeat.cancel();
   socket.end();
-  adopt(own);
+  switchTo(idleContext);
 }
 
 /**
  * Takes on a directory and environment. Returns false if this process may not enter the directory.
  */
-function adopt({ directory, environment }: Omit<Call, 'args'>): boolean {
+function switchTo({ directory, environment }: Omit<Call, 'args'>): boolean {
   try {
     process.chdir(directory);
   } catch {
@@ -86,6 +92,7 @@ class HookProcess {
     }).finally(() => late.cancel());
   }
 
+  /** Returns a host whose input, cancellation and exit are those of the hook. */
   hostOf({ args }: Call): Host {
     const { signal } = this.canceled;
     return {

@@ -1,6 +1,11 @@
 /**
  * `halod setup`: validates the options, and dispatches to one of its modes: setting up a device or
  * a CI job, printing the settings for central management, or undoing a setup.
+ *
+ * The client is the coding agent to set up. A workload is a CI job or a pod, which has no enrolled
+ * device. The profile, which holds the organization's settings for its agents, shares the client's
+ * settings file. It is taken out during a setup or an undo, so that it is not mistaken for the
+ * user's own values.
  */
 
 import { CODING_AGENTS, isNewerAgent } from '#coding-agents/names.js';

@@ -31,6 +31,12 @@ export interface Comparison {
   readonly state: 'current' | 'missing' | 'outdated' | 'removed' | 'changed' | 'foreign';
 }
 
+/**
+ * Classifies one setting. `applied` is the record of what `halod` wrote, and `table` is the parsed
+ * file. If the file still has a recorded value, the setting is `current` or `outdated`, and keys
+ * that the user has added to it are kept. Any other value is `current` only if it includes the
+ * desired one.
+ */
 export function compare(
   desired: Setting,
   applied: readonly Applied[],
@@ -42,17 +48,23 @@ export function compare(
   // After an interrupted write, the record has both the old and the new value.
   const written = candidates.findLast(({ value }) => includes(found, value));
   const recorded = written ?? candidates.at(-1);
-  const plain = { setting: desired, recorded, found, merged: desired.value };
-  if (foreignDirectoryIn(found, statePath) !== undefined) return { ...plain, state: 'foreign' };
+  const comparison = { setting: desired, recorded, found, merged: desired.value };
+  if (foreignDirectoryIn(found, statePath) !== undefined)
+    return { ...comparison, state: 'foreign' };
   if (written !== undefined) {
-    const added = minus(found, written.value);
-    const setting = { ...desired, value: minus(desired.value, added) };
-    const merged = plus(setting.value, added);
-    return { ...plain, setting, merged, state: isSame(found, merged) ? 'current' : 'outdated' };
+    const userKeys = withoutKeysOf(found, written.value);
+    const setting = { ...desired, value: withoutKeysOf(desired.value, userKeys) };
+    const merged = withKeysOf(setting.value, userKeys);
+    return {
+      ...comparison,
+      setting,
+      merged,
+      state: isSame(found, merged) ? 'current' : 'outdated',
+    };
   }
-  if (includes(found, desired.value)) return { ...plain, state: 'current' };
-  if (found !== undefined) return { ...plain, state: 'changed' };
-  return { ...plain, state: recorded === undefined ? 'missing' : 'removed' };
+  if (includes(found, desired.value)) return { ...comparison, state: 'current' };
+  if (found !== undefined) return { ...comparison, state: 'changed' };
+  return { ...comparison, state: recorded === undefined ? 'missing' : 'removed' };
 }
 
 export function isSamePlace(one: Setting, other: Setting): boolean {
@@ -82,18 +94,18 @@ function includes(found: unknown, written: unknown): boolean {
 }
 
 /** The keys of `value` that `other` lacks, at any depth. */
-function minus(value: unknown, other: unknown): unknown {
+function withoutKeysOf(value: unknown, other: unknown): unknown {
   if (other === undefined) return value;
   if (!isTable(value) || !isTable(other)) return undefined;
   const kept = Object.entries(value)
-    .map(([key, inner]) => [key, minus(inner, valueAt(other, [key]))])
+    .map(([key, inner]) => [key, withoutKeysOf(inner, valueAt(other, [key]))])
     .filter(([, inner]) => inner !== undefined);
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
 }
 
 /** Merges the keys of `added` into `value`, at any depth. */
-function plus(value: unknown, added: unknown): unknown {
+function withKeysOf(value: unknown, added: unknown): unknown {
   if (!isTable(value) || !isTable(added)) return added === undefined ? value : added;
-  const both = Object.entries(added).map(([key, inner]) => [key, plus(value[key], inner)]);
+  const both = Object.entries(added).map(([key, inner]) => [key, withKeysOf(value[key], inner)]);
   return { ...value, ...Object.fromEntries(both) };
 }

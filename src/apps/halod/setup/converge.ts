@@ -1,6 +1,10 @@
 /**
  * Brings the settings of an earlier `halod setup` up to this version, in the background. It changes
  * only what `halod` itself wrote, and adds only what was never there. Status reports the rest.
+ *
+ * An installation is one settings directory that is set up, and its record lists what `halod` wrote
+ * there. A profile holds the settings that an organization gives to its coding agents. Trust
+ * entries are the settings with which a client such as Codex marks a hook as approved.
  */
 
 import { existsSync } from 'node:fs';
@@ -46,10 +50,10 @@ export async function convergeSettings(
   device?: Device,
 ): Promise<void> {
   const { state } = context;
-  const all = async (): Promise<Installation[]> =>
+  const listInstallations = async (): Promise<Installation[]> =>
     (await Promise.all(CODING_AGENTS.map((one) => recordedInstallations(one, state)))).flat();
-  if ((await all()).length === 0) return;
-  const needsUsage = (await all()).some(({ client, file, applied }) =>
+  if ((await listInstallations()).length === 0) return;
+  const needsUsage = (await listInstallations()).some(({ client, file, applied }) =>
     canReportUsage({ name: client, file, ...SETUP_PARTS[client].choicesIn(applied) }),
   );
   // Status reports a failure, and the saved token lasts for days.
@@ -57,7 +61,7 @@ export async function convergeSettings(
   const failures: unknown[] = [];
   await state.profileLocked(async () => {
     // Read again, because an `--undo` may have held the lock.
-    for (const installation of await all()) {
+    for (const installation of await listInstallations()) {
       await converge(installation, context).catch((error) => failures.push(error));
     }
     if (hasNoProfile) await (await Delivery.open(context)).write({});
@@ -65,7 +69,11 @@ export async function convergeSettings(
   if (failures.length > 0) throw failures[0];
 }
 
-/** Updates one setup's files and its record. */
+/**
+ * Updates one installation. It recovers the user's choices from the record, derives the settings
+ * that this version would write, and compares each file with them. Nothing is written until every
+ * file has been planned. The record is saved both before and after the files.
+ */
 async function converge(installation: Installation, context: DeviceContext): Promise<void> {
   const { client, file: main, recordFile, applied: earlier } = installation;
   const { state, environment, host } = context;
@@ -75,7 +83,7 @@ async function converge(installation: Installation, context: DeviceContext): Pro
   const reportsUsage = await shouldReportUsage({ name: client, file: main, gatewayUrl }, context);
   const desired = desiredSettings({ ...choices, reportsUsage }, context);
   const changes: Changes = { applied: [], dropped: [] };
-  const texts = new Map<string, string>();
+  const newTexts = new Map<string, string>();
   for (const file of new Set([main, ...desired.map((one) => one.file)])) {
     const { text, table, newline } = await readSettings(file);
     const comparisons = desired
@@ -89,22 +97,28 @@ async function converge(installation: Installation, context: DeviceContext): Pro
     changes.dropped.push(...dropped);
     if (isSame(table, parseSettings(file, text))) continue;
     requireWritable(file);
-    texts.set(file, render(file, text, table, [...applied, ...dropped]).replaceAll('\n', newline));
+    newTexts.set(
+      file,
+      render(file, text, table, [...applied, ...dropped]).replaceAll('\n', newline),
+    );
   }
   const copyFile = copyFileOf(client, main, environment);
-  const isRecorded = changes.applied.length + changes.dropped.length === 0;
-  if (isRecorded && installation.version === host.version && existsSync(copyFile)) return;
+  const isRecordCurrent = changes.applied.length + changes.dropped.length === 0;
+  if (isRecordCurrent && installation.version === host.version && existsSync(copyFile)) return;
   if (!existsSync(launcherPath(state))) await installLauncher(state, environment, host);
-  const record = (applied: readonly Applied[]) =>
+  const writeRecord = (applied: readonly Applied[]) =>
     saveRecord({ recordFile, copyFile }, { applied, version: host.version }, host.random);
-  // Only replacements are recorded first. After a crash, an addition would seem to be removed.
+  // Before the files are written, the record gains the new values of existing keys, so that either
+  // value is recognized after a crash. New keys are recorded only afterward: a key that is in the
+  // record but not in the file would look as if the user had removed it.
   const isNew = (one: Setting): boolean => !earlier.some((old) => isSamePlace(old, one));
-  if (texts.size > 0) await record([...earlier, ...changes.applied.filter((one) => !isNew(one))]);
-  for (const [file, text] of texts) await write(file, text, host.random);
+  if (newTexts.size > 0)
+    await writeRecord([...earlier, ...changes.applied.filter((one) => !isNew(one))]);
+  for (const [file, text] of newTexts) await write(file, text, host.random);
   const kept = earlier
     .filter((one) => !changes.dropped.includes(one))
     .map((one) => changes.applied.find((next) => isSamePlace(next, one)) ?? one);
-  await record([...new Set(kept), ...changes.applied.filter(isNew)]);
+  await writeRecord([...new Set(kept), ...changes.applied.filter(isNew)]);
 }
 
 /**

@@ -35,8 +35,9 @@ export interface JobOffer {
 export const UNKNOWN_MODE = 'unknown';
 
 /**
- * Verifies the connection, and returns the hook's mode. It checks for an outage before it needs a
- * token, because an image build has neither the server nor the workload's token.
+ * Verifies the connection, saves the job's tokens, and returns the mode in which the hook checks
+ * tool calls. An outage is only a warning, and is detected before any token is needed: setup can
+ * run in an image build, which has neither the server nor the workload's token.
  */
 export async function jobOfferOf(choice: JobChoice, host: Host): Promise<JobOffer> {
   const { workload, gatewayUrl, requiresHook } = choice;
@@ -72,7 +73,7 @@ async function hookOfferOf({ workload, requiresHook }: JobChoice, host: Host): P
     if (!requiresHook) return { hookMode: undefined };
     throw new UsageError(`add ${HOOKS_AUDIENCE} to the workload’s audiences in workloads.yaml`);
   }
-  // An outage can come before the hook's first call.
+  // Saved now, so that the hook knows what to do even if its very first call meets an outage.
   workload.state.allowsDuringOutage = server.onOutage === 'allow';
   if (server.mode !== undefined) return { hookMode: server.mode };
   const warning = 'the policy does not cover tool calls: declare shell:run in its schema';

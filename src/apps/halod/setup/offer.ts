@@ -54,6 +54,10 @@ export interface Choice {
   readonly isHooksOnly: boolean;
 }
 
+/**
+ * Fetches the offer: the hook's mode, and unless only the hook is wanted, a gateway. Throws
+ * `AgentUnavailable` if the server or its policy cannot serve this agent.
+ */
 export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
   const server = await device.client.retrying(() => device.call(operation('GET /api/v1/hooks')));
   const { mode: hookMode, onOutage } = server;
@@ -63,7 +67,7 @@ export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
       `the server is too old for ${PRODUCTS[choice.name].title}: ${advice}`,
     );
   }
-  // An outage can come before the hook's first call.
+  // Saved now, so that the hook knows what to do even if its very first call meets an outage.
   choice.state.allowsDuringOutage = onOutage === 'allow';
   const serverUrl = device.identity.url;
   if (!choice.isHooksOnly) return { ...(await gatewayOf(choice, device)), hookMode, serverUrl };
@@ -81,11 +85,11 @@ async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'h
     device.call(operation('GET /api/v1/catalog')),
   );
   // Prefers gateways with a public URL, because a loopback URL works only on the gateway's machine.
-  const all = items
+  const gateways = items
     .filter((one) => choice.gateway === undefined || one.name === choice.gateway)
     .toSorted((one, other) => Number(isLocal(one)) - Number(isLocal(other)));
   const modelsOf = ({ models }: Catalog) => models.filter((one) => dialects.includes(one.dialect));
-  const gateway = all.find((one) => modelsOf(one).length > 0);
+  const gateway = gateways.find((one) => modelsOf(one).length > 0);
   if (gateway === undefined) {
     const which =
       choice.gateway === undefined ? 'no gateway' : `no gateway named ${choice.gateway}`;
@@ -93,8 +97,9 @@ async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'h
     const api = `the ${dialects.join(' or ')} API`;
     throw new UsageError(`${which} serves ${api}, which ${title} needs: ${advice}`);
   }
+  // Tokens expire, so MCP servers are offered only to an agent that can run a helper for new ones.
   const canRenew = SETUP_PARTS[choice.name].files.mcpHelperKey !== undefined;
-  const mcp = canRenew ? all.flatMap((one) => one.mcp) : [];
+  const mcp = canRenew ? gateways.flatMap((one) => one.mcp) : [];
   const allowsWebSearch = modelsOf(gateway).every((one) =>
     one.providerTools.includes('web_search'),
   );

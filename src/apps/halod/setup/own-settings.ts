@@ -19,15 +19,20 @@ import {
 } from '#coding-agents/settings/table.js';
 import { put } from './table-edits.js';
 
-/** Whether the value runs `halod` for this state directory, or for one without a device. */
+/**
+ * Whether the value runs `halod` with this `--state-dir`, or with one that has no enrolled device.
+ * The latter is left over, or copied from another machine, so this setup may replace it.
+ */
 export function isOwn(value: unknown, statePath: string): boolean {
-  return stateDirectoriesIn(value).some((one) => isHere(one, statePath) || !hasDevice(one));
+  return stateDirectoriesIn(value).some(
+    (one) => isThisStateDirectory(one, statePath) || !hasDevice(one),
+  );
 }
 
 /** The state directory that the value names, if that is another machine's. */
 export function foreignDirectoryIn(value: unknown, statePath: string): string | undefined {
   const named = [value, ...handlersOf(value)].flatMap(stateDirectoriesIn);
-  const found = named.find((one) => !isHere(one, statePath) && !hasDevice(one));
+  const found = named.find((one) => !isThisStateDirectory(one, statePath) && !hasDevice(one));
   return found && (found.isInHome ? '~' : '') + found.path;
 }
 
@@ -35,11 +40,11 @@ export function foreignDirectoryIn(value: unknown, statePath: string): string | 
 export function homeIn(settings: readonly Setting[], statePath: string): string | undefined {
   const found = settings
     .flatMap(({ value }) => [value, ...handlersOf(value)].flatMap(stateDirectoriesIn))
-    .find((one) => one.isInHome && isHere(one, statePath));
+    .find((one) => one.isInHome && isThisStateDirectory(one, statePath));
   return found && statePath.slice(0, -found.path.length);
 }
 
-function isHere({ path, isInHome }: NamedDirectory, statePath: string): boolean {
+function isThisStateDirectory({ path, isInHome }: NamedDirectory, statePath: string): boolean {
   if (isInHome) return statePath.endsWith(path);
   // On Windows, the slashes and the letter case can differ.
   return isAbsolute(path) && relative(path, statePath) === '';
@@ -91,7 +96,10 @@ export function removeFromSharedGroups(file: string, table: Table, statePath: st
   }
 }
 
-/** Whether the user's own collector now needs a setting that setup wrote. It then stays. */
+/**
+ * Whether the user's own telemetry collector now needs a setting that setup wrote for usage
+ * reports. An undo then leaves that setting.
+ */
 export function isTakenOver(setting: Setting, table: Table): boolean {
   return Object.values(SETUP_PARTS).some(({ usage }) => usage?.isTakenOver(setting, table));
 }

@@ -1,6 +1,11 @@
 /**
  * Writes a setup's settings into a coding agent's files. It first reverts the previous setup, and
  * then applies the new settings, so an undo is a setup with no settings.
+ *
+ * The record is a file that lists each applied setting with the user's value that it replaced. A
+ * table is a parsed settings file. Trust entries are the settings with which a client such as Codex
+ * marks a hook as approved. They can depend on the hook's position, so they move when a hook is
+ * removed.
  */
 import { dirname } from 'node:path';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -48,38 +53,38 @@ export async function replaceSettings(
   const { files = [], copyFile, version, trustFor } = replacement;
   const earlier = await earlierSettings(recordFile, replacement);
   const applied: Applied[] = [];
-  const changed = new Map<string, string>();
+  const newTexts = new Map<string, string>();
   const statePath = dirname(recordFile);
   for (const file of new Set([...[...settings, ...earlier].map((one) => one.file), ...files])) {
     const { text, table, newline } = await readSettings(file);
-    const old = earlier.filter((one) => one.file === file);
-    const own = settings.filter((one) => one.file === file);
-    const lists = [HOOKS, PROMPT_HOOKS].map((path) => ({ path, items: valueAt(table, path) }));
-    const merged = own.map((one) => withAddedKeys(one, table, statePath));
-    const unrecorded = revertAll(file, table, old, statePath);
-    const moved = lists
+    const previous = earlier.filter((one) => one.file === file);
+    const desired = settings.filter((one) => one.file === file);
+    const hookLists = [HOOKS, PROMPT_HOOKS].map((path) => ({ path, items: valueAt(table, path) }));
+    const merged = desired.map((one) => withAddedKeys(one, table, statePath));
+    const unrecorded = revertAll(file, table, previous, statePath);
+    const movedTrust = hookLists
       .flatMap(({ path, items }) =>
         Object.values(SETUP_PARTS).flatMap(
           (part) => part.moveTrust?.(file, table, path, items) ?? [],
         ),
       )
       .map((path) => ({ path }));
-    applied.push(...own.map((one, at) => ({ ...apply(table, merged[at] ?? one), ...one })));
-    const hooks = own.filter(({ isItem }) => isItem);
+    applied.push(...desired.map((one, at) => ({ ...apply(table, merged[at] ?? one), ...one })));
+    const hooks = desired.filter(({ isItem }) => isItem);
     const trust = trustFor?.(hooks, table) ?? [];
     applied.push(...trust.map((one) => apply(table, one)));
     if (isSame(table, parseSettings(file, text))) continue;
     requireWritable(file);
-    const touched = [...old, ...unrecorded, ...moved, ...own, ...trust];
-    changed.set(file, render(file, text, table, touched).replaceAll('\n', newline));
+    const touched = [...previous, ...unrecorded, ...movedTrust, ...desired, ...trust];
+    newTexts.set(file, render(file, text, table, touched).replaceAll('\n', newline));
   }
-  const record = (all: Applied[]) =>
+  const writeRecord = (all: Applied[]) =>
     saveRecord({ recordFile, copyFile }, { applied: all, version }, random);
   // Recorded first, so that `--undo` works wherever this is interrupted.
-  if (changed.size > 0) await record([...earlier, ...applied]);
-  for (const [file, text] of changed) await write(file, text, random);
-  await record(applied);
-  return [...changed.keys()];
+  if (newTexts.size > 0) await writeRecord([...earlier, ...applied]);
+  for (const [file, text] of newTexts) await write(file, text, random);
+  await writeRecord(applied);
+  return [...newTexts.keys()];
 }
 
 /** The file's table without the settings of an earlier setup. */
@@ -112,9 +117,10 @@ async function earlierSettings(
 
 /** Keeps the keys that the user or the client has added to a table that setup wrote. */
 function withAddedKeys(setting: Setting, table: Table, statePath: string): Setting {
-  const now = valueAt(table, setting.path);
-  if (!isTable(now) || !isTable(setting.value) || !isOwn(now, statePath)) return setting;
-  return { ...setting, value: { ...now, ...setting.value } };
+  const currentValue = valueAt(table, setting.path);
+  if (!isTable(currentValue) || !isTable(setting.value) || !isOwn(currentValue, statePath))
+    return setting;
+  return { ...setting, value: { ...currentValue, ...setting.value } };
 }
 
 /** Reverts `applied` in `table`, and removes any other settings that run `halod`. Returns those. */
@@ -129,11 +135,13 @@ function revertAll(
   const unlisted = ownSettings(file, table, statePath).filter((one) => !isListed(one));
   for (const one of applied.toReversed()) {
     if (isTakenOver(one, table)) continue;
-    const now = valueAt(table, one.path);
-    const isEdited = isOwn(one.value, statePath) && isOwn(now, statePath);
-    // A user who deletes setup's value has not given up the one that it replaced.
-    const isReverted = !one.isItem && (isEdited || now === undefined);
-    revert(table, isReverted ? { ...one, value: now } : one);
+    const currentValue = valueAt(table, one.path);
+    const isEdited = isOwn(one.value, statePath) && isOwn(currentValue, statePath);
+    // `revert` restores the user's value only if the setting is still as recorded. Two more cases
+    // count as that: an edited value that still runs `halod`, and a deleted one, since a user who
+    // deletes setup's value has not given up the one that it replaced.
+    const isReverted = !one.isItem && (isEdited || currentValue === undefined);
+    revert(table, isReverted ? { ...one, value: currentValue } : one);
   }
   const unrecorded = [...unlisted, ...ownSettings(file, table, statePath)];
   for (const one of unrecorded) revert(table, one);

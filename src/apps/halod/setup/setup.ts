@@ -2,6 +2,10 @@
  * The modes of `halod setup`, which connects a coding agent to Halos. `setUp` is the usual one: it
  * fetches the server's offer, verifies the gateway as the agent, writes the settings, and explains
  * the result. `setUpWorkload` does that for a CI job. `printSettings` and `undo` are the others.
+ *
+ * The client is the coding agent. The offer names the gateway, the MCP servers and the hook's mode.
+ * `SETUP_PARTS` has the steps that differ between clients. A record in the state directory lists
+ * what was written, so that `undo` can restore the user's values.
  */
 
 import { existsSync } from 'node:fs';
@@ -75,8 +79,8 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
   await verified.catch(explainUndeclared(name));
   const mcp = await usableServers(setup, offer, device);
   const { sessions, remainingStep, lostToolsNotice } = SETUP_PARTS[name];
-  const isSignedIn = await SETUP_PARTS[name].hasLogin(ownFiles(setup), console.environment);
-  const { file } = ownFiles(setup);
+  const isSignedIn = await SETUP_PARTS[name].hasLogin(clientFiles(setup), console.environment);
+  const { file } = clientFiles(setup);
   const earlierProviders =
     gatewayUrl === undefined ? [] : await earlierProvidersOf(setup, isSignedIn);
   const leavingNotice = await sessions?.leavingNotice(file);
@@ -102,7 +106,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
     files.length > 0 && 'These settings apply to all of your projects.',
-    gatewayUrl !== undefined && remainingStep?.(ownFiles(setup)),
+    gatewayUrl !== undefined && remainingStep?.(clientFiles(setup)),
     files.length > 0 && `Restart any open ${title} sessions, which can bypass Halos until then.`,
     `Run \`${program}\` as usual. To revert, run \`${halod} setup ${name} --undo\`.`,
     host.platform === 'win32' &&
@@ -110,10 +114,13 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
   ]);
 }
 
-/** Saves a usage token, and returns whether the client is to report the usage of its seat. */
+/**
+ * Saves a usage token, and returns whether the client is to report its token counts. That concerns
+ * a client that keeps its own subscription, whose model calls no gateway sees.
+ */
 async function prepareUsage(setup: Setup, { gatewayUrl }: Offer, device: Device): Promise<boolean> {
   const { name, state, console, host } = setup;
-  const client = { name, file: ownFiles(setup).file, gatewayUrl };
+  const client = { name, file: clientFiles(setup).file, gatewayUrl };
   if (!canReportUsage(client)) return false;
   const context = { state, environment: console.environment, host };
   await noteShell(client, context);
@@ -135,7 +142,7 @@ async function repeatOffline(setup: Setup, error: Error): Promise<undefined> {
   const earlier = all.find((one) => one.recordFile === recordFile(setup));
   const choices = earlier && choicesOf(earlier, { state, environment: console.environment, host });
   if (choices === undefined || isHooksOnly !== (choices.gatewayUrl === undefined)) throw error;
-  const client = { name, file: ownFiles(setup).file, gatewayUrl: choices.gatewayUrl };
+  const client = { name, file: clientFiles(setup).file, gatewayUrl: choices.gatewayUrl };
   const reportsUsage = await shouldReportUsage(client, {
     state,
     environment: console.environment,
@@ -180,7 +187,7 @@ export async function setUpWorkload(setup: Setup, choice: JobChoice): Promise<vo
     hasGateway && searchPath !== undefined && 'Its web search is off.',
     hookMode !== undefined && `Its tool calls are checked${mode}.`,
     ...files.map((file) => `Updated ${file}`),
-    hasGateway && remainingStep?.(ownFiles(setup)),
+    hasGateway && remainingStep?.(clientFiles(setup)),
     notice ?? 'These settings outlast the job. If other jobs use this machine, add --job-dir.',
   ]);
 }
@@ -192,7 +199,7 @@ async function recordClient(
   record: JobRecord,
   hasHook: boolean,
 ): Promise<string | undefined> {
-  const directory = settingsDirectory(SETUP_PARTS[setup.name].files, ownFiles(setup).file);
+  const directory = settingsDirectory(SETUP_PARTS[setup.name].files, clientFiles(setup).file);
   const clients = { ...record.clients, [setup.name]: { hasHook, settingsDirectory: directory } };
   await folder.saveRecord({ ...record, clients });
   const names = CODING_AGENTS.filter((name) => name in clients);
@@ -219,7 +226,9 @@ export async function printSettings(setup: Setup, device: Device): Promise<void>
 
 /** Restores the user's settings, without the server. The launcher stays for running clients. */
 export async function undo(setup: Setup): Promise<void> {
-  const leavingNotice = await SETUP_PARTS[setup.name].sessions?.leavingNotice(ownFiles(setup).file);
+  const leavingNotice = await SETUP_PARTS[setup.name].sessions?.leavingNotice(
+    clientFiles(setup).file,
+  );
   const files = await replaceSettings(
     recordFile(setup),
     [],
@@ -263,7 +272,7 @@ async function writeSettings(
     if (trust.warning !== undefined) warn(console, trust.warning);
   }
   if (files.length > 0) new HookRuns(state, name).note('setup');
-  const { file } = ownFiles(setup);
+  const { file } = clientFiles(setup);
   const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hooks.some(isToolHook) };
   const findings = await overridesOf(installed, { environment, host, device });
   const usesModels = offer.gatewayUrl !== undefined;
@@ -277,7 +286,7 @@ async function writeSettings(
 /** Leaves out the servers that fail, and those whose name the user has given to another one. */
 async function usableServers(setup: Setup, offer: Offer, device: Device): Promise<Offer['mcp']> {
   if (offer.mcp.length === 0) return [];
-  const { mcpFile } = ownFiles(setup);
+  const { mcpFile } = clientFiles(setup);
   const table = await originalTable(recordFile(setup), mcpFile, await replacementOf(setup));
   const usable: Offer['mcp'][number][] = [];
   for (const { name, url } of offer.mcp) {
@@ -299,7 +308,7 @@ async function usableServers(setup: Setup, offer: Offer, device: Device): Promis
 async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<string[]> {
   const { sessions } = SETUP_PARTS[setup.name];
   if (sessions === undefined) return [];
-  const { file } = ownFiles(setup);
+  const { file } = clientFiles(setup);
   return sessions.providersToRedirect(
     file,
     await originalTable(recordFile(setup), file, await replacementOf(setup)),
@@ -310,13 +319,13 @@ async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<st
 async function replacementOf(setup: Setup): Promise<Replacement> {
   const copyFile = setup.isTemporary
     ? undefined
-    : copyFileOf(setup.name, ownFiles(setup).file, setup.console.environment);
+    : copyFileOf(setup.name, clientFiles(setup).file, setup.console.environment);
   return { files: await readableFiles(setup), copyFile, version: setup.host.version };
 }
 
 /** Lists the client's readable files. One that setup need not change must not make it fail. */
 async function readableFiles(setup: Setup): Promise<string[]> {
-  const files = Object.values(ownFiles(setup)).map((file) =>
+  const files = Object.values(clientFiles(setup)).map((file) =>
     readTable(file).then(
       () => [file],
       () => [],
@@ -343,7 +352,7 @@ function billingNotice({ name }: Setup, isSignedIn: boolean, hookMode: string | 
   ];
 }
 
-function ownFiles({ name, console: { environment } }: Setup): UserFiles {
+function clientFiles({ name, console: { environment } }: Setup): UserFiles {
   return filesOf(name, environment);
 }
 

@@ -2,6 +2,9 @@
  * The diagnosis of each coding agent's setup in `halod status`. It compares the settings with the
  * desired ones, runs their commands, and looks for anything that overrides or blocks them. A
  * personal setup comes from `halod setup`, and a managed one from an administrator.
+ *
+ * A finding is a problem or a note, with the advice to fix it. The key helper is the `halod token`
+ * command with which the agent gets its token for the gateway.
  */
 
 import { operation } from '#client/api/operations.js';
@@ -37,6 +40,7 @@ export interface ClientStatus extends UsageStatus {
 }
 
 export interface Inspection extends OverrideContext, UserLimits {
+  /** Whether this process runs in a sandbox, where it starts no programs to try them. */
   readonly isConfined: boolean;
   readonly state: StateDirectory;
 }
@@ -66,19 +70,19 @@ async function inspectPersonal(
   const { title } = PRODUCTS[name];
   const { directoryVariable } = SETUP_PARTS[name].files;
   const directory = variableValue(SETUP_PARTS[name].files, file);
-  const part = DIAGNOSIS_PARTS[name];
+  const diagnosis = DIAGNOSIS_PARTS[name];
   const { gatewayUrl } = SETUP_PARTS[name].choicesIn(applied);
-  const active = filesOf(name, environment).file;
-  const variable = file === active ? '' : assignment(directoryVariable, directory, host);
+  const activeFile = filesOf(name, environment).file;
+  const variable = file === activeFile ? '' : assignment(directoryVariable, directory, host);
   const withGateway = `halod setup ${name}${PRODUCTS[name].keepsLogin ? ' --with-models' : ''}`;
   const command = gatewayUrl === undefined ? `halod setup ${name} --hooks-only` : withGateway;
   const fix = `Run \`${variable}${command}\` again.`;
   const mode = gatewayUrl ? 'gateway' : 'hooks-only';
   const settings = await inspectSettings(installation, inspection, fix);
   const findings = [...settings.findings];
-  if (!setUpFiles.includes(active)) {
+  if (!setUpFiles.includes(activeFile)) {
     const how = environment[directoryVariable] ? 'Because of' : 'Without';
-    const text = `${how} ${directoryVariable}, ${title} reads ${active}, which is not set up.`;
+    const text = `${how} ${directoryVariable}, ${title} reads ${activeFile}, which is not set up.`;
     findings.unshift(problem(text, `Run \`${command}\` in this shell.`));
   }
   // The file is another machine's, which every further finding would only repeat.
@@ -94,7 +98,9 @@ async function inspectPersonal(
   const connected = { agent: name, userFile: file, usesModels: !!gatewayUrl, isManaged: false };
   findings.push(...(await otherGatewayFindings(connected, inspection)));
   if (!isConfined) {
-    findings.push(...(part.variableFindings?.({ file, gatewayUrl, hasHook }, environment) ?? []));
+    findings.push(
+      ...(diagnosis.variableFindings?.({ file, gatewayUrl, hasHook }, environment) ?? []),
+    );
   }
   if (hasHook && device !== undefined) findings.push(...(await serverFindings(name, device)));
   if (gatewayUrl === undefined && device !== undefined)
@@ -104,13 +110,13 @@ async function inspectPersonal(
       ...environment,
       // A copy of the environment is case-sensitive, and Windows names this `Path`.
       PATH: environment['PATH'],
-      ...(file !== active && { [directoryVariable]: directory }),
+      ...(file !== activeFile && { [directoryVariable]: directory }),
     };
-    findings.push(...((await part.hookFindings?.(file, variables, host.clock, fix)) ?? []));
+    findings.push(...((await diagnosis.hookFindings?.(file, variables, host.clock, fix)) ?? []));
   }
-  const limited = { name, userFile: file, gatewayUrl, fix, isMaintained: !!recordFile };
-  findings.push(...(await guardFindings(limited, inspection)));
-  if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
+  const limitedClient = { name, userFile: file, gatewayUrl, fix, isMaintained: !!recordFile };
+  findings.push(...(await guardFindings(limitedClient, inspection)));
+  if (gatewayUrl !== undefined) findings.push(...((await diagnosis.sessionFindings?.(file)) ?? []));
   const usage = await inspectUsage({ name, file, gatewayUrl }, inspection);
   return [{ client: name, file, mode, ...usage, findings: [...findings, ...usage.findings] }];
 }
@@ -178,14 +184,14 @@ async function inspectManaged(
   const hasHook = commands.some(({ isHook }) => isHook);
   const userFile = filesOf(name, environment).file;
   const update = `Have an administrator write ${file} again with this version of halod.`;
-  const limited = { name, userFile, gatewayUrl, fix: update, isMaintained: true };
+  const limitedClient = { name, userFile, gatewayUrl, fix: update, isMaintained: true };
   const connected = { agent: name, userFile, usesModels: !!gatewayUrl, isManaged: true };
   const findings = [
     ...(await otherGatewayFindings(connected, inspection)),
     ...(await tryCommands(commands, inspection, fix)),
     ...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)),
     ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),
-    ...(await guardFindings(limited, inspection)),
+    ...(await guardFindings(limitedClient, inspection)),
     ...(await inspectUsage({ name, file: userFile, gatewayUrl }, inspection)).findings,
   ];
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];

@@ -1,6 +1,9 @@
 /**
  * For `halod status`: reports how a coding agent's files differ from the settings that they should
  * have. A difference that breaks the connection is a problem, and a harmless one is a note.
+ *
+ * Upkeep is the background work of `halod`, which updates outdated settings. A "foreign" file was
+ * set up on another machine, and names that machine's `halod`.
  */
 import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
@@ -72,6 +75,8 @@ export async function inspectSettings(
       const finding = findingOf(installation, comparison, table, statePath, fix);
       if (finding !== undefined) findings.push(finding);
       if (finding !== undefined || !isOutdated(comparison)) continue;
+      // The setting is outdated. Upkeep corrects what differs from the last setup's choices, but
+      // only a new setup applies a changed offer, so the two get different notes.
       const kept = change?.kept.find((one) => !one.isItem && isSamePlace(one, setting)) ?? setting;
       if (isOutdated(compare(kept, applied, table, statePath))) notes.add(OUTDATED);
       if (change !== undefined && !isSame(kept.value, setting.value)) notes.add(change.text);

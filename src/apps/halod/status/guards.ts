@@ -1,6 +1,9 @@
 /**
  * The checks of `halod status` for the limits on a coding agent: budgets, model lists and the
  * profile. Each checks that the limit lets the next call pass, and that it really takes effect.
+ *
+ * The profile holds the settings that the organization gives to its coding agents. A model list
+ * restricts the models that a team may use.
  */
 
 import { matches } from '#client/admissions/hold-plan.js';
@@ -80,15 +83,19 @@ export async function currentProfile(
   };
 }
 
+/**
+ * Runs the three checks for one agent. Budgets and model lists apply only to calls through the
+ * gateway, so they are skipped for an agent that keeps its own login.
+ */
 export async function guardFindings(
   limited: LimitedClient,
   inspection: UserLimits & DeviceContext,
 ): Promise<Finding[]> {
   const { cache } = inspection;
-  const hasBudgets = limited.gatewayUrl !== undefined;
+  const usesGateway = limited.gatewayUrl !== undefined;
   return [
-    ...(hasBudgets ? await budgetFindings(limited, inspection) : []),
-    ...(hasBudgets ? await modelFindings(limited, inspection) : []),
+    ...(usesGateway ? await budgetFindings(limited, inspection) : []),
+    ...(usesGateway ? await modelFindings(limited, inspection) : []),
     ...(cache?.report.version ? await findingsOfProfile(limited, cache, inspection) : []),
   ];
 }
@@ -98,16 +105,18 @@ async function budgetFindings(
   { budgets, needsTeam, host, environment }: UserLimits & DeviceContext,
 ): Promise<Finding[]> {
   const { title, defaultModel } = PRODUCTS[name];
-  const own = budgets.filter(({ budget, subject }) => budget.per !== 'agent' || subject === name);
+  const agentBudgets = budgets.filter(
+    ({ budget, subject }) => budget.per !== 'agent' || subject === name,
+  );
   const { model = defaultModel } = await tableOrEmpty(userFile);
-  const findings = own.filter(isFull).map((usage) => fullFinding(usage, String(model)));
+  const findings = agentBudgets.filter(isFull).map((usage) => fullFinding(usage, String(model)));
   if (needsTeam) findings.push(NO_TEAM);
-  const cap = own.find(({ budget }) => budget.per === 'prompt');
+  const cap = agentBudgets.find(({ budget }) => budget.per === 'prompt');
   const { whyNoPromptId } = DIAGNOSIS_PARTS[name];
   const cause = cap && (await whyNoPromptId?.(userFile, host, host.directory, environment));
   if (cap === undefined || cause === undefined) return findings;
-  const most = roundedText(cap.limit, cap.budget.unit);
-  const text = `The cap of ${most} per prompt does not apply to ${title}, because ${cause}.`;
+  const capText = roundedText(cap.limit, cap.budget.unit);
+  const text = `The cap of ${capText} per prompt does not apply to ${title}, because ${cause}.`;
   return [...findings, problem(text, fix)];
 }
 
@@ -141,7 +150,10 @@ async function modelFindings(
   ];
 }
 
-/** Whether a budget is used up. Holds and rate limits do not count, because they free up soon. */
+/**
+ * Whether a budget is used up. Amounts reserved for running calls (`held`) and rate limits do not
+ * count, because they free up soon.
+ */
 function isFull({ budget, used, held, limit }: OwnBudget): boolean {
   if (limit === 0) return true;
   return budget.per !== 'prompt' && budget.period !== '1m' && used - held >= limit;

@@ -1,4 +1,10 @@
-/** `halod status`: the state of the device, and a diagnosis of each client's setup. */
+/**
+ * `halod status`: the state of the device, and a diagnosis of each client's setup.
+ *
+ * A client is a coding agent. The device reports facts, such as its OS version, and its posture is
+ * the server's verdict on them. The profile holds the settings that the organization gives to its
+ * coding agents.
+ */
 
 import { limitsTable } from '#actors/budgets/limit-table.js';
 import { operation } from '#client/api/operations.js';
@@ -60,7 +66,11 @@ const UNKNOWN_DEVICE = problem(
   `${ENROLL} Or give the new credential to \`halod enroll --url URL --force\`.`,
 );
 
-/** Queries the server, and inspects every client. It also works while the daemon holds the lock. */
+/**
+ * Builds the status. The request for the posture also shows whether the server accepts the device.
+ * If it does, budgets and the profile are fetched. Then every client is inspected, with or without
+ * the server. It also works while the daemon holds the state directory's lock.
+ */
 export async function readStatus(
   device: Device,
   state: StateDirectory,
@@ -71,28 +81,29 @@ export async function readStatus(
   const confined = isConfined(context);
   const call = operation('GET /api/v1/devices/{id}/posture', { path: { id: device.identity.id } });
   const fetchPosture = async () => postureIn(await device.call(call));
-  let current: Posture | undefined;
+  let currentPosture: Posture | undefined;
   let failure: unknown;
   try {
-    current = await fetchPosture();
+    currentPosture = await fetchPosture();
     // Without a daemon, the last report of an idle device is old, which is normal.
-    if (!confined && (await refreshPosture(device, state, host))) current = await fetchPosture();
+    if (!confined && (await refreshPosture(device, state, host)))
+      currentPosture = await fetchPosture();
   } catch (error) {
     failure = error;
   }
   const { id, user, url, rotatedAtMs, nextCredential } = device.identity;
   const { reportedAtMs, posture = null, error, isRevoked } = state.contact(device.identity);
-  const saved = isRevoked ? 'revoked' : 'unknown';
-  const now = failure === undefined ? 'active' : (blockedState(failure) ?? saved);
+  const savedState = isRevoked ? 'revoked' : 'unknown';
+  const deviceState = failure === undefined ? 'active' : (blockedState(failure) ?? savedState);
   const hasReachedServer = failure === undefined || isServerRejection(failure);
   if (confined && !hasReachedServer) failure = undefined;
   const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
-  const accepted = now === 'active' ? device : undefined;
+  const accepted = deviceState === 'active' ? device : undefined;
   // In a sandbox, the device only asks: it neither refreshes its profile nor reports.
   const reporting = confined ? undefined : accepted;
-  const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
-  const { items: budgets = [], needsTeam = false, limits } = own ?? {};
-  const { cache, findings: ofProfile } = await currentProfile(reporting, context);
+  const budgetsResponse = accepted && (await fetchBudgets(accepted).catch(() => undefined));
+  const { items: budgets = [], needsTeam = false, limits } = budgetsResponse ?? {};
+  const { cache, findings: profileFindings } = await currentProfile(reporting, context);
   const guards = { budgets, needsTeam, limits, cache };
   const [clients, agents, secrets = []] = await Promise.all([
     inspectClients({ ...context, ...guards, device: accepted, isConfined: confined }),
@@ -105,12 +116,12 @@ export async function readStatus(
     device: id,
     user,
     url,
-    state: now,
+    state: deviceState,
     isConfined: confined,
     rotatedAt: new Date(rotatedAtMs).toISOString(),
     isRotating: nextCredential !== undefined,
     lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
-    posture: blockedState(failure) === undefined ? (current ?? posture) : null,
+    posture: blockedState(failure) === undefined ? (currentPosture ?? posture) : null,
     budgets,
     limits: limits ?? null,
     profile: cache?.report.version ?? null,
@@ -119,7 +130,7 @@ export async function readStatus(
     findings: [
       ...(confined ? [confinementNote(hasReachedServer)] : []),
       ...deviceFindings(failure, state),
-      ...ofProfile,
+      ...profileFindings,
       ...secrets,
       ...(clients.length > 0 ? accessFindings(failure, url, state, clients) : []),
     ],
@@ -222,8 +233,8 @@ function clientRows(
   { client, file, mode, findings, usageReportedAt }: ClientStatus,
   { state, agents }: Status,
 ): Row[] {
-  const evidence = agents.find(({ agent }) => agent === client);
-  const confirmed = evidence?.state === 'governed' ? 'ok' : 'not yet confirmed';
+  const survey = agents.find(({ agent }) => agent === client);
+  const confirmed = survey?.state === 'governed' ? 'ok' : 'not yet confirmed';
   const healthy = state === 'active' ? confirmed : 'settings ok';
   const verdict = isBroken(findings) ? 'needs attention' : healthy;
   const usage = usageReportedAt ? `last received ${usageReportedAt}` : 'none received yet';
@@ -231,7 +242,7 @@ function clientRows(
   return [
     [client, `${verdict}${scope} (${file})`],
     ...findings.flatMap(findingRows),
-    ...(evidence === undefined ? [] : evidenceRows(evidence)),
+    ...(survey === undefined ? [] : evidenceRows(survey)),
     ...(usageReportedAt === undefined ? [] : [['seat usage', usage] as const]),
   ];
 }

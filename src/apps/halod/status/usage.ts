@@ -19,6 +19,10 @@ export interface UsageStatus {
   readonly findings: readonly Finding[];
 }
 
+/**
+ * Refreshes the usage token, and then looks for an obstacle: another telemetry collector that uses
+ * the same settings, missing settings, or a proxy or CA that the agent lacks.
+ */
 export async function inspectUsage(
   client: UsageClient,
   inspection: DeviceContext & { readonly device: Device | undefined; readonly isConfined: boolean },

@@ -32,6 +32,11 @@ export const UPDATE_OPTIONS = [
   ...SHARED,
 ];
 
+/**
+ * Downloads the program, checks it, starts it once as a test, and installs it. The old version
+ * stays as `.previous`. Then it refreshes the launcher, the script through which agents run
+ * `halod`.
+ */
 export async function updateCommand(given: Given, console: Console, host: Host): Promise<number> {
   const expected = given.text('sha256')?.toLowerCase();
   if (expected !== undefined && !/^[0-9a-f]{64}$/.test(expected)) {
@@ -66,7 +71,8 @@ export async function updateCommand(given: Given, console: Console, host: Host):
   // Clients can run another installation, or the launcher's copy of this one.
   if (existsSync(launcherPath(state))) await installLauncher(state, console.environment, host);
   if (host.platform === 'win32') {
-    // The commands that 1.1 wrote there cannot run, so no client would start this upkeep.
+    // Usually an agent's next hook starts the upkeep that updates its settings. But the commands
+    // that `halod` 1.1 wrote on Windows cannot run, so after an upgrade it is started here.
     const caFile = given.text('ca-file');
     const options = ['--state-dir', state.path, ...(caFile ? ['--ca-file', caFile] : [])];
     await runCommand([...host.program(), 'run', '--once', ...options], console.environment);
