@@ -74,13 +74,21 @@ type AnyForwardAuth = Pick<
 
 type State = 'new' | 'listening' | 'not-accepting' | 'closed';
 
-/** One per HTTP thread. Call in this order: `listen`, `stopAccepting`, `drain`, `close`. */
+/**
+ * One per HTTP thread. Call in this order: `listen`, `stopAccepting`, `drain`, `close`. The main
+ * thread passes in readiness and tokens through the setters. `register` connects the three kinds of
+ * traffic to the socket server.
+ */
 export class FrontServer {
   private readonly http: HttpServer;
   private readonly metrics = new FrontMetrics();
+  /** What every request needs, whatever its route: metrics, log, request IDs and load shedding. */
   private readonly host: ExchangeHost;
   private readonly connectionLimit: ConnectionLimit;
   private isDraining = false;
+  /**
+   * Set while readiness calls for responses to close their connections, so that clients move on.
+   */
   private isShedding = false;
   private readonly push: PushServer;
   /** Keyed by the name of the authenticating actor. */
@@ -89,7 +97,9 @@ export class FrontServer {
   private state: State = 'new';
   private port = 0;
   private adminTokens: AdminTokens;
+  /** The tokens of SCIM clients. */
   private directoryTokens: AdminTokens;
+  /** Checks whether the user who holds an admin token is killed or deprovisioned. */
   private readonly holders: TokenHolders;
   private readiness: Readiness = { ready: false, reasons: ['starting'] };
 

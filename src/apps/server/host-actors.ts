@@ -48,7 +48,10 @@ export interface ActorThreadData {
 
 export type DefineActor = (name: string, environment: ActorEnvironment) => ActorDefinition;
 
-/** Resolves when the thread serves its control interface. */
+/**
+ * Builds the thread's services, creates its actors with `define`, and resolves once the thread
+ * serves its control interface.
+ */
 export async function hostActors(define: DefineActor): Promise<void> {
   const { name, events, data, retained } = threadStart<ActorThreadData>();
   const log = openLog(name, data.logLevel);
@@ -65,6 +68,8 @@ export async function hostActors(define: DefineActor): Promise<void> {
           saved: data.savedPolicyFile
             ? new SavedPolicy(data.savedPolicyFile, recorder, random)
             : undefined,
+          // The main thread keeps the policy for a restart of this thread, and passes its settings
+          // to the other threads.
           retain: (value) => {
             events.postMessage({ type: 'retain', value });
             const shared: SharedSettings = {
@@ -83,6 +88,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
     log,
     onFenced: (fence) => events.postMessage({ type: 'fenced', fence }),
   });
+  // Reaches the actors of other threads. `ask` calls an actor of this thread directly.
   const peers = new FrontActors(clock, isActorWrite);
   const ask: Ask = actorClients((actor) =>
     data.actors.includes(actor) ? host.localRef(actor) : peers.placed(actor),
@@ -119,7 +125,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
       },
     },
   );
-  const hints = await followNotifications(host, data, { clock, random, log });
+  const notifications = await followNotifications(host, data, { clock, random, log });
   const sweeper = data.sweeps ? sweepRegularly(store, { clock, random, log }) : undefined;
 
   serveControl(
@@ -132,12 +138,12 @@ export async function hostActors(define: DefineActor): Promise<void> {
           ...store.facts(),
           // All threads' values are summed, so only one reports `fill`, the used storage capacity.
           ...(data.sweeps ? {} : { fill: 0 }),
-          dbOpenConnections: (store.facts()['dbOpenConnections'] ?? 0) + hints.open,
-          hintsListening: hints.isListening ? 1 : 0,
+          dbOpenConnections: (store.facts()['dbOpenConnections'] ?? 0) + notifications.open,
+          hintsListening: notifications.isListening ? 1 : 0,
         }),
         close: async () => {
           sweeper?.stop();
-          await hints.close();
+          await notifications.close();
           await store.close();
           await evidence.close();
           await policySource?.close();

@@ -75,6 +75,10 @@ const CHECKS_WITHIN_MS = 20_000;
  */
 const WITHDRAW_WITHIN_MS = 500;
 
+/**
+ * In names, a "front" is an HTTP thread, and "evidence" is the audit log. The supervisor owns all
+ * threads, and `leadership` the leases, which elect one replica for each singleton task.
+ */
 export class Server extends ThreadedService<ServeOptions, FrontControl> {
   protected readonly auditsConfiguration: boolean = true;
   private configuration: ConfigurationWatch | undefined;
@@ -84,12 +88,15 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private tokenAuditor: AdminTokenAuditor | undefined;
   private actors: readonly PlacedActor[] = [];
   private outbound: OutboundSettings | undefined;
+  /** The keys and the public URL that this replica has, for comparison with the others. */
   private provisions: Provisions | undefined;
+  /** Whether PostgreSQL's LISTEN/NOTIFY is connected. Otherwise changes are found by polling. */
   private hintsListening = false;
   /** For each thread, the digest of the policy directory whose settings it uses. */
   private settingsDigests: Readonly<Record<string, string>> = {};
   private withdrawn: Promise<void> | undefined;
-  private last: FrontUpdate;
+  /** The latest update for the HTTP threads, which a restarted thread gets too. */
+  private lastUpdate: FrontUpdate;
   private readonly replica = `rep_${uuidV7(random, clock.wallMs())}`;
   private readonly version = packageVersion();
   private readonly publisher = new StatusPublisher(
@@ -107,7 +114,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     private readonly threadOverrides?: ThreadOverrides,
   ) {
     super(options, log);
-    this.last = {
+    this.lastUpdate = {
       readiness: { ready: false, reasons: ['starting'] },
       status: this.statusOf([]),
       ...this.tokens.known,
@@ -133,6 +140,10 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     this.tokens.close();
   }
 
+  /**
+   * Starts the server: opens keys and storage, then the metrics listener, then all threads, then
+   * competes for the leases, and finally begins to poll readiness.
+   */
   protected async open(): Promise<void> {
     const { options, log } = this;
     const front = chooseFront(options.front, options.uWebSocketsDir);
@@ -174,23 +185,23 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     });
     this.leadership = leadership;
     const onTokens = (): void =>
-      void this.updateHttpThreads({ ...this.last, ...this.tokens.known });
+      void this.updateHttpThreads({ ...this.lastUpdate, ...this.tokens.known });
     await this.tokens.open(options, { clock, random, log, onTokens });
     const metricsUrl = await this.openMetrics(async () => {
       const leases = this.leadership?.inspect() ?? [];
-      const own = await collectMetrics(this.supervisor, leases, this.front, storage);
+      const ownMetrics = await collectMetrics(this.supervisor, leases, this.front, storage);
       const more = [await this.problemMetric.family(), ...(await this.moreMetrics())];
-      return { ...own, others: [...own.others, ...more] };
+      return { ...ownMetrics, others: [...ownMetrics.others, ...more] };
     });
-    const found = await resolveFrontResources(options, evidence.keyring, forActors);
-    this.provisions = provisionsOf(options, forActors, found.modules);
+    const frontResources = await resolveFrontResources(options, evidence.keyring, forActors);
+    this.provisions = provisionsOf(options, forActors, frontResources.modules);
     const supervisor = this.makeSupervisor(
       storage,
       leadership,
       evidence.data,
       counts,
       forActors,
-      found,
+      frontResources,
     );
     this.supervisor = supervisor;
     this.tokenAuditor = new AdminTokenAuditor(this.tokens.loaded.adminTokens, (change) =>
@@ -198,7 +209,12 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     );
     await supervisor.start();
     leadership.start(supervisor);
-    const facts = { pid: process.pid, url: found.url, metricsUrl, backend: options.backend.kind };
+    const facts = {
+      pid: process.pid,
+      url: frontResources.url,
+      metricsUrl,
+      backend: options.backend.kind,
+    };
     this.watchReadiness(facts, this.readinessHooks(supervisor, forActors));
   }
 
@@ -208,13 +224,13 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     evidence: ThreadEvidenceData,
     counts: ThreadCounts,
     forActors: ActorSettings,
-    { url: _url, ...found }: FrontResources,
+    { url: _url, ...frontResources }: FrontResources,
   ): Supervisor<FrontControl> {
     const { options, log, replica, version } = this;
     const { policyDir } = options;
     const front = {
       host: options.listen.host,
-      ...found,
+      ...frontResources,
       publicUrl: options.publicUrl,
       trustedProxies: options.trustedProxies,
       policyDir,
@@ -246,7 +262,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
         onFenced: (fence) => leadership.fenced(fence),
       },
       (started: SupervisedThread<FrontControl>) =>
-        started.call((control) => control.update(this.last) as Promise<void>),
+        started.call((control) => control.update(this.lastUpdate) as Promise<void>),
       () => leadership.held(),
     );
   }
@@ -304,14 +320,14 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     const { ConfigurationWatch } = await import('./configuration/configuration-watch.js');
     this.configuration ??= new ConfigurationWatch(this.options, forActors, supervisor, clock);
     await this.configuration.poll(
-      this.last.status.policy?.digest ?? null,
+      this.lastUpdate.status.policy?.digest ?? null,
       this.tokens.loaded,
       true,
     );
   }
 
   private async updateHttpThreads(update: FrontUpdate): Promise<void> {
-    this.last = update;
+    this.lastUpdate = update;
     await this.supervisor?.eachFront(async (front) => front.update(update));
   }
 
@@ -346,7 +362,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   protected async internalToken(name: string): Promise<string | undefined> {
     if (this.tokens.loaded.adminTokens[0]?.holder === undefined) return undefined;
     const token = this.tokens.issueInternal(name, random);
-    await this.updateHttpThreads({ ...this.last, ...this.tokens.known });
+    await this.updateHttpThreads({ ...this.lastUpdate, ...this.tokens.known });
     return token;
   }
 

@@ -1,11 +1,17 @@
 /**
- * Runs one *admission*: everything that a gateway needs before it forwards a call. It identifies
- * the caller, checks the device's posture, has the policy decide, and takes a *hold*, which
- * reserves the call's cost in its budgets.
+ * Runs one *admission*: everything that a gateway needs before it forwards a call. The steps are:
  *
- * The hold comes last, so that a denial reserves no budget, and its commit also stores the
- * decision. If the call would consume an approval or a mandate, the hold comes before the decision,
- * so that an exhausted budget wastes neither.
+ * 1. Identify the caller.
+ * 2. Check the device's *posture*, which is whether it meets the organization's requirements.
+ * 3. Check the model against the caller's model lists.
+ * 4. Have the policy decide.
+ * 5. Take a *hold*, which reserves the call's estimated cost in its budgets.
+ *
+ * The hold comes last, so that a denial reserves no budget. To save a write, the hold's commit also
+ * stores the audit event of the allow. Steps 4 and 5 swap if the call would use up an approval or a
+ * *mandate* (an approval in advance, for several calls), so that a full budget wastes neither.
+ *
+ * A *recheck* repeats the first two steps for a call that is already running.
  */
 
 import { hash } from 'node:crypto';
@@ -97,13 +103,13 @@ export function actorsReadBy(
 
 /** Admits or denies one call. Never rejects: an error becomes a denial with its code. */
 export async function admit(
-  sent: Infer<typeof admissionRequest>,
+  validated: Infer<typeof admissionRequest>,
   gateway: string,
   context: RouteContext,
   kinds: readonly CredentialKind[],
 ): Promise<Admission> {
-  const request = sent as AdmissionRequest;
-  let found: IdentifiedCaller | undefined;
+  const request = validated as AdmissionRequest;
+  let identity: IdentifiedCaller | undefined;
   try {
     if (request.recheck && (request.decision || request.hold || request.list)) {
       throw new Denial('validation_failed', 'A recheck takes no decision, hold or list.');
@@ -113,44 +119,46 @@ export async function admit(
       // Before the decision, which can use up an approval.
       context.agentTokens.keys.requireEnabled();
     }
-    found = await identify(request, context, kinds);
-    if (found.rejection !== undefined) throw found.rejection;
-    return await new AdmissionChecks(sent.id, request, found, gateway, context).run();
+    identity = await identify(request, context, kinds);
+    if (identity.rejection !== undefined) throw identity.rejection;
+    return await new AdmissionChecks(validated.id, request, identity, gateway, context).run();
   } catch (error) {
     const report =
       error instanceof Denial
         ? { code: error.code, detail: error.message, retryable: false, ...error.facts }
         : await context.reportOf(error, request.recheck ? undefined : request.clientAddress);
-    return { admitted: false, ...found?.identified, ...report };
+    return { admitted: false, ...identity?.identified, ...report };
   }
 }
 
 /** The checks of one admission after its caller is identified, and the state that they share. */
 class AdmissionChecks {
   private posture: Decide['posture'];
+  /** The amounts to reserve, one for each budget that applies. */
   private items: readonly HoldItem[] = [];
   private isHeld = false;
   private usage: Admitted['usage'];
   /** The audit event of an allow that waits for the hold's commit. */
-  private unstored: EvidenceEvent | undefined;
+  private unstoredAllowEvent: EvidenceEvent | undefined;
 
   constructor(
     private readonly id: string,
     private readonly request: AdmissionRequest,
-    private readonly found: IdentifiedCaller,
+    private readonly identity: IdentifiedCaller,
     private readonly gateway: string,
     private readonly context: RouteContext,
   ) {}
 
+  /** Runs steps 2 to 5, and builds the response. Throws `Denial` at the first check that fails. */
   async run(): Promise<Admitted> {
     const { requirePosture, hold, decision: intent, list, callerTokenFor } = this.request;
-    const { identified } = this.found;
-    if (requirePosture && !this.found.isPostureExempt) await this.requireCompliance();
+    const { identified } = this.identity;
+    if (requirePosture && !this.identity.isPostureExempt) await this.requireCompliance();
     const model = hold
       ? { type: 'Model', id: hold.model, aliases: hold.aliases }
       : intent?.resource;
-    const unlisted = model && this.modelDenial(model);
-    if (unlisted !== undefined) throw new Denial('model_not_allowed', unlisted);
+    const modelDenialText = model && this.modelDenial(model);
+    if (modelDenialText !== undefined) throw new Denial('model_not_allowed', modelDenialText);
     const { items = [], lacking } = hold ? planHold(identified.budgets, hold) : {};
     if (lacking !== undefined) throw new Denial('budget_subject_missing', lacking);
     this.items = items;
@@ -160,7 +168,8 @@ class AdmissionChecks {
     const deadlineMs = this.context.clock.monotonicMs() + WRITE_DEADLINE_MS;
     await this.hold().catch(async (error: unknown) => {
       if (error instanceof Denial) throw error;
-      if (intent && this.unstored && !(await this.decideWithoutHold(intent, deadlineMs)))
+      // The hold has failed for another reason than a full budget, so the allow may not be stored.
+      if (intent && this.unstoredAllowEvent && !(await this.decideWithoutHold(intent, deadlineMs)))
         throw error;
       const { detail, retryable } = await this.context.reportOf(error);
       // Everything else has passed, so a gateway that fails open on budgets can go ahead.
@@ -185,25 +194,27 @@ class AdmissionChecks {
   }
 
   /**
-   * Returns why the caller's lists of models exclude a model. Only the gateway knows which of a
-   * model's names are real, so here each must be allowed.
+   * Returns why the caller's model lists exclude a model, unless the gateway applies the lists
+   * itself. A model can have several names, and only the gateway knows which are aliases, so here
+   * every name must be allowed.
    */
   private modelDenial({ type, id, aliases = [] }: Resource): string | undefined {
-    const { modelLists } = this.found.identified;
+    const { modelLists } = this.identity.identified;
     if (modelLists === undefined || this.request.appliesModelLists || !isModelType(type))
       return undefined;
     return [id, ...aliases].map((name) => modelDenial(modelLists, name)).find(Boolean);
   }
 
+  /** Returns the versions of coding agents that the gateway should accept from this device. */
   private clientVersions(): Promise<Admitted['clientVersions']> | undefined {
-    const { device, teams } = this.found.identified.caller;
+    const { device, teams } = this.identity.identified.caller;
     const isModelCall = this.request.audience === MODEL_AUDIENCE && !this.request.recheck;
     if (device === undefined || !isModelCall) return undefined;
     return clientVersionsOf(this.context, device, teams);
   }
 
   private async requireCompliance(): Promise<void> {
-    const { device, key } = this.found.identified.caller;
+    const { device, key } = this.identity.identified.caller;
     if (key !== undefined) {
       const detail = 'A compliant device is required, and this API key is not exempt.';
       throw new Denial('posture_unknown', detail);
@@ -224,10 +235,12 @@ class AdmissionChecks {
   }
 
   /**
-   * Has the policy decide, and throws `Denial` unless it allows the call. With `prepare` as `ask`,
-   * an allow can be left for the hold's commit to store.
+   * Has the policy decide on the `intent`, the call's action and resource. Throws `Denial` unless
+   * it allows the call. `evaluate` is either `decide`, which stores the decision, or `prepare`,
+   * which can return an allow's audit event for the hold to store. Both get a callback to take the
+   * hold early.
    */
-  private async decide(intent: Intent, ask: typeof prepare): Promise<Decision> {
+  private async decide(intent: Intent, evaluate: typeof prepare): Promise<Decision> {
     const { id, gateway, context } = this;
     const { approval, mandate, round } = intent;
     const input = {
@@ -243,7 +256,7 @@ class AdmissionChecks {
       exceptable,
       event,
       ...decision
-    } = await ask(context.ask, input, {
+    } = await evaluate(context.ask, input, {
       idempotency: () => ({
         principal: `gateway:${gateway}`,
         call: `admission ${id}`,
@@ -251,7 +264,7 @@ class AdmissionChecks {
       }),
       hold: () => this.hold(),
     });
-    this.unstored = event;
+    this.unstoredAllowEvent = event;
     if (decision.decision === 'allow') return decision;
     // A concurrent call may have used the approval since the hold was taken.
     if (this.isHeld) await release(context.ask, { gateway, id });
@@ -265,10 +278,12 @@ class AdmissionChecks {
   }
 
   /**
-   * Stores the decision on its own after a failed hold, because a gateway that fails open on
-   * budgets goes ahead. The hold may have been taken, and a denied call must not keep it.
+   * Decides again after a failed hold, and stores the decision on its own. A gateway that fails
+   * open on budgets will forward the call, so the audit log must have the allow. The failed hold
+   * may have been committed nevertheless, so a denial releases it.
    *
-   * After the hold's deadline, it resolves to false and continues in the background.
+   * Resolves to true once the decision is stored. If that takes past the hold's deadline, it
+   * resolves to false and continues in the background.
    */
   private decideWithoutHold(intent: Intent, deadlineMs: number): Promise<boolean> {
     const { id, gateway, context } = this;
@@ -299,20 +314,22 @@ class AdmissionChecks {
    * approval of an identical call.
    */
   private decisionRequest(intent: Intent): Decide {
-    const { identified, credential } = this.found;
+    const { identified, credential } = this.identity;
     const { agent, user = '' } = identified.caller;
     const principal =
       agent === undefined ? { type: 'User', id: user } : { type: 'Agent', id: agent };
     const resource = { type: intent.resource.type, id: this.resourceId(intent) };
-    const all = intent.arguments === undefined ? {} : parseJsonBody(Buffer.from(intent.arguments));
-    if (!isRecord(all)) throw new Denial('validation_failed', 'arguments must be a JSON object.');
+    const parsedArguments =
+      intent.arguments === undefined ? {} : parseJsonBody(Buffer.from(intent.arguments));
+    if (!isRecord(parsedArguments))
+      throw new Denial('validation_failed', 'arguments must be a JSON object.');
     const request = canonicalRequest({ principal, action: intent.action, resource });
     const { aliases } = intent.resource;
     return {
       request: aliases === undefined ? request : { ...request, aliases },
       caller: { type: 'gateway', id: this.gateway },
       credential,
-      arguments: checkedArguments(all as JsonObject),
+      arguments: checkedArguments(parsedArguments as JsonObject),
       ...(this.posture && { posture: this.posture }),
     };
   }
@@ -333,15 +350,17 @@ class AdmissionChecks {
     const { prompt, withUsage, likely } = this.request.hold ?? {};
     const terms = { metered, likely: metered && likely, prompt, withUsage, waits: true } as const;
     const hold = { gateway, id, items, ttlMs, ...terms };
-    const made = await this.context.ask(budgets).hold({ decision: this.unstored, ...hold });
-    this.isHeld = made.allowed;
-    if (made.allowed) {
-      const { amounts } = made;
+    const holdResult = await this.context
+      .ask(budgets)
+      .hold({ decision: this.unstoredAllowEvent, ...hold });
+    this.isHeld = holdResult.allowed;
+    if (holdResult.allowed) {
+      const { amounts } = holdResult;
       if (amounts) this.items = items.map((item, at) => ({ ...item, amount: amounts[at] ?? 0 }));
-      this.usage = made.usage?.map(withResetAt);
+      this.usage = holdResult.usage?.map(withResetAt);
       return;
     }
-    const refusedBy = made.refusedBy.map(withResetAt);
+    const refusedBy = holdResult.refusedBy.map(withResetAt);
     throw new Denial('budget_exhausted', 'A budget is full.', { items, refusedBy });
   }
 }

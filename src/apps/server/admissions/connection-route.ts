@@ -2,6 +2,9 @@
  * Admits a caller to an MCP server, and returns the OAuth access token that its user has connected
  * for that server. No other route returns such a token. It is apart from other admissions, because
  * a refresh can take seconds and would delay their whole batch.
+ *
+ * An admission is the server's check of one call before a gateway forwards it. A connection is a
+ * user's OAuth login at an MCP server, whose tokens Halos stores and refreshes.
  */
 import { optional, string } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';
@@ -68,7 +71,8 @@ export const connectionRoute = (kinds: readonly CredentialKind[]) =>
     // A refresh can take longer than one check of the gateway's token stays fresh.
     verifiesGatewayToken: true,
     asks: 'mutation',
-    // A server up to 1.6 ignores this route's query, but would reject a new field of the body.
+    // In the query because of rolling upgrades: a replica of release 1.6 or earlier ignores this
+    // route's query, but would reject a new field of the body.
     query: fields({
       before: optional(
         word(
@@ -109,7 +113,9 @@ export const connectionRoute = (kinds: readonly CredentialKind[]) =>
       const admitWith = (needs: Needs) => admit({ ...checks, ...needs }, gateway, context, kinds);
       const admitUse = async (): Promise<Admission> => {
         if (query.before === 'tool' && (await context.ask(decisions).requiresUseForTools())) {
-          // A list records nothing and opens no approval, but still finds a caller who is barred.
+          // The tool call's own decision will cover `mcp:use`, so recording an allow here would be
+          // a duplicate. Check with a `list`, which records nothing and opens no approval. Only if
+          // that denies the server, fall through to a decision, which records the denial.
           const listed = await admitWith({ list: { action: USE_ACTION, resources: [resource] } });
           if (!listed.admitted || listed.denied?.length === 0) return listed;
         }
@@ -118,6 +124,7 @@ export const connectionRoute = (kinds: readonly CredentialKind[]) =>
       const result = await (statusOnly ? admitWith({ recheck: true }) : admitUse());
       if (!result.admitted) return { status: 200, body: result };
       const access = await accessOf(result.caller.user, body, context);
+      // Again, because the gateway may have been revoked during a slow refresh.
       await verifyGateway();
       const page = context.connections.flow.pageOf(server);
       return { status: 200, body: { ...result, connection: { ...access, page } } };

@@ -1,4 +1,9 @@
-/** Determines an admission's caller from its credential, which is checked only here. */
+/**
+ * Determines an admission's caller from its credential, which is checked only here.
+ *
+ * An admission is the server's check of one call before a gateway forwards it. The credential is an
+ * agent token, a device credential, or of a kind that a module adds (`kinds`), such as an API key.
+ */
 
 import { agentContextOf, callerOf, holderOf, isFor } from '#actors/agents/claims.js';
 import { agents } from '#actors/agents/contract.js';
@@ -33,8 +38,8 @@ const DEVICE_CREDENTIAL: Identifier = { identify: identifyDevice, reads: [device
 
 /** Selects a credential's kind by its prefix. A JWT is an agent token. */
 export function kindOf(credential: string, kinds: readonly CredentialKind[]): Identifier {
-  const added = kinds.find(({ prefix }) => credential.startsWith(prefix));
-  return added ?? (credential.startsWith('eyJ') ? AGENT_TOKEN : DEVICE_CREDENTIAL);
+  const moduleKind = kinds.find(({ prefix }) => credential.startsWith(prefix));
+  return moduleKind ?? (credential.startsWith('eyJ') ? AGENT_TOKEN : DEVICE_CREDENTIAL);
 }
 
 /**
@@ -52,12 +57,13 @@ export async function identify(
     credential,
     isPostureExempt = false,
     rejection,
-    ...found
+    ...identification
   } = await kind.identify(request, context);
-  const budgets = budgetsOf(found.caller, request, context.settings.of(budgetsFile));
-  const ofTeams = modelListsOf(context.settings.of(teamsFile), found.caller.teams);
-  const identified = { budgets, ...found };
-  if (ofTeams.length > 0) identified.modelLists = [...(found.modelLists ?? []), ...ofTeams];
+  const budgets = budgetsOf(identification.caller, request, context.settings.of(budgetsFile));
+  const teamModelLists = modelListsOf(context.settings.of(teamsFile), identification.caller.teams);
+  const identified = { budgets, ...identification };
+  if (teamModelLists.length > 0)
+    identified.modelLists = [...(identification.modelLists ?? []), ...teamModelLists];
   return { identified, credential, isPostureExempt, rejection };
 }
 
@@ -89,7 +95,9 @@ async function identifyAgent(
   const token = { exp: request.recheck ? Infinity : claims.exp, halo: claims.halo };
   const { teams, watch } = await ask(agents).identify({ caller, token, targets });
   const isSignIn = claims.halo.hook !== undefined;
-  // Beside an older replica, the client may have started without its hook.
+  // A sign-in is a coding agent that logs in without `halod`, and gets its hook from the server.
+  // During a rolling upgrade, an older replica cannot serve that hook, so the client may have
+  // started without it. Its token is therefore rejected until every replica can.
   if (isSignIn && !(isSignInOn(settings) && (await doAllReplicasServeSignIns()))) {
     throw problemError(agentProblems.audience_mismatch, deviceProblems.agent_sign_in_off.detail);
   }

@@ -1,7 +1,10 @@
 /**
- * Confirms admissions that took longer than an authentication stays fresh, so that a revocation in
- * the meantime still stops the call. Their decisions and holds are committed, so only the
- * credentials are read again.
+ * Confirms admissions (the checks of calls that a gateway wants to forward) whose response is late.
+ * An authentication counts as fresh only briefly. If the batch took longer, as with a slow commit,
+ * a caller may have been revoked meanwhile, and its call must still stop.
+ *
+ * The policy decisions and the holds, which reserve budget, are already committed. So only the
+ * credentials are checked again, and the hold of a call that now fails is released.
  */
 import type { Infer } from 'superstruct';
 import type { CredentialKind } from '#actors/agents/credential-kind.js';
@@ -36,12 +39,12 @@ export class LateAdmissions implements LateAnswer {
    */
   async recheck(): Promise<Answer> {
     const admissions = [...this.batch.results];
-    const standings = new Map<string, Promise<Admission>>();
+    const checksByCredential = new Map<string, Promise<Admission>>();
     const rechecks = this.proceeding().map(async ([at, request]) => {
-      const standing = await this.standingOf(request, standings);
-      if (standing.admitted) return;
-      if (standing.retryable) throw problemError(httpProblems.stale, standing.detail);
-      admissions[at] = standing;
+      const rechecked = await this.recheckCredential(request, checksByCredential);
+      if (rechecked.admitted) return;
+      if (rechecked.retryable) throw problemError(httpProblems.stale, rechecked.detail);
+      admissions[at] = rechecked;
       this.release(request);
     });
     await Promise.all(rechecks);
@@ -60,17 +63,20 @@ export class LateAdmissions implements LateAnswer {
   }
 
   /** Checks a call's credential again. Calls with the same credential share one check. */
-  private standingOf(request: Request, known: Map<string, Promise<Admission>>): Promise<Admission> {
+  private recheckCredential(
+    request: Request,
+    checksByCredential: Map<string, Promise<Admission>>,
+  ): Promise<Admission> {
     const { id, credential, audience, clientAddress, requireAgent, requirePosture } = request;
     const checks = { credential, audience, requireAgent, requirePosture };
     const key = JSON.stringify(checks);
-    let standing = known.get(key);
-    if (standing === undefined) {
+    let rechecked = checksByCredential.get(key);
+    if (rechecked === undefined) {
       const recheck = { id, clientAddress, recheck: true, ...checks };
-      standing = admit(recheck, this.batch.gateway, this.context, this.kinds);
-      known.set(key, standing);
+      rechecked = admit(recheck, this.batch.gateway, this.context, this.kinds);
+      checksByCredential.set(key, rechecked);
     }
-    return standing;
+    return rechecked;
   }
 
   /**

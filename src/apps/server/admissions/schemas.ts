@@ -1,4 +1,10 @@
-/** The wire format of admissions. The SDK's `admission-types.ts` mirrors it as types. */
+/**
+ * The wire format of admissions. The SDK's `admission-types.ts` mirrors it as types.
+ *
+ * An admission is the server's check of one call before a gateway forwards it. It can include a
+ * policy `decision`, a `hold` that reserves budget, and a `list` of resources to filter by the
+ * policy.
+ */
 import { array, optional, string } from 'superstruct';
 import { AMOUNT_MAX, budget, holdItem, madeHold, UNITS } from '#actors/budgets/schemas.js';
 import { mandateId } from '#actors/decisions/mandates/schemas.js';

@@ -76,13 +76,16 @@ async function refreshSignIn(refreshToken: string, context: RouteContext): Promi
   return await grant(device, refreshToken, context);
 }
 
+/** Issues the access token of a sign-in, and returns it with the refresh token. */
 async function grant(
   { id }: SignInDevice,
   refreshToken: string,
   context: RouteContext,
 ): Promise<Granted> {
   const { agentTokens } = context;
-  // A hook that an outage skips would let a placeholder overwrite the real secret.
+  // The guard lets the gateway replace secrets with placeholders, and relies on the hook to deny
+  // tool calls that contain one. If an outage skipped the hook, a tool could write a placeholder
+  // over the real secret. So the guard is declared only if an outage denies calls.
   const hasGuard = (await hookSettingsOf(context))?.onOutage === 'deny';
   const token = await agentTokens.issuePersonal({
     root: { type: 'device', id },

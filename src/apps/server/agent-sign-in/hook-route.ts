@@ -2,6 +2,9 @@
  * The HTTP hook of a coding agent that has signed in without `halod`. It does on the server what
  * `halod hook` does on a device: it splits a tool call into actions, has them decided, waits for
  * any approver, and responds in the agent's format.
+ *
+ * A call with the placeholder of a secret that the gateway has hidden is always denied. In observe
+ * mode, the policy's denials are only recorded, and just kills stop a call.
  */
 
 import { optional } from 'superstruct';
@@ -82,11 +85,11 @@ export const hookRoute = defineRoute({
       return { status: 200, body: denialBody(text) };
     }
     // Observe mode blocks an event that it cannot read only for a kill.
-    const decided = typeof call === 'string' ? UNREADABLE : call;
+    const callToDecide = typeof call === 'string' ? UNREADABLE : call;
     const device = { type: 'device', id: caller.device, user: caller.user } as const;
     const hook = { caller, deadlineMs, interruption: () => request.interruption() };
     return answerOf(
-      await decideAndWait(() => decideHookCall(decided, device, context), hook, context),
+      await decideAndWait(() => decideHookCall(callToDecide, device, context), hook, context),
     );
   },
 });

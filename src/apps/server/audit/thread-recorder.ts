@@ -1,7 +1,10 @@
 /**
- * Audit logging for one actor thread: keys, masking, the recorder, and how storage creates and
- * appends events. All threads of a process share two numbers: how often events were added to the
- * outbox, and whether adding is allowed.
+ * Audit logging for one actor thread. An audited write stores its event in the outbox, in the same
+ * commit. The chainer actor later signs the events and appends them to the hash chain. In code, the
+ * audit log is called "evidence".
+ *
+ * All threads of a process share two numbers in memory: `ENQUEUED` counts additions to the outbox,
+ * so that the chainer notices them, and `ALLOWED` is set while the chainer permits new events.
  */
 
 import { SIGNATURE_BYTES, type SignBatch, signHashes } from '#actors/audit-chain/cpu-tasks.js';
@@ -43,8 +46,11 @@ const WORKERS_MAX = 2;
 const SIGNING_BATCH_MIN = 64;
 
 export interface ThreadEvidence {
+  /** Creates the events that actors commit. */
   readonly recorder: EvidenceRecorder;
+  /** What storage needs to seal events in the outbox, and to link them into the chain. */
   readonly store: StoreEvidence;
+  /** What the chainer actor needs. */
   readonly chaining: ChainingEnvironment;
   close(): Promise<void>;
 }
@@ -90,13 +96,13 @@ export function threadEvidence(
  */
 async function signBatch(pool: CpuPool, { hashes, ...key }: SignBatch): Promise<Uint8Array[]> {
   if (hashes.length < SIGNING_BATCH_MIN) return signaturesIn(signHashes({ ...key, hashes }));
-  const each = Math.ceil(hashes.length / WORKERS_MAX);
-  const parts: Promise<Uint8Array>[] = [];
-  for (let first = 0; first < hashes.length; first += each) {
-    const batch = { ...key, hashes: hashes.slice(first, first + each) };
-    parts.push(pool.run<Uint8Array>('signHashes', batch));
+  const hashesPerWorker = Math.ceil(hashes.length / WORKERS_MAX);
+  const signing: Promise<Uint8Array>[] = [];
+  for (let first = 0; first < hashes.length; first += hashesPerWorker) {
+    const batch = { ...key, hashes: hashes.slice(first, first + hashesPerWorker) };
+    signing.push(pool.run<Uint8Array>('signHashes', batch));
   }
-  return (await Promise.all(parts)).flatMap(signaturesIn);
+  return (await Promise.all(signing)).flatMap(signaturesIn);
 }
 
 function signaturesIn(bytes: Uint8Array): Uint8Array[] {

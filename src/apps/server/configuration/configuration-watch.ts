@@ -28,13 +28,19 @@ const FILES_POLL_MS = 2_000;
 
 type PolicyVersion = Pick<NotePolicy, 'digest' | 'commit'>;
 
+/**
+ * Polls two things: the active policy's digest, and the settings (startup options, tokens and
+ * secret files). Each new version waits in a `VersionQueue` until the replica is ready, and is then
+ * sent to the catalog actor, which records the change.
+ */
 export class ConfigurationWatch {
+  /** The files that could not be read at the last poll, for the replica's status. */
   rejected: readonly RejectedFile[] = [];
   private readonly files: readonly ReloadedFile[];
   private readonly policies: VersionQueue<PolicyVersion>;
   private readonly settings: VersionQueue<readonly Setting[]>;
-  /** The last valid content of each file. */
-  private readonly keys = new Map<string, Setting>();
+  /** The setting derived from each secret file's last valid content. */
+  private readonly secretSettings = new Map<string, Setting>();
   private startup: readonly Setting[] | undefined;
   private lastDigest: string | null = null;
   private lastSettings = '';
@@ -72,12 +78,12 @@ export class ConfigurationWatch {
 
   private async pollFiles(tokens: KnownTokens): Promise<void> {
     if (this.clock.monotonicMs() < this.filesDueMs) return;
-    // A read that hangs must not be joined by more.
+    // No further poll is due until this one ends, so that reads do not pile up if one hangs.
     this.filesDueMs = Number.POSITIVE_INFINITY;
     this.rejected = await this.readFiles();
     this.filesDueMs = this.clock.monotonicMs() + FILES_POLL_MS;
     this.startup ??= await startupSettings(this.options);
-    const settings = [...tokenSettings(tokens), ...this.keys.values(), ...this.startup];
+    const settings = [...tokenSettings(tokens), ...this.secretSettings.values(), ...this.startup];
     const text = JSON.stringify(settings);
     if (text !== this.lastSettings) this.settings.add(boundedSettings(settings));
     this.lastSettings = text;
@@ -90,7 +96,8 @@ export class ConfigurationWatch {
     for (const { name, path, read } of [...this.files, ...named]) {
       try {
         const secret = await read(path);
-        if (name !== undefined) this.keys.set(name, secretSetting(`keys: ${name}`, secret));
+        if (name !== undefined)
+          this.secretSettings.set(name, secretSetting(`keys: ${name}`, secret));
       } catch (error) {
         rejected.push({ file: path, reason: (error as Error).message });
       }
@@ -98,6 +105,10 @@ export class ConfigurationWatch {
     return rejected;
   }
 
+  /**
+   * Records a policy with its difference from the last recorded one. Returns true once it is
+   * recorded.
+   */
   private async recordPolicy({ digest, commit: synced }: PolicyVersion): Promise<boolean> {
     const found = await this.supervisor.ask(catalogs.name, 'recordedPolicy', digest);
     const { recorded, versions } = found as RecordedPolicy;

@@ -1,6 +1,9 @@
 /**
  * For the preview of a policy edit: compares the limits of one caller before and after the edit,
  * and marks the changes that deserve attention.
+ *
+ * A caller is a user, an agent or an API key. A mark flags a change as a new `denial`, as
+ * `unlimited` spend, or as a large `rise`.
  */
 import { convertedAmount } from '#actors/budgets/amounts.js';
 import type { EffectiveLimits } from '#actors/budgets/contract.js';
@@ -30,6 +33,7 @@ export function plainChange(text: string, mark?: Change['mark']): Change {
   return { mark, text, cell: text };
 }
 
+/** Lists the changes in each of the caller's budgets, in its denial, and in its paying team. */
 export function callerChanges(old: EffectiveLimits, next: EffectiveLimits): Change[] {
   const names = new Set([...old.budgets, ...next.budgets].map(({ name }) => name));
   const find = ({ budgets }: EffectiveLimits, name: string) =>
@@ -55,6 +59,7 @@ export function callerChanges(old: EffectiveLimits, next: EffectiveLimits): Chan
   return changes;
 }
 
+/** Whether the limit is an override for this one caller, and so private. */
 function isIndividual(limit: Limit | undefined): boolean {
   if (limit === undefined || limit.per === 'team' || limit.per === 'all') return false;
   return limit.origin === 'own' || limit.setFor !== undefined;

@@ -40,11 +40,11 @@ const PENDING_MS_MAX = 91 * DAY_MS;
 /** The time for all lookups of one response. A poll of the console continues from the cache. */
 const LOOKUPS_MS_MAX = 2_000;
 const CACHED_MAX = 1_000;
-/** The records of releases up to 1.6 have an edit's subject only in their summary. */
+/** Extracts an edit's subject from its summary, for records that release 1.6 or earlier wrote. */
 const OLDER_SUBJECT = /^\w+ the (?:team|budget|role \w+ \w+ the (?:user|group)) (.*)$/;
 
 /** The requests by the change's ref, cached once no later record can alter the result. */
-const settled = new RecentMap<string, ChangeRequest[]>(CACHED_MAX);
+const finalRequests = new RecentMap<string, ChangeRequest[]>(CACHED_MAX);
 /** The digests of files' texts, by the digest of their policy and their name. */
 const fileDigests = new RecentMap<string, string>(CACHED_MAX);
 
@@ -54,27 +54,29 @@ export async function changeRequests(
   records: readonly ChainedRecord[],
 ): Promise<ChangeRequest[]> {
   const reader = new RequestReader(context);
-  const found: ChangeRequest[] = [];
+  const results: ChangeRequest[] = [];
   for (const { text } of records.filter((one) => one.text.includes(CONFIG_CHANGED))) {
     const change = parsed(text);
     const atMs = Date.parse(change.at);
     if (filesOf(change).length === 0 || Number.isNaN(atMs)) continue;
     // The records themselves matter more than their requests, so a failed lookup fails no page.
     const requests =
-      settled.get(change.ref) ?? (await reader.requestsBehind(change).catch(() => undefined));
+      finalRequests.get(change.ref) ?? (await reader.requestsBehind(change).catch(() => undefined));
     if (requests === undefined) continue;
-    if (context.clock.wallMs() > atMs + 2 * NEAR_MS) settled.set(change.ref, requests);
-    found.push(...requests);
+    if (context.clock.wallMs() > atMs + 2 * NEAR_MS) finalRequests.set(change.ref, requests);
+    results.push(...requests);
   }
-  return found;
+  return results;
 }
 
 /** Whether a change concerns what a request was about. */
 function concerns(change: AuditRecord, request: AuditRecord): boolean {
   const subject = subjectOf(request);
-  const own = changesOf(change).filter((one) => fileOf(one) === fieldOf(request, 'file'));
-  if (subject === '') return own.some(({ setting }) => setting.endsWith('hooks.mode'));
-  return own.flatMap(namesIn).some((name) => canonicalUser(name) === canonicalUser(subject));
+  const fileChanges = changesOf(change).filter((one) => fileOf(one) === fieldOf(request, 'file'));
+  if (subject === '') return fileChanges.some(({ setting }) => setting.endsWith('hooks.mode'));
+  return fileChanges
+    .flatMap(namesIn)
+    .some((name) => canonicalUser(name) === canonicalUser(subject));
 }
 
 /**
@@ -110,7 +112,7 @@ class RequestReader {
    */
   async requestsBehind(change: AuditRecord): Promise<ChangeRequest[]> {
     const files = filesOf(change);
-    const found: ChangeRequest[] = [];
+    const results: ChangeRequest[] = [];
     for (const ended of await this.near(change, 'policy.edit-ended')) {
       const isApplied = fieldOf(ended, 'outcome') === 'applied';
       if (!isApplied || !files.includes(fieldOf(ended, 'file'))) continue;
@@ -123,7 +125,7 @@ class RequestReader {
       });
       const match = request && (await this.changeBy(request, ended));
       if (request === undefined || match?.ref !== change.ref) continue;
-      found.unshift({
+      results.unshift({
         change: change.ref,
         ref: request.ref,
         by: initiator(request.by),
@@ -132,10 +134,13 @@ class RequestReader {
         exact: match.exact,
       });
     }
-    return found;
+    return results;
   }
 
-  /** The change with which an applied edit took effect, if the log shows which one that is. */
+  /**
+   * Finds the change with which an applied edit took effect: the first later one that leaves the
+   * file with the previewed text, or for a pull request the nearest one about the same subject.
+   */
   private async changeBy(
     request: AuditRecord,
     ended: AuditRecord,
@@ -187,18 +192,18 @@ class RequestReader {
     const key = JSON.stringify(search);
     const known = this.searches.get(key);
     if (known !== undefined) return known;
-    const found: AuditRecord[] = [];
+    const results: AuditRecord[] = [];
     for (let next = search; ; ) {
       this.requireTime();
       const { records, nextBeforeSeq, omitted = [] } = await tailWithArchives(this.context, next);
-      found.push(...records.map(({ text }) => parsed(text)));
-      if (found.length >= search.limit) break;
+      results.push(...records.map(({ text }) => parsed(text)));
+      if (results.length >= search.limit) break;
       if (omitted.length > 0) throw new Error('an archive could not be searched');
       if (nextBeforeSeq === undefined) break;
       next = { ...search, beforeSeq: nextBeforeSeq };
     }
-    this.searches.set(key, found);
-    return found;
+    this.searches.set(key, results);
+    return results;
   }
 
   private requireTime(): void {

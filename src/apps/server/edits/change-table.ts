@@ -1,6 +1,9 @@
 /**
  * For the preview of a policy edit: presents the changes of callers' limits as a table, as
  * sentences, and in Markdown for a pull request.
+ *
+ * A `LimitChange` is one change with the group of callers that it affects. Its mark flags it for
+ * attention, such as a new denial. A private change reveals an individual's limit or usage.
  */
 import type { changeRow } from '#actors/edits/schemas.js';
 import { code } from '#delivery/pull-requests/proposal.js';
@@ -20,8 +23,11 @@ const CELL_LENGTH_MAX = 150;
 
 const MARK_WORDS = { denial: 'Denied', unlimited: 'No budget', rise: 'Large rise' };
 
-/** Joins a private and a public group of the same change, and the groups beyond `max`. */
-function listed(changes: readonly LimitChange[], max: number): LimitChange[] {
+/**
+ * Merges the groups that have the same change, and orders them by mark. Beyond `max` groups of one
+ * mark, the rest become a single "Other limits change".
+ */
+function groupsToShow(changes: readonly LimitChange[], max: number): LimitChange[] {
   const same = new Map<string, LimitChange[]>();
   for (const one of changes) {
     const key = `${one.text} ${one.cell}`;
@@ -49,7 +55,7 @@ function unionOf(all: readonly LimitChange[]): Pick<LimitChange, 'callers' | 'te
 }
 
 export function changeRows(changes: readonly LimitChange[]): Row[] {
-  return listed(changes, ROWS_MAX).map(({ mark, budget, cell, callers, teams }) => ({
+  return groupsToShow(changes, ROWS_MAX).map(({ mark, budget, cell, callers, teams }) => ({
     group: groupText(teams),
     callers: callers.length,
     names: callers.toSorted().slice(0, LISTED_MAX),
@@ -67,7 +73,7 @@ function groupText(teams: LimitChange['teams']): string {
 }
 
 export function changeSentences(changes: readonly LimitChange[]): Consequence[] {
-  return listed(changes, SENTENCES_MAX).flatMap(({ mark, text, callers }) => {
+  return groupsToShow(changes, SENTENCES_MAX).flatMap(({ mark, text, callers }) => {
     const sentences = naming(text, callers);
     if (mark === undefined) return sentences;
     return marked(mark === 'denial' ? 'denial' : 'warning', sentences);

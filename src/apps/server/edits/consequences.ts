@@ -41,6 +41,7 @@ type Effects = Pick<
 
 const NO_ONE = 'This changes nothing for any user, agent or API key that Halos knows.';
 
+/** Returns the parsed settings of one policy file, before and after the edit. */
 function versionsOf<Settings>(
   { settings }: EditPlan,
   { name, absent }: SettingsFile<Settings>,
@@ -101,6 +102,11 @@ export async function limitChangesOf(
   return limitChanges(ask, { teams: oldTeams, budgets: oldBudgets }, { teams, budgets }, ending);
 }
 
+/**
+ * Builds the preview from the effects on the team's members, on each caller's limits, and on
+ * budgets, roles or hooks. An override of one subject's limit can hide the edited limit, so the
+ * preview also reports those, and which of them the edit would end.
+ */
 export async function effectsOf(
   plan: EditPlan & EditMethod,
   context: RouteContext,
@@ -111,22 +117,25 @@ export async function effectsOf(
   const pending = (await ask(edits).list()).filter(
     ({ state, file }) => state === 'pending' && file === plan.checked.file,
   );
-  const isAhead = plan.checked.policy !== context.settings.digest;
-  const hiding = await hidingOverrides(plan, ask);
-  const changes = await limitChangesOf(plan, ask, hiding.ending);
-  const ofTeam = team ? await teamConsequences(context, team, ...versionsOf(plan, teamsFile)) : [];
-  const ofOthers = [
+  const hasInactiveChanges = plan.checked.policy !== context.settings.digest;
+  const overrides = await hidingOverrides(plan, ask);
+  const changes = await limitChangesOf(plan, ask, overrides.ending);
+  const teamEffects = team
+    ? await teamConsequences(context, team, ...versionsOf(plan, teamsFile))
+    : [];
+  const otherEffects = [
     ...(budget ? await budgetConsequences(context, budget, ...versionsOf(plan, budgetsFile)) : []),
     ...(role ? await roleConsequences(ask, role, ...versionsOf(plan, rolesFile)) : []),
     ...(hooks ? [await hookConsequence(ask, hooks.mode)] : []),
   ];
   // Only gateways know whom a budget without `per` charges.
   const isUncertain = budget && !versionsOf(plan, budgetsFile)[1].get(budget.name)?.per;
-  const affectsNoOne = !isUncertain && changes.length + ofTeam.length + ofOthers.length === 0;
+  const affectsNoOne =
+    !isUncertain && changes.length + teamEffects.length + otherEffects.length === 0;
   const remarks = [
     ...(affectsNoOne ? [NO_ONE] : []),
-    ...hiding.consequences,
-    ...ofOthers,
+    ...overrides.consequences,
+    ...otherEffects,
     ...(role?.action === 'grant' && role.kind === 'user'
       ? await unknownUsers(ask, [role.name])
       : []),
@@ -135,14 +144,14 @@ export async function effectsOf(
       'This ignores pending changes of the file, which may conflict',
       pending.map(({ summary }) => summary),
     ),
-    ...(isAhead ? ['The directory has other changes that are not active yet.'] : []),
+    ...(hasInactiveChanges ? ['The directory has other changes that are not active yet.'] : []),
   ];
   return {
-    ...previewFields([...ofTeam, ...changeSentences(changes), ...remarks]),
+    ...previewFields([...teamEffects, ...changeSentences(changes), ...remarks]),
     changes: changeRows(changes),
-    remarks: [...ofTeam, ...remarks].map(textOf),
-    nameLists: nameLists([...ofTeam, ...remarks]),
-    endsOverrides: hiding.ending.length > 0,
+    remarks: [...teamEffects, ...remarks].map(textOf),
+    nameLists: nameLists([...teamEffects, ...remarks]),
+    endsOverrides: overrides.ending.length > 0,
     affectsNoOne,
   };
 }

@@ -26,7 +26,13 @@ interface PricedModel extends ServedModel {
 
 type Gateways = readonly { readonly models: readonly PricedModel[] }[];
 
-/** What happens to a call of one model. */
+/**
+ * What happens to a call of one model:
+ * - `unlisted`: the caller's model lists deny it.
+ * - `unchargeable`: a budget covers it but cannot charge this caller, so it is denied.
+ * - `limited`: a budget is charged.
+ * - `unlimited`: no budget covers it.
+ */
 type Access = 'unlisted' | 'unchargeable' | 'limited' | 'unlimited';
 
 /** Stands for the models that no budget names, while no gateway lists any. */
@@ -37,9 +43,13 @@ const NAMED_MODELS_MAX = 3;
  */
 const RESTARTING: readonly CallerBudget['per'][] = ['prompt', 'root'];
 
-/** Many callers share their lists and budgets, so each combination is evaluated once. */
+/**
+ * Compares callers under the budgets `before` and `after` an edit, for the paid models that the
+ * gateways serve. Many callers share their lists and budgets, so each combination is evaluated
+ * once.
+ */
 export class ModelComparison {
-  private readonly paid: readonly ServedModel[];
+  private readonly paidModels: readonly ServedModel[];
   private readonly results = new Map<string, Change[]>();
 
   constructor(
@@ -51,8 +61,8 @@ export class ModelComparison {
     const patterns = [...before.values(), ...after.values()].flatMap(({ models = [] }) => models);
     const all: readonly PricedModel[] =
       served.length > 0 ? served : [...patterns, OTHER_MODELS].map((name) => ({ name }));
-    const paid = all.filter(({ price }) => price?.input !== 0 || price.output !== 0);
-    this.paid = [...new Map(paid.map((model) => [model.name, model])).values()];
+    const paidModels = all.filter(({ price }) => price?.input !== 0 || price.output !== 0);
+    this.paidModels = [...new Map(paidModels.map((model) => [model.name, model])).values()];
   }
 
   changesOf(caller: LimitedCaller, old: EffectiveLimits, next: EffectiveLimits): Change[] {
@@ -88,18 +98,18 @@ export class ModelComparison {
     old: EffectiveLimits,
     next: EffectiveLimits,
   ): Change[] {
-    const were = this.accessOf(old, chargedOf(this.before, old, isWorkload));
-    const willBe = this.accessOf(next, chargedOf(this.after, next, isWorkload));
-    const becoming = (access: Access, from: readonly Access[]): string => {
-      const found = this.paid.filter(
-        (_, at) => willBe[at] === access && from.some((one) => one === were[at]),
+    const accessBefore = this.accessOf(old, chargedOf(this.before, old, isWorkload));
+    const accessAfter = this.accessOf(next, chargedOf(this.after, next, isWorkload));
+    const modelsBecoming = (access: Access, from: readonly Access[]): string => {
+      const found = this.paidModels.filter(
+        (_, at) => accessAfter[at] === access && from.some((one) => one === accessBefore[at]),
       );
-      return found.length === this.paid.length ? 'any model' : namesText(found);
+      return found.length === this.paidModels.length ? 'any model' : namesText(found);
     };
-    const unlimited = becoming('unlimited', ['unlisted', 'unchargeable', 'limited']);
-    const denied = becoming('unchargeable', ['limited', 'unlimited']);
+    const unlimited = modelsBecoming('unlimited', ['unlisted', 'unchargeable', 'limited']);
+    const denied = modelsBecoming('unchargeable', ['limited', 'unlimited']);
     const changes: Change[] = [];
-    if (this.paid.length === 0) return changes;
+    if (this.paidModels.length === 0) return changes;
     if (unlimited !== '') {
       changes.push(plainChange(`No budget will limit spend on ${unlimited}`, 'unlimited'));
     }
@@ -112,7 +122,7 @@ export class ModelComparison {
   }
 
   private accessOf({ modelLists }: EffectiveLimits, charged: readonly CallerBudget[]): Access[] {
-    return this.paid.map((model) => {
+    return this.paidModels.map((model) => {
       const real = listedName(model);
       if (!allowsModel(modelLists, real)) return 'unlisted';
       const cost = { model: model.name, aliases: [real], amounts: { microusd: 1 } };
@@ -128,7 +138,10 @@ function signatureOf({ budgets, modelLists, denial }: EffectiveLimits): unknown 
   return [budgets.map(({ name }) => name), lists, denial];
 }
 
-/** The budgets as an admission would see them. One that has no row cannot charge the caller. */
+/**
+ * Returns the budgets as a gateway's call would meet them. A budget that is absent from the
+ * caller's `limits` gets no `subject`, which means that it cannot charge this caller.
+ */
 function chargedOf(
   defined: KnownBudgets,
   limits: EffectiveLimits,

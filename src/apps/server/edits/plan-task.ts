@@ -45,13 +45,17 @@ export async function planEdit({ path, files, change }: PlanInput): Promise<Edit
   }
   if (text === undefined) return `this would not change ${file}`;
   const after = checkFiles([...files.filter(({ name }) => name !== file), { name: file, text }]);
-  // Usually there is nothing to compare, which saves half of the time.
-  let known: CheckedPolicy | undefined;
+  // The unedited policy is validated only if there are warnings or failed tests to compare with.
+  // Usually there are none, which saves half of the time.
+  let checkedBefore: CheckedPolicy | undefined;
   const before = (): CheckedPolicy => {
-    known ??= checkFiles(files);
-    return known;
+    checkedBefore ??= checkFiles(files);
+    return checkedBefore;
   };
-  const found = [issuesOf(after, before), await testsOf(join(path, 'tests.yaml'), after, before)];
+  const findings = [
+    issuesOf(after, before),
+    await testsOf(join(path, 'tests.yaml'), after, before),
+  ];
   const patch = createTwoFilesPatch(
     `a/${file}`,
     `b/${file}`,
@@ -72,8 +76,11 @@ export async function planEdit({ path, files, change }: PlanInput): Promise<Edit
     },
     text,
     diff: patch.slice(patch.indexOf('--- ')),
-    errors: found.flatMap(({ errors }) => errors).slice(0, LISTED_MAX),
-    notes: [...notesOn(change, after), ...found.flatMap(({ notes }) => notes)].slice(0, LISTED_MAX),
+    errors: findings.flatMap(({ errors }) => errors).slice(0, LISTED_MAX),
+    notes: [...notesOn(change, after), ...findings.flatMap(({ notes }) => notes)].slice(
+      0,
+      LISTED_MAX,
+    ),
     settings: { before: readSettings(files, SETTINGS_FILES, []), after: after.ready?.settings },
   };
 }

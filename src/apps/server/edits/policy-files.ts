@@ -1,4 +1,10 @@
-/** Reads and replaces the files of `--policy-dir` for the edits actor. */
+/**
+ * Reads and replaces the files of `--policy-dir` for the edits actor.
+ *
+ * An edit is planned first, on a worker: the plan has the new text and its validation. `write` then
+ * creates a hidden draft and renames it over the file. After an interruption, `recover` removes the
+ * draft and returns the file's text.
+ */
 import { constants } from 'node:fs';
 import { access, lstat, open, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -59,7 +65,7 @@ export class PolicyFiles implements EditablePolicy {
 
   /** Returns why the server must not replace the file itself, or undefined if it may. */
   async whyUnwritable(file: string): Promise<string | undefined> {
-    const [directory, origin, volume, own] = await Promise.all(
+    const [directory, origin, volume, fileStats] = await Promise.all(
       ['', ORIGIN_FILE, VOLUME_DATA, file].map((name) =>
         lstat(resolve(this.path, name)).catch(() => undefined),
       ),
@@ -69,12 +75,14 @@ export class PolicyFiles implements EditablePolicy {
     }
     try {
       await access(this.path, constants.W_OK);
-      if (own !== undefined) await access(join(this.path, file), constants.W_OK);
+      if (fileStats !== undefined) await access(join(this.path, file), constants.W_OK);
     } catch (error) {
       return `the server may not replace ${file} (${(error as NodeJS.ErrnoException).code})`;
     }
     // Root passes the check above.
-    return own !== undefined && (own.mode & 0o222) === 0 ? `${file} is read-only` : undefined;
+    return fileStats !== undefined && (fileStats.mode & 0o222) === 0
+      ? `${file} is read-only`
+      : undefined;
   }
 
   async write(change: CheckedChange): Promise<void> {
@@ -83,7 +91,7 @@ export class PolicyFiles implements EditablePolicy {
     const bytes = await editedBytes(previewedEdit(change), await read(file), read);
     if (bytes === undefined) return;
     await this.writeDraft(file, bytes);
-    // As late as possible, because an editor takes no lock.
+    // Check for other changes just before the rename, because a text editor takes no lock.
     if (policyDigest(await readPolicyDirectory(this.path)) !== change.policy) {
       throw new Error('the policy’s files changed meanwhile');
     }

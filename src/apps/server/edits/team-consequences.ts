@@ -23,27 +23,28 @@ export async function teamConsequences(
 ): Promise<Consequence[]> {
   const [old, next] = [before, after].map(({ all }) => all.find((team) => team.name === name));
   const { ask } = context;
-  const listed = [...(old?.users ?? []), ...(next?.users ?? [])];
-  const users = (await knownUsers(ask, listed)).map(({ user }) => user);
-  const were = new Map(await ask(agents).teamsUnder({ teams: before, users }));
-  const willBe = new Map(await ask(agents).teamsUnder({ teams: after, users }));
-  const members = (byUser: typeof were, team: Team | undefined): string[] => [
+  const namedUsers = [...(old?.users ?? []), ...(next?.users ?? [])];
+  const users = (await knownUsers(ask, namedUsers)).map(({ user }) => user);
+  const teamsBefore = new Map(await ask(agents).teamsUnder({ teams: before, users }));
+  const teamsAfter = new Map(await ask(agents).teamsUnder({ teams: after, users }));
+  const members = (byUser: typeof teamsBefore, team: Team | undefined): string[] => [
     ...[...byUser].flatMap(([user, teams]) => (teams.includes(name) ? user : [])),
     ...(team?.groups ?? []).map((group) => `the group ${group}`),
     ...(team?.agents ?? []).map((agent) => `the agent ${agent}`),
   ];
-  const joining = added(members(were, old), members(willBe, next));
-  const leaving = added(members(willBe, next), members(were, old));
+  const joining = added(members(teamsBefore, old), members(teamsAfter, next));
+  const leaving = added(members(teamsAfter, next), members(teamsBefore, old));
+  // A user's first team pays for their calls, so joining a later team changes no limit.
   const paidElsewhere = joining.flatMap((user) => {
-    const [payer = name] = willBe.get(user) ?? [];
+    const [payer = name] = teamsAfter.get(user) ?? [];
     return payer === name ? [] : `${user} (${payer})`;
   });
   const isKilled = (await ask(killList).firstOf([{ kind: 'team', id: name }])) !== null;
   const afterKill = next
     ? 'Leaving the killed team, and no longer stopped by it'
     : 'Still stopped until you lift the team’s kill';
-  const { groups: known } = await ask(agents).memberNames();
-  const unknownGroups = added([...known, ...(old?.groups ?? [])], next?.groups);
+  const { groups: knownGroups } = await ask(agents).memberNames();
+  const unknownGroups = added([...knownGroups, ...(old?.groups ?? [])], next?.groups);
   const newLeads = added(old?.leads, next?.leads);
   return [
     ...(isKilled

@@ -5,6 +5,9 @@
  * Each action of the call becomes a request, and the decisions actor returns the strictest result.
  * The call is then recorded in the activity log, and a stopped call gets a link at which its user
  * can act.
+ *
+ * An action is one effect of the call, such as `shell:run` or `file:write`. A job is a CI run or a
+ * pod, and its workload is the entry in `workloads.yaml` that it runs as.
  */
 
 import { hash } from 'node:crypto';
@@ -68,22 +71,30 @@ export async function decideHookCall(
   const job = isJob
     ? { workload: caller.workload, hostedRunner: isOnHostedRunner(caller.run) }
     : undefined;
-  const readings = requestsOf({ type: 'Agent', id: agent }, call, job);
-  const [request] = readings.requests;
+  const policyRequests = requestsOf({ type: 'Agent', id: agent }, call, job);
+  const [request] = policyRequests.requests;
   const client = call.sender === undefined ? {} : { client: call.sender };
   const origin = isJob
     ? caller.run && { run: caller.run }
     : { user: caller.user, device: caller.id };
-  const shown = { kind: 'hook', agent, session, ...origin, ...client } as const;
+  const callFields = { kind: 'hook', agent, session, ...origin, ...client } as const;
+  // The call has no actions, as when a gateway decides it. Only note that the session's hook runs.
   if (request === undefined) {
     const owner = isJob ? { workload: caller.workload } : { device: caller.id, user: caller.user };
     await context.ask(decisions).noteHook({ agent, session, ...owner });
     const requestId = `req_${Buffer.from(context.random.bytes(12)).toString('hex')}`;
-    recordCall(context, { ...shown, requestId, tool, outcome: 'ok' });
+    recordCall(context, { ...callFields, requestId, tool, outcome: 'ok' });
     return { decision: 'allow', reasons: [] };
   }
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
-  const reported = { session, tool, sender: senderOf(shown), directory, repository, ...readings };
+  const reported = {
+    session,
+    tool,
+    sender: senderOf(callFields),
+    directory,
+    repository,
+    ...policyRequests,
+  };
   const input = {
     request,
     arguments: checkedArguments(call.arguments as JsonObject),
@@ -104,7 +115,12 @@ export async function decideHookCall(
     onOutage: hook?.onOutage,
   };
   const { names = [], command } = decided.activity ?? {};
-  const facts = { ...shown, requestId: ref, decision: ref, ...(hook?.team && { team: hook.team }) };
+  const facts = {
+    ...callFields,
+    requestId: ref,
+    decision: ref,
+    ...(hook?.team && { team: hook.team }),
+  };
   if (!decided.isReplay) {
     recordCall(context, {
       ...facts,
@@ -181,7 +197,8 @@ async function nextStep(
   if (!isConfirmable) return {};
   const link = `${origin}/console/confirm/${ref}`;
   if (call.project !== undefined) return { link };
-  // `halod` 1.0 shows only the message, so the link gets half of its 1,000 characters.
+  // A call without `project` comes from `halod` 1.0, which ignores `link` and shows only the first
+  // 1,000 characters of the message. So the link goes into the second half of that.
   const start = message.slice(0, 500).toWellFormed();
   return { link, message: `${start} ${confirmationAdvice(link)}`.trim() };
 }

@@ -89,8 +89,9 @@ interface Call {
 }
 
 /**
- * Returns one request per action. A call without `project` comes from `halod` 1.0, and also gets
- * the worst case of each. `job` comes from a verified token, never from the call.
+ * Returns one policy request per action. A call without `project` comes from a device that still
+ * runs `halod` 1.0, which sends no facts. The server then infers them, and returns a best and a
+ * worst case for each action. `job` comes from a verified token, never from the call.
  */
 export function requestsOf(
   principal: EntityUid,
@@ -98,8 +99,9 @@ export function requestsOf(
   job?: JobFacts,
 ): Pick<HookCall, 'requests' | 'worstCases' | 'goesToGateway'> {
   const request = (action: LocalAction) => localRequest(principal, action, directory, project, job);
-  const ofGateway = sent.length === 0 ? sqlActionOf(tool, input as JsonObject) : undefined;
-  if (ofGateway !== undefined) return { requests: [request(ofGateway)], goesToGateway: true };
+  // A call without actions goes to a gateway, which decides it. Only its SQL is evaluated here.
+  const sqlAction = sent.length === 0 ? sqlActionOf(tool, input as JsonObject) : undefined;
+  if (sqlAction !== undefined) return { requests: [request(sqlAction)], goesToGateway: true };
   const actions = withArgumentFacts(sent, input as JsonObject);
   if (project !== undefined) return { requests: actions.map(request) };
   const readings = readingsOf(actions, directory);

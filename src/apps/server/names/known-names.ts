@@ -61,12 +61,15 @@ export async function checkTarget(ask: Ask, names: NameCheck, target: Named): Pr
   return (await hasUsage(ask, 'agent', target.name)) ? { status: 'known' } : result;
 }
 
-/** Whether hook calls are displayed under this name, although none of their requests has it. */
+/**
+ * Whether the activity log shows hook calls under this name, such as the tool `Bash`. Their policy
+ * requests use other names, so past decisions do not reveal it.
+ */
 function isNameOfHook(names: NameCheck, { kind, name }: Named): boolean {
   if (kind === 'agent') return GUEST_SENDERS.some((one) => one === name);
   if (kind !== 'tool') return false;
-  const isOf = (agent: string): boolean => names.has('tool', `${agent}/${name}`);
-  return builtInActionOf(name) !== undefined || CODING_AGENTS.some(isOf);
+  const isToolOf = (agent: string): boolean => names.has('tool', `${agent}/${name}`);
+  return builtInActionOf(name) !== undefined || CODING_AGENTS.some(isToolOf);
 }
 
 /**

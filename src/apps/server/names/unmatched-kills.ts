@@ -1,4 +1,11 @@
-/** Finds the kills that block nothing, for the overview, the kill list and `halo kill --wait`. */
+/**
+ * Finds the kills that block nothing, for the overview, the kill list and `halo kill --wait`.
+ *
+ * A kill blocks a target, given as a kind and an ID, such as the user `ann`. Any ID is accepted, so
+ * that a target can be blocked before it first appears. A misspelled kill therefore looks like a
+ * success. Names such as those of models and teams are checked against `KnownNames`. Devices,
+ * users, mandates and releases need a lookup each.
+ */
 
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
@@ -28,7 +35,7 @@ export interface UnmatchedKill extends KillTarget {
 
 type Finding = Omit<UnmatchedKill, keyof KillTarget>;
 
-/** Targets that need calls of their own, per search. Older ones are taken to match. */
+/** The most lookups per search. Kills beyond that, which are the older ones, count as matching. */
 const LOOKUPS_MAX = 300;
 
 /** Returns at most `limit` such kills, newest first. With `only`, it examines just that kill. */
@@ -100,8 +107,8 @@ class Search {
     const mistake = patternMistake(target);
     if (mistake !== undefined) return { title, detail: `${mistake}.` };
     if (isNameKind(kind) && kind !== 'group') {
-      const ofServer = serverTakenForTool(this.known.names, { kind, name: id });
-      if (ofServer !== undefined) return { title, detail: `${ofServer}.`, isMistake: true };
+      const serverHint = serverTakenForTool(this.known.names, { kind, name: id });
+      if (serverHint !== undefined) return { title, detail: `${serverHint}.`, isMistake: true };
       const result = await checkTarget(this.ask, this.known.names, { kind, name: id });
       if (kind === 'agent' && result.status !== 'known' && this.agentLookups++ < LOOKUPS_MAX) {
         const detail = await deviceTakenForAgent(this.ask, id);
@@ -151,8 +158,9 @@ async function unknownDevice(ask: Ask, id: string): Promise<Finding> {
 }
 
 /**
- * Returns a correction if a supposed agent is a device. The kill form starts with the kind `agent`.
- * Devices name themselves, so no alert follows.
+ * Returns a correction if a supposed agent is a device, an easy mistake because the kill form
+ * starts with the kind `agent`. It is not marked `isMistake`: devices choose their own names, so
+ * any device could otherwise raise an alert.
  */
 async function deviceTakenForAgent(ask: Ask, name: string): Promise<string | undefined> {
   const [device] = await ask(devices).named({ name, limit: 1 });

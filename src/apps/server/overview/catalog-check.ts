@@ -14,14 +14,22 @@ import { failingProviders } from './provider-check.js';
 const NAMED_MAX = 3;
 
 export async function checkCatalogs({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
-  const all = await ask(catalogs).list();
-  const ignored = all.flatMap(ignoredConfig).slice(0, NAMED_MAX);
-  const aliases = await unusedAliases(all, ask);
-  return { problems: [...failingProviders(all), ...ignored, ...aliases, ...fallbackPrices(all)] };
+  const gatewayCatalogs = await ask(catalogs).list();
+  const ignored = gatewayCatalogs.flatMap(ignoredConfig).slice(0, NAMED_MAX);
+  const aliases = await unusedAliases(gatewayCatalogs, ask);
+  return {
+    problems: [
+      ...failingProviders(gatewayCatalogs),
+      ...ignored,
+      ...aliases,
+      ...fallbackPrices(gatewayCatalogs),
+    ],
+  };
 }
 
-async function unusedAliases(all: readonly Catalog[], ask: Ask): Promise<Problem[]> {
-  const served = all.map(({ models }) => models.map(({ name }) => name));
+/** Reports the models that a permit rule names with a date, although calls use the undated name. */
+async function unusedAliases(gatewayCatalogs: readonly Catalog[], ask: Ask): Promise<Problem[]> {
+  const served = gatewayCatalogs.map(({ models }) => models.map(({ name }) => name));
   if (!served.flat().some((name) => name.endsWith('*'))) return [];
   return (await ask(decisions).namedModels())
     .filter((model) => served.some((names) => isOnlyAlias(model, names)))
@@ -66,8 +74,8 @@ function ignoredConfig({ reports }: Catalog): Problem[] {
   });
 }
 
-function fallbackPrices(all: readonly Catalog[]): Problem[] {
-  const models = all.flatMap((catalog) => catalog.models);
+function fallbackPrices(gatewayCatalogs: readonly Catalog[]): Problem[] {
+  const models = gatewayCatalogs.flatMap((catalog) => catalog.models);
   const charged = models.filter(
     ({ name, price }) => price?.source === 'fallback' && !name.endsWith('*'),
   );

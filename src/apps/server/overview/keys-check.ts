@@ -22,10 +22,12 @@ export async function checkKeys(context: Context): Promise<{ problems: Problem[]
   return { problems: found.flat() };
 }
 
+/** Reports keys whose expired or replaced secret an application still sends. */
 async function stillCalled({ ask, clock }: Context): Promise<Problem[]> {
   const keys = await ask(apiKeys).stillCalled();
   return keys.slice(0, NAMED_MAX).map((key) => {
     const { id, expiresAtMs, lastRejectedAtMs = 0 } = key;
+    // A rejection before the key's expiry can only concern a secret that a rotation has replaced.
     const isRotated = lastRejectedAtMs < expiresAtMs;
     const what = isRotated ? 'old secret of the' : 'expired';
     const age = durationText(Math.max(MINUTE_MS, clock.wallMs() - lastRejectedAtMs));

@@ -33,22 +33,24 @@ const CACHED_MS = 10_000;
 const cache = new WeakMap<Ask, { readonly atMs: number; readonly report: SpendReport }>();
 
 export async function checkPrices(context: Context): Promise<{ problems: Problem[] }> {
-  const all = await context.ask(catalogs).prices();
+  const gatewayPrices = await context.ask(catalogs).prices();
   const nowMs = context.clock.wallMs();
-  const failing = all.filter((prices) => keepsFailing(prices, nowMs));
-  const outdated = all.filter((prices) => !failing.includes(prices) && isOutdated(prices, nowMs));
+  const failing = gatewayPrices.filter((prices) => keepsFailing(prices, nowMs));
+  const outdated = gatewayPrices.filter(
+    (prices) => !failing.includes(prices) && isOutdated(prices, nowMs),
+  );
   return {
     problems: [
       ...failingUpdates(failing),
       ...frozenSources(outdated),
-      ...(await estimates(all, context)),
+      ...(await estimates(gatewayPrices, context)),
     ],
   };
 }
 
 /**
- * Whether a gateway's downloads have failed for long. A 1.5 gateway reports its last download as
- * `datedAtMs`.
+ * Whether a gateway's downloads have failed for long. A gateway that still runs release 1.5 sends
+ * no `checkedAtMs`, and has the time of its last download in `datedAtMs`.
  */
 function keepsFailing(prices: ProcessPrices, nowMs: number): boolean {
   const { failures, source, datedAtMs, checkedAtMs = datedAtMs } = prices;
@@ -60,8 +62,8 @@ function isOutdated({ source, datedAtMs }: ProcessPrices, nowMs: number): boolea
   return source === 'downloaded' && nowMs - datedAtMs >= PRICES_OUTDATED_WEEKS * 7 * DAY_MS;
 }
 
-function oldestOf(all: readonly ProcessPrices[]): ProcessPrices | undefined {
-  return all.toSorted((one, other) => one.datedAtMs - other.datedAtMs)[0];
+function oldestOf(gatewayPrices: readonly ProcessPrices[]): ProcessPrices | undefined {
+  return gatewayPrices.toSorted((one, other) => one.datedAtMs - other.datedAtMs)[0];
 }
 
 function dayOf({ datedAtMs }: ProcessPrices): string {
@@ -104,11 +106,15 @@ function failingUpdates(failing: readonly ProcessPrices[]): Problem[] {
 }
 
 /**
- * Reports estimated spend. Counts only models that still lack a price, so that a fix ends it and
- * cut streams cause none.
+ * Reports spend that was charged at estimated prices. It counts only the models that still lack a
+ * price. So adding the price ends the problem, and a stream that was cut short, whose cost is
+ * estimated too, does not cause one.
  */
-async function estimates(all: readonly ProcessPrices[], context: Context): Promise<Problem[]> {
-  const estimating = all.filter(({ estimated }) => estimated.length > 0);
+async function estimates(
+  gatewayPrices: readonly ProcessPrices[],
+  context: Context,
+): Promise<Problem[]> {
+  const estimating = gatewayPrices.filter(({ estimated }) => estimated.length > 0);
   if (estimating.length === 0) return [];
   const names = new Set(estimating.flatMap(({ estimated }) => estimated));
   const { items, total } = await weekOfSpend(context);

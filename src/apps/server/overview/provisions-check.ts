@@ -1,4 +1,9 @@
-/** Overview problems about replicas that lack a key or an address that the policy needs. */
+/**
+ * Overview problems about replicas that lack a key or an address that the policy needs.
+ *
+ * Each replica publishes its "provisions": which token keys and connection keys it has, and its
+ * public URL. They are compared with what the policy uses, and between replicas.
+ */
 
 import { workloadsFile } from '#actors/agents/settings.js';
 import { connectionsFile } from '#actors/connections/settings.js';
@@ -113,16 +118,16 @@ function missing(
  */
 function unknownKey(replicas: readonly Replica[], key: (typeof KEYS)[number]): Problem[] {
   const withKeys = replicas.filter(({ provisions }) => provisions[key.field].length > 0);
-  for (const user of withKeys) {
-    const [used = ''] = user.provisions[key.field];
-    const other = withKeys.find(({ provisions }) => !provisions[key.field].includes(used));
+  for (const keyUser of withKeys) {
+    const [activeKey = ''] = keyUser.provisions[key.field];
+    const other = withKeys.find(({ provisions }) => !provisions[key.field].includes(activeKey));
     if (other === undefined) continue;
     return [
       {
         code: 'replicas_differ',
         severity: 'critical',
         title: `Replicas have different ${key.name}s`,
-        detail: `${replicaName(other)} lacks the key of ${replicaName(user)}. ${key.mismatch}`,
+        detail: `${replicaName(other)} lacks the key of ${replicaName(keyUser)}. ${key.mismatch}`,
         nextStep: `Give every replica one file with all of the keys as ${key.setting}.`,
         subject: { kind: 'replica', id: other.id },
       },

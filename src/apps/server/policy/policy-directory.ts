@@ -1,6 +1,10 @@
 /**
  * Reads `--policy-dir` through its real path, so that a concurrent symbolic link swap changes
  * either all files or none. Only regular files directly in the directory are read.
+ *
+ * The directory can also have trials: `*.cedar.trial` files with proposed rules, which are
+ * evaluated but not enforced. They are read and fingerprinted separately. A fingerprint consists of
+ * file names, sizes and times, so that polling for a change reads no file.
  */
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';

@@ -188,24 +188,25 @@ function parseExamples(yaml: YamlReader): Example[] | undefined {
   return tests.map((one) => ({ ...shared, ...Object.fromEntries(given(one)) }) as Example);
 }
 
-function outcomeOf(policy: Policy, one: Example): Outcome {
-  const { agent = CODING_AGENTS[0], home = '/Users/ann', directory = `${home}/project` } = one;
-  const principal = entityNamed(one.principal ?? '') ?? { type: 'Agent', id: agent };
+/** Turns an example into policy requests, one for each action of a tool call, and decides them. */
+function outcomeOf(policy: Policy, testCase: Example): Outcome {
+  const { agent = CODING_AGENTS[0], home = '/Users/ann', directory = `${home}/project` } = testCase;
+  const principal = entityNamed(testCase.principal ?? '') ?? { type: 'Agent', id: agent };
   try {
-    const resource = entityNamed(one.resource ?? '');
+    const resource = entityNamed(testCase.resource ?? '');
     if (resource === undefined) {
-      const call = callOf(one, home, directory);
-      const { workload, hostedRunner = false } = one;
+      const call = callOf(testCase, home, directory);
+      const { workload, hostedRunner = false } = testCase;
       const job = workload === undefined ? undefined : { workload, hostedRunner };
       const requests = withArgumentFacts(call.actions, call.arguments).map((action) =>
-        localRequest(principal, action, directory, one.project, job),
+        localRequest(principal, action, directory, testCase.project, job),
       );
-      return decide(policy, one, requests, call.arguments);
+      return decide(policy, testCase, requests, call.arguments);
     }
-    const { action = '', attrs = {}, context = {} } = one;
+    const { action = '', attrs = {}, context = {} } = testCase;
     const id = (isEgress(action, resource.type) && canonicalHost(resource.id, 443)) || resource.id;
     const request = { principal, action, resource: { ...resource, id, attrs }, context };
-    return decide(policy, one, [canonicalRequest(request)], one.arguments);
+    return decide(policy, testCase, [canonicalRequest(request)], testCase.arguments);
   } catch (error) {
     if (!(error instanceof UnusableCall || error instanceof CodedError)) throw error;
     return { result: 'deny', reasons: [error.message] };
@@ -216,8 +217,8 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
  * Builds an example's tool call. Treats every file as absent, except `unsaved`, so the result is
  * the same on every machine.
  */
-function callOf(one: Example, home: string, directory: string): LocalCall {
-  const unsaved = (one.unsaved ?? []).map((path) =>
+function callOf(testCase: Example, home: string, directory: string): LocalCall {
+  const unsaved = (testCase.unsaved ?? []).map((path) =>
     resolvePath(
       directory,
       path.replace(/^~(?=\/)/, () => home),
@@ -226,21 +227,24 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
   const workspace = {
     home,
     directory,
-    projects: [one.project ?? directory],
+    projects: [testCase.project ?? directory],
     job:
-      one.workload === undefined
+      testCase.workload === undefined
         ? undefined
         : {
-            variables: { RUNNER_TEMP: `${home}/_temp`, GITHUB_WORKSPACE: one.project ?? directory },
+            variables: {
+              RUNNER_TEMP: `${home}/_temp`,
+              GITHUB_WORKSPACE: testCase.project ?? directory,
+            },
           },
-    repositories: assumedRepositories(one.uncommitted ?? true, one.branch),
+    repositories: assumedRepositories(testCase.uncommitted ?? true, testCase.branch),
     losesWork: (path: string, loss: Loss) =>
       unsaved.some((file) => file === path || (loss === 'tree' && isWithin(file, path))),
-    variable: (name: string) => (name === 'AWS_PROFILE' && one.awsProfile) || '',
+    variable: (name: string) => (name === 'AWS_PROFILE' && testCase.awsProfile) || '',
     readText: (path: string) => {
-      if (path.endsWith('/.terraform/environment')) return one.terraformWorkspace ?? '';
+      if (path.endsWith('/.terraform/environment')) return testCase.terraformWorkspace ?? '';
       return path.endsWith('/.kube/config')
-        ? JSON.stringify({ 'current-context': one.kubeContext })
+        ? JSON.stringify({ 'current-context': testCase.kubeContext })
         : '';
     },
     realPath: (path: string) => path,
@@ -249,22 +253,26 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
   // A write replaces the whole file.
   const call = (kind: 'shell' | 'read' | 'write' | 'fetch', key: string, value: string) =>
     builtInCall({ kind, key }, { [key]: value, content: '' }, workspace);
-  if (one.shell) return call('shell', 'command', one.shell);
-  if (one.powershell) {
+  if (testCase.shell) return call('shell', 'command', testCase.shell);
+  if (testCase.powershell) {
     const tool = { kind: 'shell', key: 'command', language: 'powershell' } as const;
-    return builtInCall(tool, { command: one.powershell }, workspace);
+    return builtInCall(tool, { command: testCase.powershell }, workspace);
   }
-  if (one.read) return call('read', 'file_path', one.read);
-  if (one.write) return call('write', 'file_path', one.write);
-  if (one.fetch) return call('fetch', 'url', one.fetch);
-  return mcpCall(one.tool ?? '', one.arguments ?? {}, workspace);
+  if (testCase.read) return call('read', 'file_path', testCase.read);
+  if (testCase.write) return call('write', 'file_path', testCase.write);
+  if (testCase.fetch) return call('fetch', 'url', testCase.fetch);
+  return mcpCall(testCase.tool ?? '', testCase.arguments ?? {}, workspace);
 }
 
+/**
+ * Evaluates the requests with the server's own code, on empty state: no kills, approvals or
+ * mandates. It builds the caller and its teams from the example, and returns the strictest result.
+ */
 function decide(
   policy: Policy,
-  one: Example,
+  testCase: Example,
   requests: readonly CanonicalRequest[],
-  all?: JsonObject,
+  callArguments?: JsonObject,
 ): Outcome {
   const [request] = requests;
   if (request === undefined) return { result: 'allow', reasons: [] };
@@ -272,26 +280,26 @@ function decide(
   const isAgent = isAgentType(type);
   // Without an explicit `user`, an agent that is given as `principal` is a workload and has no
   // user.
-  const { workload } = one;
-  const named = workload
+  const { workload } = testCase;
+  const actingUser = workload
     ? undefined
-    : (one.user ?? (one.principal === undefined ? 'ann' : undefined));
-  const user = isUserType(type) ? id : named && canonicalUser(named);
+    : (testCase.user ?? (testCase.principal === undefined ? 'ann' : undefined));
+  const user = isUserType(type) ? id : actingUser && canonicalUser(actingUser);
   const agent = { ...(user && { user }), actor: id, actors: [id], depth: 0, scope: [] };
   const state = new DecisionsState();
-  const listed = (of: string | undefined, agents: string[] = []): readonly string[] =>
-    teamsOf(policy.settings(teamsFile), state, of, agents);
+  const teamsInFile = (member: string | undefined, agents: string[] = []): readonly string[] =>
+    teamsOf(policy.settings(teamsFile), state, member, agents);
   const membership = {
     actsFor: isAgent ? user : undefined,
-    teams: one.teams ?? listed(user, isAgent ? [id] : []),
-    teamsOf: (other: string) => (other === user && one.teams) || listed(other),
+    teams: testCase.teams ?? teamsInFile(user, isAgent ? [id] : []),
+    teamsOf: (other: string) => (other === user && testCase.teams) || teamsInFile(other),
   };
   const lists = modelListsOf(policy.settings(teamsFile), membership.teams);
   const unlisted = isModelType(request.resource.type) && modelDenial(lists, request.resource.id);
   if (unlisted) return { result: 'deny', reasons: [unlisted], request };
-  const atMs = one.at === undefined ? systemClock.wallMs() : instantMs(one.at);
-  const evaluation = new Evaluation(state, policy, atMs, { membership, posture: one.posture });
-  const isHook = one.action === undefined;
+  const atMs = testCase.at === undefined ? systemClock.wallMs() : instantMs(testCase.at);
+  const evaluation = new Evaluation(state, policy, atMs, { membership, posture: testCase.posture });
+  const isHook = testCase.action === undefined;
   const hookCaller: Decide['caller'] = workload
     ? { type: 'workload', id: workload, runKey: 'test' }
     : { type: 'device', id: 'test', user: user ?? '' };
@@ -299,7 +307,7 @@ function decide(
     request,
     caller: isHook ? hookCaller : { type: 'gateway', id: 'test' },
     ...(isAgent && { credential: { caller: {}, agent } }),
-    ...(all && { arguments: all }),
+    ...(callArguments && { arguments: callArguments }),
   };
   // Only a hook call can prompt its user for confirmation, and not in every coding agent.
   const canConfirm = isHook && !workload && (!isCodingAgent(id) || PRODUCTS[id].canConfirm);

@@ -36,9 +36,17 @@ export const CHECK_MAX_MS = 60_000;
 /** If validation could not run, it is retried after this delay, or when a file changes. */
 export const CHECK_RETRY_MS = 60_000;
 
+/**
+ * The decision actor polls `next`, which takes the directory's fingerprint (its files' sizes and
+ * times), waits until that is stable, and validates the files. `next` returns each outcome once,
+ * whether the policy is accepted or rejected. The actor calls `noted` once it has made one active.
+ */
 export class PolicyWatch implements PolicySource {
+  /**
+   * The latest fingerprint, or the error that prevented one. `stampSinceMs` is when it appeared.
+   */
   private stamp: string | undefined;
-  private sinceMs = 0;
+  private stampSinceMs = 0;
   /** The fingerprint that needs no further validation before `untilMs`. */
   private evaluated: { readonly stamp: string; readonly untilMs: number } | undefined;
   /** Identifies the last reported outcome, so that it is not reported twice. */
@@ -47,6 +55,7 @@ export class PolicyWatch implements PolicySource {
   private readonly candidates = new WeakMap<PolicyOutcome, CheckedPolicy>();
   private saving: Promise<void> = Promise.resolve();
   private isClosed = false;
+  /** The policy that was active before this thread restarted. */
   readonly inherited: Policy | undefined;
 
   /** Takes ownership of `pool`, which comes from `policyPool()`. */
@@ -84,7 +93,7 @@ export class PolicyWatch implements PolicySource {
     if (stamp !== this.stamp) {
       const isFirstPoll = this.stamp === undefined;
       this.stamp = stamp;
-      this.sinceMs = nowMs;
+      this.stampSinceMs = nowMs;
       // On the first poll, the files' timestamps show whether they are stable, which saves a
       // polling period.
       if (!isFirstPoll) return undefined;
@@ -113,7 +122,7 @@ export class PolicyWatch implements PolicySource {
    * starting server need not wait.
    */
   private isStable(fingerprint: DirectoryFingerprint | Error, nowMs: number): boolean {
-    if (nowMs - this.sinceMs >= STABLE_MS) return true;
+    if (nowMs - this.stampSinceMs >= STABLE_MS) return true;
     return (
       !(fingerprint instanceof Error) && this.clock.wallMs() - fingerprint.writtenAtMs >= STABLE_MS
     );

@@ -1,6 +1,9 @@
 /**
  * `GET /policy/trial`: reports the calls whose result the `*.cedar.trial` files would have changed,
  * by rule and with examples.
+ *
+ * A trial evaluates real calls again under proposed rules, without enforcing them. A tally counts
+ * the calls that one rule would make stricter, or looser. The tallies of `ANY_RULE` are the totals.
  */
 import { optional } from 'superstruct';
 import { calls } from '#actors/calls/contract.js';
@@ -45,25 +48,26 @@ export const getPolicyTrial = defineRoute({
     const trial = await ask(decisions).trial({ flush: true });
     const counts = trial && (await ask(calls).trialCounts(trial.id));
     const { files = [], issues = [], changes = [] } = trial ?? {};
-    const all = counts?.tallies ?? [];
+    const allTallies = counts?.tallies ?? [];
     const isWanted = (id: string): boolean => id !== ANY_RULE && id === (query.rule ?? id);
-    const tallies = all
+    const tallies = allTallies
       .filter(({ rule }) => isWanted(rule))
       .sort((one, other) => other.calls - one.calls);
     const changeOf = new Map(changes.map(({ id, change }) => [id, change]));
     const ids = new Set([...tallies.map(({ rule }) => rule), ...changeOf.keys()].filter(isWanted));
-    const share = Math.ceil(EXAMPLES_MAX / tallies.length);
+    const examplesPerTally = Math.ceil(EXAMPLES_MAX / tallies.length);
     const mayRead = mayActAs(rolesOf(caller), 'auditor');
     const rules = [];
     for (const id of ids) {
-      const own = tallies.filter(({ rule }) => rule === id);
-      const newest = own.flatMap(({ examples }) => examples.slice(0, share));
+      const ruleTallies = tallies.filter(({ rule }) => rule === id);
+      const newest = ruleTallies.flatMap(({ examples }) => examples.slice(0, examplesPerTally));
       const examples = mayRead ? await withCommands(ask, newest) : undefined;
-      // A replica of release 1.3 counts only the calls whose result changes.
-      const changed = own.reduce((sum, { calls }) => sum + calls, 0);
+      // During a rolling upgrade, a replica of release 1.3 adds to the tallies but not to
+      // `matched`. Every changed call has matched, so the larger count is used.
+      const changed = ruleTallies.reduce((sum, { calls }) => sum + calls, 0);
       const counted = counts?.matched?.find(({ rule }) => rule === id)?.calls ?? 0;
       const matched = Math.max(changed, counted);
-      rules.push({ id, change: changeOf.get(id), matched, ...byDirection(own), examples });
+      rules.push({ id, change: changeOf.get(id), matched, ...byDirection(ruleTallies), examples });
     }
     const info = {
       files,
@@ -73,14 +77,17 @@ export const getPolicyTrial = defineRoute({
       tried: { calls: counts?.calls ?? 0, users: counts?.users.length ?? 0 },
       kinds: byKind(counts),
       skipped: counts?.skipped ?? 0,
-      ...byDirection(all.filter(({ rule }) => rule === ANY_RULE)),
+      ...byDirection(allTallies.filter(({ rule }) => rule === ANY_RULE)),
       rules,
     };
     return { status: 200, info };
   },
 });
 
-/** Counts the tried calls by kind. Release 1.3 counts no kinds, and tries only hook calls. */
+/**
+ * Counts the tried calls by kind. Those without a counted kind are hook calls, which also holds for
+ * the counts of release 1.3: it tried only those.
+ */
 function byKind(counts: TrialCounts | null): NonNullable<Info<typeof policyTrial>['kinds']> {
   const { model = 0, tool = 0, egress = 0, other = 0 } = counts?.kinds ?? {};
   const hook = (counts?.calls ?? 0) - model - tool - egress - other;

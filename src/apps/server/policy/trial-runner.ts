@@ -3,8 +3,8 @@
  * `*.cedar.trial` files, and counts those whose result would change.
  *
  * Calls are queued after their decisions are committed, and tried in short slices on the same
- * thread. The runner has no unit of work, so it can neither change a result, open an approval nor
- * write an audit record.
+ * thread. The runner is outside the decision's commit, so it can neither change a result, open an
+ * approval nor write an audit record.
  */
 
 import { calls } from '#actors/calls/contract.js';
@@ -61,6 +61,11 @@ const KINDS = new Map<string, TriedKind>([
   ['tool:call', 'tool'],
 ]);
 
+/**
+ * The decisions actor passes in decided calls with `add`, and calls `poll` to pick up changed trial
+ * files. Results collect in `tried`, and `flush` sends them to the calls actor, which stores the
+ * counts.
+ */
 export class TrialRunner implements Trials {
   private trial: Trial | undefined;
   private isLoading = false;
@@ -185,8 +190,9 @@ export class TrialRunner implements Trials {
   }
 
   /**
-   * Returns an example's key and targets. A command often does not name its targets, without which
-   * a false alarm looks like a hit.
+   * Returns an example's key, which is equal for repetitions of a call, and its targets, such as a
+   * Kubernetes context. A command often does not name its targets, and without them a reader cannot
+   * tell whether the rule was right to match.
    */
   private describe(input: Decide): Pick<Example, 'key' | 'targets'> {
     const { evidence } = this.environment;

@@ -2,6 +2,8 @@
  * Watches the `*.cedar.trial` files of a policy directory, and builds the proposed policy from
  * them. It shares no worker and no engine with the policy's own watch, so a slow or invalid trial
  * holds up nothing.
+ *
+ * A trial is a set of proposed rules, which real calls are evaluated against without effect.
  */
 
 import { newEngine, openPolicy, type Policy } from '#policy/policy.js';
@@ -17,9 +19,9 @@ import type { Trial, TrialSource } from './trial-runner.js';
 export class TrialWatch implements TrialSource {
   private trial: Trial | undefined;
   /** The fingerprint at the last poll. Null before the first. */
-  private seen: string | undefined | null = null;
+  private polledStamp: string | undefined | null = null;
   /** The fingerprint that `trial` was built from. */
-  private loaded: string | undefined;
+  private loadedStamp: string | undefined;
   private retryAtMs = Number.POSITIVE_INFINITY;
 
   /** Takes ownership of `pool`, which comes from `policyPool()`. */
@@ -30,15 +32,19 @@ export class TrialWatch implements TrialSource {
     private readonly log: Log,
   ) {}
 
+  /**
+   * Returns the trial, and rebuilds it if its files or the active policy have changed. A change of
+   * the files counts once two polls in a row have seen the same fingerprint.
+   */
   async current(active: Policy): Promise<Trial | undefined> {
     const stamp = await fingerprintTrials(this.path);
     // An editor can remove or empty a file for a moment while it saves.
-    const isStable = this.seen === null || this.seen === stamp;
-    this.seen = stamp;
-    const isCurrent = stamp === this.loaded && this.trial?.active === active;
+    const isStable = this.polledStamp === null || this.polledStamp === stamp;
+    this.polledStamp = stamp;
+    const isCurrent = stamp === this.loadedStamp && this.trial?.active === active;
     if (!isStable || (isCurrent && this.clock.monotonicMs() < this.retryAtMs)) return this.trial;
     this.trial = stamp === undefined ? undefined : await this.load(stamp, active);
-    this.loaded = stamp;
+    this.loadedStamp = stamp;
     return this.trial;
   }
 
@@ -79,7 +85,8 @@ export class TrialWatch implements TrialSource {
       );
       return { summary, active, proposed: undefined };
     }
-    // A crash of this engine denies no request, as its log message would claim.
+    // The log is silent, because the engine's message for a crash says that a request was denied,
+    // which is not true of a trial.
     const { policy } = openPolicy(proposed, newEngine(), { clock: this.clock, log: silentLog });
     return { summary, active, proposed: policy };
   }

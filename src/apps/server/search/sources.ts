@@ -26,7 +26,7 @@ import type { Problem } from '#runtime/problem.js';
 import { gatewayStates } from '../overview/gateway-states.js';
 import { findUsers } from './user-routes.js';
 
-/** `part` is the trimmed query in lowercase; `text` keeps its case. */
+/** `part` is the text to find within names, trimmed and in lowercase. `text` keeps its case. */
 interface SearchQuery extends KeyPage {
   readonly part: string;
   readonly text: string;

@@ -46,9 +46,13 @@ const HIDDEN_READ_MAX = 500;
 const SIGN_IN = '/auth/login?return=/console/me';
 const BUDGETS_SCREEN = '/console/me/budgets';
 
+/**
+ * Returns the user's notices, in this order: leaked secrets (findings), hidden secrets, a due
+ * sign-in, decided requests, nearly used budgets, and requests that wait for this user as a lead.
+ */
 export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Promise<Notice[]> {
   const { user } = spender;
-  const [budgets, own, waiting, signInDueAtMs, findings, hidden] = await Promise.all([
+  const [budgets, ownRequests, waiting, signInDueAtMs, findings, hidden] = await Promise.all([
     ownBudgets(ask, spender),
     ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
     waitingFor(ask, user),
@@ -60,7 +64,7 @@ export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Pro
     ...findingNotices(findings),
     ...hiddenNotices(hidden, nowMs),
     ...signInNotices(signInDueAtMs, nowMs),
-    ...own.flatMap((request) => decisionNotice(request, nowMs) ?? []),
+    ...ownRequests.flatMap((request) => decisionNotice(request, nowMs) ?? []),
     ...budgets.flatMap((usage) => budgetNotice(usage, nowMs) ?? []),
     ...waiting,
   ];
@@ -158,8 +162,8 @@ function decisionNotice(request: RequestInfo, nowMs: number): Notice | undefined
 
 /** The user's latest request for each budget, if it was denied recently. */
 export async function deniedRaises(ask: Ask, user: string, nowMs: number): Promise<RequestInfo[]> {
-  const own = await ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX });
-  const raises = own.filter(({ raise }) => raise !== undefined);
+  const ownRequests = await ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX });
+  const raises = ownRequests.filter(({ raise }) => raise !== undefined);
   return raises.filter(
     (request) =>
       request === raises.find(({ item }) => item === request.item) &&
@@ -174,7 +178,7 @@ function raiseText({ item, raise }: RequestInfo): string {
 
 /** Tells a lead about the members' requests that wait for a decision. */
 async function waitingFor(ask: Ask, lead: string): Promise<Notice[]> {
-  const each = (await ask(agents).ledTeams(lead)).map(async (team) => {
+  const noticesPerTeam = (await ask(agents).ledTeams(lead)).map(async (team) => {
     const pending = await ask(requests).pendingForLead({ lead, teams: [team] });
     return pending.map((request) => ({
       id: `waiting ${request.id}`,
@@ -183,5 +187,5 @@ async function waitingFor(ask: Ask, lead: string): Promise<Notice[]> {
       expiresAtMs: request.expiresAtMs ?? 0,
     }));
   });
-  return (await Promise.all(each)).flat();
+  return (await Promise.all(noticesPerTeam)).flat();
 }

@@ -31,23 +31,30 @@ const CAP_SECONDS_MAX = 3 * DAY_SECONDS;
 
 const byName = fields({ name: budget.schema.name });
 
+/**
+ * Resolves the user behind a session or a device, with the budgets that their calls are charged to.
+ */
 async function callerOf(call: Parameters<typeof resolveRequester>[0], ask: Ask) {
   const { as, user = '' } = resolveRequester(call);
   const spender = as.by.type === 'device' ? { user, device: as.by.id } : { user };
   const found = await ownLimits(ask, spender);
-  return { as, user, spender, own: budgetsIn(found), limits: found?.limits };
+  return { as, user, spender, callerBudgets: budgetsIn(found), limits: found?.limits };
 }
 
 /**
  * Finds the caller's share of a budget. If the caller has several and names no `subject`, it is the
  * one with the least left. Throws `budget_unknown`.
  */
-function requireOwn(own: readonly OwnBudget[], budget: string, subject?: string): OwnBudget {
-  const [found] = own
+function requireCallerBudget(
+  callerBudgets: readonly OwnBudget[],
+  budget: string,
+  subject?: string,
+): OwnBudget {
+  const [found] = callerBudgets
     .filter((one) => one.budget.name === budget && one.subject === (subject ?? one.subject))
     .sort((one, other) => one.remaining - other.remaining);
   if (found !== undefined) return found;
-  const names = [...new Set(own.map((one) => one.budget.name))].join(', ') || 'none';
+  const names = [...new Set(callerBudgets.map((one) => one.budget.name))].join(', ') || 'none';
   const detail = `You are not charged to this budget or subject. Your budgets: ${names}.`;
   throw problemError(budgetProblems.budget_unknown, detail);
 }
@@ -75,7 +82,7 @@ const listOwnBudgets = defineRoute({
   caching: 'private-entity-tag',
   handle: async (call, context) => {
     const { ask } = context;
-    const { user, own: items, limits } = await callerOf(call, ask);
+    const { user, callerBudgets: items, limits } = await callerOf(call, ask);
     const denied = await deniedRaises(ask, user, context.clock.wallMs());
     return {
       status: 200,
@@ -118,10 +125,10 @@ const requestMore = defineRoute({
     directoryProblems.user_inactive,
   ],
   handle: async (call, { ask }) => {
-    const { as, user, own } = await callerOf(call, ask);
+    const { as, user, callerBudgets } = await callerOf(call, ask);
     const { amount, reason } = call.body;
     const item = call.path.name;
-    const { subject } = requireOwn(own, item, call.body.subject);
+    const { subject } = requireCallerBudget(callerBudgets, item, call.body.subject);
     const request = { user, kind: BUDGET_KIND, item, reason, raise: { subject, amount }, ...as };
     return creationResponse(await ask(requests).create(request));
   },
@@ -150,8 +157,8 @@ const setOwnCap = defineRoute({
     requestProblems.raise_not_allowed,
   ],
   handle: async (call, { ask, clock }) => {
-    const { as, spender, own } = await callerOf(call, ask);
-    const { budget, subject, limit: before } = requireOwn(own, call.path.name);
+    const { as, spender, callerBudgets } = await callerOf(call, ask);
+    const { budget, subject, limit: before } = requireCallerBudget(callerBudgets, call.path.name);
     if (budget.per !== 'prompt') {
       throw fieldProblem('path', '/name', 'must be a budget with per: prompt');
     }
@@ -162,7 +169,7 @@ const setOwnCap = defineRoute({
     const untilMs = Math.ceil(clock.wallMs()) + seconds * 1_000;
     const reason = 'Changed by its user.';
     await ask(budgets).setLimit({ budget: budget.name, subject, limit, untilMs, reason, ...as });
-    return { status: 200, info: requireOwn(await ownBudgets(ask, spender), budget.name) };
+    return { status: 200, info: requireCallerBudget(await ownBudgets(ask, spender), budget.name) };
   },
 });
 

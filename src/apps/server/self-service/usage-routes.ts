@@ -81,21 +81,24 @@ const exportLogs = defineRoute({
     const { caller, body } = request;
     if (caller.kind !== 'usage') throw new TokenUnknown('agent');
     const { device, user } = caller;
-    const found = readExport(body);
-    if (found === undefined) throw problemError(callProblems.seat_export_invalid);
+    const exported = readExport(body);
+    if (exported === undefined) throw problemError(callProblems.seat_export_invalid);
     // A proxy with a fixed list of headers can send an empty one for a header that was absent.
     const baseUrl = request.header(BASE_URL_HEADER) || undefined;
-    const isDirect = baseUrl !== undefined && (await bypassesGateways(baseUrl, ask));
-    // A call can reach a gateway only through a base URL of its own.
-    const own = found.calls.filter((call) => isDirect || !(call.hasBaseUrl ?? baseUrl));
-    let { rejected } = found;
-    if (own.length > 0) {
+    const isOtherBaseUrl = baseUrl !== undefined && (await bypassesGateways(baseUrl, ask));
+    // A gateway has already counted the calls that went through it, and only a call with a custom
+    // base URL can have. So keep the calls without one, and all calls if that URL is no gateway's.
+    const seatCalls = exported.calls.filter(
+      (call) => isOtherBaseUrl || !(call.hasBaseUrl ?? baseUrl),
+    );
+    let { rejected } = exported;
+    if (seatCalls.length > 0) {
       const [paying] = await ask(agents).teams({ user });
       rejected += await ask(calls).addSeatCalls({
         device,
         user,
         team: paying?.name ?? '',
-        calls: own,
+        calls: seatCalls,
       });
     }
     const partialSuccess = {

@@ -1,5 +1,8 @@
 /**
  * Imports a stopped server's data directory into a database: reads, validates, copies and reports.
+ *
+ * To "retire" the directory is to leave a marker file in it, so that no server starts there again
+ * and diverges from the database.
  */
 
 import { accessSync, constants, existsSync } from 'node:fs';
@@ -49,6 +52,7 @@ interface CarriedFile {
   readonly option: string;
 }
 
+/** Runs the import, retires the directory if requested, and returns the exit code. */
 export async function runImport(
   options: ImportOptions,
   program: string,

@@ -1,6 +1,9 @@
 /**
  * Checks that a data directory's audit log can continue in a database: the log and the files it
  * depends on are complete.
+ *
+ * The log is a signed hash chain, stored in segment files. A published checkpoint is a record that
+ * the server has noted outside the log, so a log that lacks one was rolled back.
  */
 import { rewound } from '#actors/audit-chain/verification/published.js';
 import { ownPins } from '#actors/audit-chain/verification/verified-prefix.js';
@@ -20,6 +23,7 @@ import type { StoppedStore } from '#storage/file/directory/stopped-store.js';
 import type { PublishedCheckpoints } from '#storage/published-checkpoints.js';
 import type { ImportOptions } from './options.js';
 
+/** Throws unless the key file has the log's current key, and the log passes verification. */
 export async function requireWholeChain(
   source: StoppedStore,
   options: Pick<ImportOptions, 'signingKeyFile' | 'checkpointFile'>,
@@ -30,6 +34,7 @@ export async function requireWholeChain(
   await requireSignedChain(source, keyring, options.checkpointFile, onProgress);
 }
 
+/** Verifies every hash and signature, and that the log has each published checkpoint. */
 export async function requireSignedChain(
   source: StoppedStore,
   keyring: Keyring,

@@ -1,6 +1,9 @@
 /**
  * Runs `halo-server migrate`. Depending on its options, it applies, plans or checks the database's
  * migrations, finishes an upgrade, or starts a new epoch.
+ *
+ * Finishing an upgrade switches to the newest record format, which older replicas cannot read. The
+ * epoch identifies the storage's history, and must change after a restore.
  */
 import { SupersededKills } from '#actors/kill-list/superseded.js';
 import { readDatabaseUrl } from '#command-line/files/private-file.js';
@@ -84,8 +87,8 @@ const ACTIONS: Readonly<
   },
   finish: async (access) => {
     const done = await finish(access);
-    const taken = await compactStream(access, new SupersededKills());
-    const before = taken === 0 ? 'Nothing to do: records' : 'Records';
+    const compacted = await compactStream(access, new SupersededKills());
+    const before = compacted === 0 ? 'Nothing to do: records' : 'Records';
     const text =
       done.from === done.to
         ? `${before} are already written in format ${done.to}.\n`
