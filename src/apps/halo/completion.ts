@@ -1,12 +1,19 @@
-/** `halo completion`: scripts for bash, zsh and fish, generated from the declared commands. */
+/**
+ * `halo completion`: scripts for bash, zsh and fish, generated from the declared commands.
+ *
+ * The command tree is flattened into one `CommandCompletions` per command. Each script embeds that
+ * list, follows the typed words to the deepest command that they name, and offers its subcommands
+ * or options. In the scripts, `place` is the path of that command.
+ */
 import { Argument, type Command } from 'commander';
 import type { CommandSpec } from '#command-line/program/command.js';
 import type { Console } from '#command-line/program/console.js';
 
+/** A word that the shell suggests, with its help text. */
 type Offer = readonly [word: string, description: string];
 
 /** A command, with what can follow it. */
-interface CompletionPoint {
+interface CommandCompletions {
   /** Such as `halo devices show`. */
   readonly path: string;
   /** Subcommands, or the values of the first argument. */
@@ -25,17 +32,20 @@ export function declareCompletion(program: Command, console: Console, specs: Spe
     .description('Print the completion script for bash, zsh or fish')
     .addArgument(new Argument('<shell>', 'The shell').choices(Object.keys(SCRIPTS)))
     .action((shell: keyof typeof SCRIPTS) => {
-      console.out(`${SCRIPTS[shell](placesOf(program, program.name(), specs)).join('\n')}\n`);
+      console.out(
+        `${SCRIPTS[shell](listCompletions(program, program.name(), specs)).join('\n')}\n`,
+      );
     });
 }
 
-function placesOf(command: Command, path: string, specs: Specs): CompletionPoint[] {
+/** Returns the completions of a command and of all commands below it. */
+function listCompletions(command: Command, path: string, specs: Specs): CommandCompletions[] {
   const { commands, registeredArguments } = command;
   const values = specs.get(command)?.firstWords ?? registeredArguments[0]?.argChoices ?? [];
   // `halo devices --user ann` is short for `halo devices list --user ann`.
-  const running = commands.find((one) => specs.get(one)?.isDefault) ?? command;
-  const options = running.createHelp().visibleOptions(running);
-  const place: CompletionPoint = {
+  const optionOwner = commands.find((one) => specs.get(one)?.isDefault) ?? command;
+  const options = optionOwner.createHelp().visibleOptions(optionOwner);
+  const completions: CommandCompletions = {
     path,
     words: [
       ...commands.map((one): Offer => [one.name(), one.description()]),
@@ -45,7 +55,10 @@ function placesOf(command: Command, path: string, specs: Specs): CompletionPoint
       long ? [[long, description] as const] : [],
     ),
   };
-  return [place, ...commands.flatMap((one) => placesOf(one, `${path} ${one.name()}`, specs))];
+  return [
+    completions,
+    ...commands.flatMap((one) => listCompletions(one, `${path} ${one.name()}`, specs)),
+  ];
 }
 
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
@@ -55,12 +68,15 @@ const fishQuoted = (text: string): string => `'${text.replaceAll(/['\\]/g, '\\$&
  * Writes `_halo_offers`, which sets `offers` and `flags` for a command, or fails for an unknown
  * one.
  */
-function branches(places: readonly CompletionPoint[], itemOf: (offer: Offer) => string): string[] {
+function offersFunction(
+  commands: readonly CommandCompletions[],
+  itemOf: (offer: Offer) => string,
+): string[] {
   const list = (offers: readonly Offer[]): string => `(${offers.map(itemOf).join(' ')})`;
   return [
     '_halo_offers() {',
     '  case $1 in',
-    ...places.map(({ path, words, options }) => {
+    ...commands.map(({ path, words, options }) => {
       return `    ${quoted(path)}) offers=${list(words)}; flags=${list(options)} ;;`;
     }),
     '    *) return 1 ;;',
@@ -70,9 +86,9 @@ function branches(places: readonly CompletionPoint[], itemOf: (offer: Offer) => 
 }
 
 /** Writes the bash script. Where it offers nothing, bash completes file names. */
-function bashScript(places: readonly CompletionPoint[]): string[] {
+function bashScript(commands: readonly CommandCompletions[]): string[] {
   return [
-    ...branches(places, ([word]) => word),
+    ...offersFunction(commands, ([word]) => word),
     '_halo() {',
     `  local place=halo at=1 typed=\${COMP_WORDS[COMP_CWORD]} offers flags`,
     '  _halo_offers halo',
@@ -92,10 +108,12 @@ function bashScript(places: readonly CompletionPoint[]): string[] {
 }
 
 /** Writes the zsh script, which works when it is sourced, and as the file `_halo` in `fpath`. */
-function zshScript(places: readonly CompletionPoint[]): string[] {
+function zshScript(commands: readonly CommandCompletions[]): string[] {
   return [
     '#compdef halo',
-    ...branches(places, ([word, about]) => quoted(about === '' ? word : `${word}:${about}`)),
+    ...offersFunction(commands, ([word, about]) =>
+      quoted(about === '' ? word : `${word}:${about}`),
+    ),
     '_halo() {',
     '  local place=halo at=2',
     '  local -a offers flags',
@@ -116,8 +134,8 @@ function zshScript(places: readonly CompletionPoint[]): string[] {
   ];
 }
 
-function fishScript(places: readonly CompletionPoint[]): string[] {
-  const lines = places.flatMap(({ path, words, options }) => {
+function fishScript(commands: readonly CommandCompletions[]): string[] {
+  const lines = commands.flatMap(({ path, words, options }) => {
     const start = (test: string): string => `complete -c halo -n '${test} "${path}"'`;
     return [
       ...words.map(
@@ -129,7 +147,7 @@ function fishScript(places: readonly CompletionPoint[]): string[] {
     ];
   });
   return [
-    `set -g __halo_places ${places.map(({ path }) => fishQuoted(path)).join(' ')}`,
+    `set -g __halo_places ${commands.map(({ path }) => fishQuoted(path)).join(' ')}`,
     'function __halo_after',
     '  set -l words (commandline -opc)',
     '  set words[1] halo',

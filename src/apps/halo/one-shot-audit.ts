@@ -1,5 +1,9 @@
 /**
  * Direct audit log access for `halo audit tail` and `export` without a server, on either backend.
+ *
+ * A write stores its audit event in an outbox, from which it is later "chained": signed and
+ * appended to the log. A checkpoint is a signed record that ends an export. Published checkpoints
+ * are also listed in a file, which reveals a log that was rolled back.
  */
 
 import type { WithChain } from '#actors/audit-chain/cli/commands.js';

@@ -1,8 +1,9 @@
 /**
  * Runs commands such as `halo check` without a server. It opens storage directly, and runs the
  * production actors in this process for the duration of one command. On PostgreSQL a server may run
- * concurrently, but a running server has exclusive use of its data directory. A command tries to
- * chain its audit events before it exits.
+ * concurrently, but a running server has exclusive use of its data directory. Its audit events are
+ * first stored in an outbox. Before it exits, the command tries to "chain" them, which is to append
+ * them to the signed audit log.
  */
 
 import { requirePublished } from '#actors/audit-chain/verification/published.js';
@@ -43,8 +44,8 @@ const POLICY_POLL_MS = 20;
  * Opens storage and the actors, runs `work`, appends the audit events whose refs it returns, and
  * closes everything. Rejects with a `CodedError`.
  */
-export const withDecisions: WithDecisions = async (place, output, work) => {
-  const { where, signingKeyFile, policyDir } = place;
+export const withDecisions: WithDecisions = async (location, output, work) => {
+  const { where, signingKeyFile, policyDir } = location;
   const name = systemUser();
   const evidence = await commandEvidence(signingKeyFile, checkpointFileOf(where, signingKeyFile));
   const opened = await openData(where, evidence);
@@ -60,17 +61,17 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
   };
   const hostOf = (definition: ActorDefinition): ActorHost =>
     new ActorHost([definition], { ...environment, onExhausted: () => undefined });
-  const host = hostOf(decisionsActor(environment));
-  const owners = hostOf(devicesActor(environment));
+  const decisionsHost = hostOf(decisionsActor(environment));
+  const devicesHost = hostOf(devicesActor(environment));
   const ask: Ask = actorClients((name) => {
-    if (name === fleet.name) return lazyActor(postures, name);
-    return name === devices.name ? lazyActor(owners, name) : host.localRef(name);
+    if (name === fleet.name) return lazyActor(fleetHost, name);
+    return name === devices.name ? lazyActor(devicesHost, name) : decisionsHost.localRef(name);
   });
-  const postures = hostOf(fleetActor({ ...environment, ask }));
+  const fleetHost = hostOf(fleetActor({ ...environment, ask }));
   const chain = opened.store.evidence;
   const { keyring, published, allow } = evidence.chaining;
   const decide = async (): Promise<Done> => {
-    if (policyDir !== undefined) await waitForPolicy(host);
+    if (policyDir !== undefined) await waitForPolicy(decisionsHost);
     // A mandate's audience is the chain ID, which exists only after the first record.
     if ((await chain.head()).seq < 0)
       await requirePublished(chain, published)
@@ -82,7 +83,7 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
     await requireKey(chain, keyring);
     if (chain.mode === 'direct') await requirePublished(chain, published);
     allow(true);
-    await host.open();
+    await decisionsHost.open();
     const { refs, shown } = await decide().catch(async (error: unknown) => {
       // The command failed, but the policy's audit events must still be appended.
       await requirePublished(chain, published)
@@ -100,9 +101,9 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
       });
     return shown(!isChained);
   } finally {
-    await host.close();
-    await owners.close();
-    await postures.close();
+    await decisionsHost.close();
+    await devicesHost.close();
+    await fleetHost.close();
     await environment.policySource?.close();
     await opened.close();
     await evidence.close();
@@ -112,14 +113,14 @@ export const withDecisions: WithDecisions = async (place, output, work) => {
 /** Starts loading the policy. The returned `settings` are filled in when it becomes active. */
 function watchPolicy(policyDir: string | undefined) {
   const settings = new AcceptedSettings();
-  const leave = ({ digest, ready }: CheckedPolicy): void =>
+  const acceptSettings = ({ digest, ready }: CheckedPolicy): void =>
     settings.accept({ digest, files: ready?.settings ?? {} });
   const policySource =
     policyDir === undefined
       ? undefined
       : new PolicyWatch(policyDir, systemClock, policyPool(), silentLog, {
           last: undefined,
-          retain: leave,
+          retain: acceptSettings,
         });
   return { settings, policySource };
 }

@@ -49,8 +49,10 @@ export function modelListIssues(
 }
 
 /**
- * Warns if no money budget has `per`, and the `gateway.yaml` beside the policy directory names none
- * either. If another one does apply, a budget without `per` is probably for another gateway.
+ * Warns of money budgets that limit nothing. A budget applies if it has `per`, or if a gateway's
+ * configuration names it. The warning appears only if no money budget applies in either way,
+ * judging by the `gateway.yaml` next to the policy directory. If one does, the rest are probably
+ * meant for another gateway.
  */
 export async function unusedBudgetIssues(
   policy: Policy,

@@ -28,13 +28,13 @@ export async function checkProposed(
   const activeFiles = await unpackPolicy(active.policy.packed);
   const { summary, proposed } = checkTrial(activeFiles, trials, checkFiles);
   const { files, changes } = summary;
-  const { policy, issues: found } = openPolicy(proposed);
+  const { policy, issues: proposedIssues } = openPolicy(proposed);
   const { defined = [], references: named = [] } = policy?.names ?? {};
   const references = named.map((one) =>
     files.includes(one.file + TRIAL_SUFFIX) ? { ...one, file: one.file + TRIAL_SUFFIX } : one,
   );
   const reported = new Set(active.issues.map(issueLine));
-  const issues = withNameIssues(found, { defined, references }, active.observed).filter(
+  const issues = withNameIssues(proposedIssues, { defined, references }, active.observed).filter(
     (issue) => !reported.has(issueLine(issue)),
   );
   const accepted = policy !== undefined;
@@ -72,20 +72,23 @@ export async function testBoth(
   if (active.policy === undefined) return active.output;
   const tested = await testActive(active.policy, tests, await readTrials(directory));
   const warnings = active.issues.map((issue) => `${issueLine(issue)}\n`).join('');
-  const own = { ...tested, text: warnings + tested.text };
+  const activeOutput = { ...tested, text: warnings + tested.text };
   const proposed = await checkProposed(directory, active);
-  if (proposed?.policy === undefined) return withTrial(own, proposed?.output);
+  if (proposed?.policy === undefined) return withTrial(activeOutput, proposed?.output);
   const path = existsSync(tests + TRIAL_SUFFIX) ? tests + TRIAL_SUFFIX : tests;
   const trial = await testPolicy(proposed.policy, path);
-  return withTrial(own, { ...trial, text: `\n${proposed.output.text}${trial.text}` });
+  return withTrial(activeOutput, { ...trial, text: `\n${proposed.output.text}${trial.text}` });
 }
 
 /** Appends the trial's result to a command's output. A failure of either fails the command. */
-export function withTrial(own: CommandOutput, trial: CommandOutput | undefined): CommandOutput {
-  if (trial === undefined) return own;
+export function withTrial(
+  activeOutput: CommandOutput,
+  trial: CommandOutput | undefined,
+): CommandOutput {
+  if (trial === undefined) return activeOutput;
   return {
-    value: { ...(own.value as object), trial: trial.value },
-    text: own.text + trial.text,
-    hasFailed: Boolean(own.hasFailed || trial.hasFailed),
+    value: { ...(activeOutput.value as object), trial: trial.value },
+    text: activeOutput.text + trial.text,
+    hasFailed: Boolean(activeOutput.hasFailed || trial.hasFailed),
   };
 }

@@ -3,6 +3,9 @@
  *
  * The directory has the repository's cache, one folder per version, and the link `current`, which
  * is the server's policy directory. Replacing the link is the only step that the server can see.
+ *
+ * Trials are `*.cedar.trial` files with proposed rules. They are deployed too, but a fault in one
+ * never fails a deployment.
  */
 import { existsSync } from 'node:fs';
 import {
@@ -163,17 +166,17 @@ async function writeTrials(
 /** Selects the policy's files. Throws if one that looks like part of the policy cannot be taken. */
 function policyEntries(all: readonly Entry[]): Entry[] {
   const paths = new Set(all.map(({ path }) => path));
-  const own = all.filter(({ path }) => !path.includes('/'));
+  const topLevel = all.filter(({ path }) => !path.includes('/'));
   for (const { path } of all.filter((one) => !isInIgnoredFolder(one.path))) {
     const intended = intendedFileName(path, paths, SETTINGS_NAMES);
     if (intended !== undefined) throw new Error(`${path} is not loaded: move it to ${intended}`);
   }
-  const misnamed = own.find(({ path }) => isMisnamedTests(path, paths));
+  const misnamed = topLevel.find(({ path }) => isMisnamedTests(path, paths));
   if (misnamed !== undefined) throw new Error(`${misnamed.path} is not run: move it to ${TESTS}`);
-  const files = own.filter(({ path }) => isPolicyFile(path, SETTINGS_NAMES));
+  const files = topLevel.filter(({ path }) => isPolicyFile(path, SETTINGS_NAMES));
   // An empty policy is valid, but would remove every budget.
   if (files.length === 0) throw new Error('the folder has no policy files; check --folder');
-  const wanted = [...files, ...own.filter(({ path }) => path === TESTS)];
+  const wanted = [...files, ...topLevel.filter(({ path }) => path === TESTS)];
   const irregular = wanted.find(({ isRegular }) => !isRegular);
   if (irregular !== undefined) throw new Error(`${irregular.path} is not a regular file`);
   const bytes = wanted.reduce((sum, entry) => sum + entry.bytes, 0);

@@ -61,7 +61,10 @@ function linesOf(trial: Trial, only: string | undefined): string[] {
   ];
 }
 
-/** Explains a rule that changes no result. A server of release 1.3 does not report `matched`. */
+/**
+ * Explains a rule that changes no result. `matched` is absent if the server still runs release 1.3,
+ * which tries only hook calls.
+ */
 function unchangedText(matched: number | undefined): string {
   if (matched === undefined) return 'No hook call would change. Other calls are not tried.';
   if (matched === 0) return 'Not tried: this rule decided no call, so its effect is unknown.';

@@ -32,6 +32,10 @@ export interface PriceUpdate {
   readonly isForced: boolean;
 }
 
+/**
+ * Merges the source's prices into the catalog file next to the gateway's price file. `doubts` are
+ * changes that look implausible. With any of them, nothing is saved unless `--force` is given.
+ */
 export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> {
   const { from = REMOTE_DATA_JSON_URL, isDryRun, isForced } = update;
   const pricesPath = findPriceFile(update.pricesPath);

@@ -85,9 +85,9 @@ Exit codes: 0 success, 1 failure, 2 usage error.
 
 export async function runHalo(args: readonly string[], console: Console): Promise<number> {
   try {
-    const end = { exitCode: EXIT_DONE };
-    await buildProgram(console, end).parseAsync([...args], { from: 'user' });
-    return end.exitCode;
+    const exitStatus = { exitCode: EXIT_DONE };
+    await buildProgram(console, exitStatus).parseAsync([...args], { from: 'user' });
+    return exitStatus.exitCode;
   } catch (error) {
     return exitCodeFor(error, console);
   }
@@ -127,13 +127,13 @@ interface ExitStatus {
 
 const specs = new WeakMap<Command, CommandSpec>();
 
-function buildProgram(console: Console, end: ExitStatus): Command {
+function buildProgram(console: Console, exitStatus: ExitStatus): Command {
   const program = applyConsole(new Command('halo'), console)
     .description('Manage a running Halos server.')
     .version(packageVersion())
     .addHelpText('after', EPILOGUE);
   const setExitCode = (exitCode: number): void => {
-    end.exitCode = exitCode;
+    exitStatus.exitCode = exitCode;
   };
   declareInit(program, console, setExitCode);
   declareUp(program, console, setExitCode);
@@ -149,14 +149,14 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   ];
   for (const one of commands) {
     if (!('commands' in one)) {
-      addCommand(program, one, console, end);
+      addCommand(program, one, console, exitStatus);
       continue;
     }
     const group = program
       .command(one.name)
       .description(one.description)
       .copyInheritedSettings(program);
-    for (const spec of one.commands) addCommand(group, spec, console, end);
+    for (const spec of one.commands) addCommand(group, spec, console, exitStatus);
     if (one.name !== 'audit') continue;
     const verify = group.command('verify').copyInheritedSettings(group);
     declareVerify(verify, console, { isTerminal: console.isTerminal === true }, setExitCode);
@@ -167,7 +167,12 @@ function buildProgram(console: Console, end: ExitStatus): Command {
 }
 
 /** Declares a command, whose action validates its input, runs it, and prints its result. */
-function addCommand(parent: Command, spec: CommandSpec, console: Console, end: ExitStatus): void {
+function addCommand(
+  parent: Command,
+  spec: CommandSpec,
+  console: Console,
+  exitStatus: ExitStatus,
+): void {
   const command = parent
     .command(spec.usage, { isDefault: spec.isDefault ?? false })
     .description(spec.description)
@@ -203,7 +208,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
           );
     if (shown)
       console.out(isJson ? `${JSON.stringify(shown.value)}\n` : readableText(shown, console));
-    if (shown?.hasFailed === true) end.exitCode = EXIT_FAILED;
+    if (shown?.hasFailed === true) exitStatus.exitCode = EXIT_FAILED;
   });
 }
 
@@ -288,8 +293,8 @@ function defaultTokenFile(url: string): string | undefined {
   const local = findLocalServer();
   const origin = url.replace(/\/$/, '').replace('//localhost:', '//127.0.0.1:');
   if (url === local?.url || origin === local?.url) return local?.adminTokenFile;
-  const own = findDevServerUrl() ?? DEFAULT_URL;
-  return url === own || origin === own ? DEFAULT_TOKEN_FILE : undefined;
+  const devServerUrl = findDevServerUrl() ?? DEFAULT_URL;
+  return url === devServerUrl || origin === devServerUrl ? DEFAULT_TOKEN_FILE : undefined;
 }
 
 function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {

@@ -2,6 +2,9 @@
  * `halo backup`: copies a setup, which is the directory that `halo init` wrote, and its data to a
  * new folder, also while the server runs. The copy is written under a hidden draft name, verified,
  * flushed, and only then renamed. Keys are left out unless `--with-keys` is given.
+ *
+ * A "named file" is one that the settings refer to, such as a key or a certificate. A "gap" is a
+ * file that should be in the backup, but is missing.
  */
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';

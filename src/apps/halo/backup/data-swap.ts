@@ -55,7 +55,10 @@ export class DataSwap {
     return paths.filter((path) => path.startsWith(prefix));
   }
 
-  /** Completes or undoes a swap that was interrupted. */
+  /**
+   * Completes or undoes a swap that was interrupted. It undoes the swap if the old data had not all
+   * moved out, or, without `isInPlace`, if the new data had not arrived. Otherwise it completes it.
+   */
   async recover(): Promise<void> {
     const replacing = this.folder('replacing');
     if (!existsSync(replacing)) return;

@@ -47,6 +47,12 @@ export interface RestorePlan {
   readonly nextKeyId: string | undefined;
 }
 
+/**
+ * Finds the lost history, derives the changes to repeat (`redos`), and chooses the signing key. If
+ * the lost history rotated to a key that the key file has, the log hands over to that one.
+ * Otherwise it hands over only if the backup's key is retired and may no longer be the one that
+ * signs.
+ */
 export async function planRestore(input: PlanInput): Promise<RestorePlan> {
   const { keys } = input;
   const last = parseFields(input.head.record);
@@ -54,9 +60,14 @@ export async function planRestore(input: PlanInput): Promise<RestorePlan> {
   const published = await checkpointFile(input.setup.server.checkpointFile)
     .read()
     .catch(() => []);
-  const own = published.filter(({ chain }) => chain === input.head.chainId);
+  const checkpoints = published.filter(({ chain }) => chain === input.head.chainId);
   const nowMs = systemClock.wallMs();
-  const history = await findLostHistory(kept, await sourcesOf(input), nowMs, own.at(-1)?.seq);
+  const history = await findLostHistory(
+    kept,
+    await sourcesOf(input),
+    nowMs,
+    checkpoints.at(-1)?.seq,
+  );
   const options = { nowMs, isServing: false, ...(await oldSettings(input)) };
   const redos = planRedo(history, options);
 

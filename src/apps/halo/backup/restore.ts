@@ -141,9 +141,9 @@ async function restoreData(restore: Restore): Promise<void> {
   if (plan.nextKeyId !== undefined) {
     print(`The retired signing key ${plan.keyId} signs only the handover to ${plan.nextKeyId}.`);
   }
-  const foreseen = await Promise.all(plan.redos.map((redo) => redoOne(redo)));
-  const isStopped = riskText(plan.history, foreseen) !== undefined && !restore.acceptsLoss;
-  if (restore.isDry || isStopped) return report(restore, plan, foreseen);
+  const plannedOutcomes = await Promise.all(plan.redos.map((redo) => redoOne(redo)));
+  const isStopped = riskText(plan.history, plannedOutcomes) !== undefined && !restore.acceptsLoss;
+  if (restore.isDry || isStopped) return report(restore, plan, plannedOutcomes);
   try {
     await stageFiles(restore, swap.staged, plan.history.doubts.length === 0);
     const { policyDir } = setup.server;
@@ -151,7 +151,7 @@ async function restoreData(restore: Restore): Promise<void> {
     const options = privateOptions(setup, swap.staged, policy);
     await recordRestore(swap.staged, options, keys, plan);
     const hasCalls = plan.redos.some(isRepeat);
-    report(restore, plan, hasCalls ? await reapply(options, plan.redos) : foreseen);
+    report(restore, plan, hasCalls ? await reapply(options, plan.redos) : plannedOutcomes);
     await publishArchives(setup, swap.staged);
   } catch (error) {
     await rm(swap.staged, { recursive: true, force: true });
@@ -185,19 +185,19 @@ function report(restore: Restore, { history }: RestorePlan, outcomes: readonly R
 
 /** Reads the signing keys from the setup, or else from the backup. */
 async function signingKeysOf({ folder, manifest, setup }: Restore): Promise<SigningKeys> {
-  const own = resolve(setup.server.signingKeyFile);
+  const path = resolve(setup.server.signingKeyFile);
   const named = Object.entries(manifest.named ?? {});
   const copies = [
     ...named.flatMap(([id, copy]) => (id === SIGNING_KEY_ID ? copy : [])),
-    // Where release 1.1 has put it.
-    join(DATA, relative(setup.dataDir, own)),
-    join(SETUP, relative(setup.directory, own)),
+    // A backup that release 1.1 wrote has the key at its original relative path.
+    join(DATA, relative(setup.dataDir, path)),
+    join(SETUP, relative(setup.directory, path)),
   ].filter((copy) => copy in manifest.files);
   const retired = named.flatMap(([id, copy]) => (id.startsWith(RETIRED_KEY_ID) ? copy : []));
   const inBackup = (copy: string): string => join(folder, copy);
-  const file = [own, ...copies.map(inBackup)].find(isPresent);
+  const file = [path, ...copies.map(inBackup)].find(isPresent);
   if (file !== undefined) return SigningKeys.read(file, [...copies, ...retired].map(inBackup));
-  const message = `the backup has no keys, and ${own} is missing: put back your copy of secrets/`;
+  const message = `the backup has no keys, and ${path} is missing: put back your copy of secrets/`;
   throw new CodedError('signing_key_missing', message);
 }
 

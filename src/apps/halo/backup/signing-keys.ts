@@ -23,7 +23,10 @@ import { evidenceWithKeys } from '../one-shot.js';
 import { keyIdAfter } from './redo/changes.js';
 
 export class SigningKeys {
-  /** `blocks` has the PEM of every key by its ID, starting with those of the key file. */
+  /**
+   * `inFile` has the IDs of the key file's keys, and `retired` those that a rotation has set aside.
+   * `blocks` has the PEM of every key by its ID, starting with those of the key file.
+   */
   private constructor(
     private readonly file: string,
     private readonly inFile: readonly string[],

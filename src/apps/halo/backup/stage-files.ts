@@ -25,14 +25,17 @@ interface Staging {
 }
 
 /**
- * Copies the backup's data to `staged`. Current settings inside the data directory win over the
- * backup's. If the lost history `isKnown`, so do the published checkpoints, which show which
- * records are lost.
+ * Copies the backup's data to `staged`. Settings files that live inside the data directory are then
+ * taken from the current data, not from the backup.
+ *
+ * The current checkpoint file is taken too, if the records that the restore loses are all known
+ * (`isHistoryKnown`) or the file is outside the data directory. It lists audit records that were
+ * published, and so lets the restore record which of them are lost.
  */
 export async function stageFiles(
   { folder, manifest, setup }: Staging,
   staged: string,
-  isKnown: boolean,
+  isHistoryKnown: boolean,
 ): Promise<void> {
   const { dataDir, server } = setup;
   await rm(staged, { recursive: true, force: true });
@@ -43,9 +46,12 @@ export async function stageFiles(
   for (const path of filesIn(manifest, DATA)) {
     await copyOne(join(folder, DATA, path), join(staged, path));
   }
-  const own = [server.policyDir ?? [], await sinkFiles(server.modules.auditSinks.file)].flat();
-  for await (const { path } of namedFiles(setup)) own.push(path);
-  for (const path of own.filter((one) => isBelow(one, dataDir) && one !== dataDir)) {
+  const settingsPaths = [
+    server.policyDir ?? [],
+    await sinkFiles(server.modules.auditSinks.file),
+  ].flat();
+  for await (const { path } of namedFiles(setup)) settingsPaths.push(path);
+  for (const path of settingsPaths.filter((one) => isBelow(one, dataDir) && one !== dataDir)) {
     const to = join(staged, relative(dataDir, path));
     if (!existsSync(path)) {
       if (path === server.policyDir) await addMissingPolicy(folder, manifest, to);
@@ -57,12 +63,18 @@ export async function stageFiles(
   const published = await checkpointFile(server.checkpointFile)
     .read()
     .catch(() => []);
-  if (published.length > 0 && (isKnown || !isBelow(resolve(server.checkpointFile), dataDir))) {
+  if (
+    published.length > 0 &&
+    (isHistoryKnown || !isBelow(resolve(server.checkpointFile), dataDir))
+  ) {
     await copyOne(server.checkpointFile, join(staged, CHECKPOINTS_NAME));
   }
 }
 
-/** Moves the archives to a directory of their own. One with the same name is kept under another. */
+/**
+ * Moves the restored archives to the setup's separate archive directory, if it has one. An existing
+ * archive with the same name but other content is kept under a new name.
+ */
 export async function publishArchives(setup: Setup, staged: string): Promise<void> {
   if (!setup.hasOwnArchiveDir) return;
   const from = join(staged, ARCHIVE_FOLDER);

@@ -55,9 +55,9 @@ export function checkSetup(
     installation: installationIn(directory, setup.ownerOf('secrets')),
   };
   const filesFor = (domain?: string) => starterFiles({ ...choices, domain }, systemRandom);
-  const wanted = given.text('print');
-  if (wanted !== undefined) {
-    console.out(textOf(wanted, filesFor(domain), setup));
+  const fileToPrint = given.text('print');
+  if (fileToPrint !== undefined) {
+    console.out(textOf(fileToPrint, filesFor(domain), setup));
     return EXIT_DONE;
   }
   const files = filesFor(domain);
@@ -97,12 +97,13 @@ export function checkSetup(
   return missing.length === 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-function textOf(wanted: string, files: readonly StarterFile[], setup: ExistingSetup): string {
-  const found = files.find(([name]) => name === wanted || setup.pathOf(name) === wanted);
+function textOf(fileToPrint: string, files: readonly StarterFile[], setup: ExistingSetup): string {
+  const found = files.find(([name]) => name === fileToPrint || setup.pathOf(name) === fileToPrint);
   if (found !== undefined) return found[1];
   throw new UsageError(`--print must be one of ${files.map(([name]) => name).join(', ')}`);
 }
 
+/** Compares each template with the setup's file, and lists the missing files, keys and rules. */
 function missingFrom(setup: ExistingSetup, files: readonly StarterFile[]): Missing[] {
   const environment = files.find(([name]) => name === ENVIRONMENT_FILE)?.[1] ?? '';
   const variables = missingAssignments(environment, '');
@@ -111,16 +112,16 @@ function missingFrom(setup: ExistingSetup, files: readonly StarterFile[]): Missi
     if (name.startsWith('secrets/')) return missingSecret(setup, name, variables);
     if (name.startsWith(BACKUP_UNITS) && setup.usesDatabase()) return [];
     const file = setup.pathOf(name);
-    const own = setup.text(file);
-    const whole = [{ file, reason: purposeOf(template) }];
+    const currentText = setup.text(file);
+    const missingFile = [{ file, reason: purposeOf(template) }];
     if (name.endsWith('.cedar')) {
       const lacking = missingRules(template, rules);
-      const isWhole = own === undefined && lacking.length === ruleIds(template).length;
+      const isWhole = currentText === undefined && lacking.length === ruleIds(template).length;
       const outdated = outdatedRules(template, rules).map((one) => ({ isOutdated: true, ...one }));
-      return isWhole ? whole : [...lacking, ...outdated].map((part) => ({ file, ...part }));
+      return isWhole ? missingFile : [...lacking, ...outdated].map((part) => ({ file, ...part }));
     }
-    if (own === undefined) return whole;
-    return missingParts(setup, file, template, own).map((part) => ({ file, ...part }));
+    if (currentText === undefined) return missingFile;
+    return missingParts(setup, file, template, currentText).map((part) => ({ file, ...part }));
   });
 }
 
@@ -136,8 +137,8 @@ function ownRulesAtRisk(
   const starters = new Set(files.flatMap(([, template]) => ruleIds(template)));
   const listed = new Set(missing.map(({ file }) => file).filter((file) => file.endsWith('.cedar')));
   const lines = [...listed].flatMap((file) => {
-    const own = ruleIds(setup.text(file) ?? '').filter((id) => !starters.has(id));
-    return own.length === 0 ? [] : [`  ${file}: ${own.join(', ')}`];
+    const ownRuleIds = ruleIds(setup.text(file) ?? '').filter((id) => !starters.has(id));
+    return ownRuleIds.length === 0 ? [] : [`  ${file}: ${ownRuleIds.join(', ')}`];
   });
   if (lines.length === 0) return [];
   return ['Before you replace a file, move these rules to a file of your own:', ...lines, ''];
@@ -147,14 +148,14 @@ function missingParts(
   setup: ExistingSetup,
   file: string,
   template: string,
-  own: string,
+  currentText: string,
 ): MissingPart[] {
   if (file.endsWith('.yaml')) return missingKeys(template, setup.yaml(file));
-  if (file.endsWith('.cedarschema')) return missingDeclarations(template, own);
-  if (file.startsWith('systemd/')) return missingAssignments(template, own);
-  if (file === 'Caddyfile') return missingCaddyLines(template, own);
-  if (file !== ENVIRONMENT_FILE) return missingLines(template, own);
-  const parts = missingAssignments(template, own);
+  if (file.endsWith('.cedarschema')) return missingDeclarations(template, currentText);
+  if (file.startsWith('systemd/')) return missingAssignments(template, currentText);
+  if (file === 'Caddyfile') return missingCaddyLines(template, currentText);
+  if (file !== ENVIRONMENT_FILE) return missingLines(template, currentText);
+  const parts = missingAssignments(template, currentText);
   return parts.filter(({ key }) => !setup.usesDatabase() || !FILE_BACKEND_VARIABLES.has(key));
 }
 
@@ -165,12 +166,12 @@ function missingSecret(
   variables: readonly MissingPart[],
 ): Missing[] {
   const variable = variables.find(({ key, line }) => line === `${key}=${name}`);
-  const own = setup.variables.get(variable?.key ?? '');
-  if (setup.has(own || name)) return [];
-  const reason = own
+  const configuredPath = setup.variables.get(variable?.key ?? '');
+  if (setup.has(configuredPath || name)) return [];
+  const reason = configuredPath
     ? `${variable?.key} names it. If it existed before, restore it instead of creating a new one.`
     : `A secret${variable ? ` for ${variable.key}` : ''}. Create it with mode 0600.`;
-  return [{ file: own || name, reason }];
+  return [{ file: configuredPath || name, reason }];
 }
 
 function nameOf({ file, key }: Missing): string {

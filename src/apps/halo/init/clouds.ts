@@ -1,4 +1,9 @@
-/** Turns the cloud options of `halo init` and `halo-gateway init` into settings. */
+/**
+ * Turns the cloud options of `halo init` and `halo-gateway init` into settings.
+ *
+ * A cloud is Bedrock, Vertex or Azure, as a provider of models. Bedrock's inference profile, such
+ * as `us` or `global`, selects the geography in which a call may run.
+ */
 
 import { BedrockCatalog } from '#apps/gateway/clouds/bedrock-catalog.js';
 import { CLOUD_TYPES, type Cloud, cloudSettings, isRegional } from '#apps/gateway/clouds/cloud.js';
@@ -57,11 +62,12 @@ export async function geographyWarning(
  * because Bedrock adds profiles between releases of the catalog.
  */
 async function whyProfileIsDoubtful(region: string, profile: string): Promise<string | undefined> {
-  const own = GEOGRAPHY.exec(region)?.[1];
-  if (profile === own) return undefined;
+  const geography = GEOGRAPHY.exec(region)?.[1];
+  if (profile === geography) return undefined;
   const advice = 'Check inferenceProfile in the gateway’s configuration.';
-  if (own !== undefined) {
-    const usual = own === 'us-gov' ? `profile ${own}` : `profiles ${own} and global`;
+  if (geography !== undefined) {
+    const usual =
+      geography === 'us-gov' ? `profile ${geography}` : `profiles ${geography} and global`;
     return `${region} has the inference ${usual}, not ${profile}. ${advice}`;
   }
   if ((await openCatalog()).knowsProfile(profile)) return undefined;

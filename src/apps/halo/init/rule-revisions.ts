@@ -97,7 +97,7 @@ export const RULE_REVISIONS: ReadonlyMap<string, readonly Revision[]> = new Map(
 );
 
 const NUMBERED = /^Revision (\d+)\b/;
-/** The form that `halo init` wrote up to release 1.5. */
+/** The comment that `halo init` wrote up to release 1.5, and that setups from then still have. */
 const BY_RELEASE = /^Revised in (\d+\.\d+):/;
 
 /** The highest revision that the comment lines above a rule claim. */

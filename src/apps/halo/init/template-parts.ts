@@ -79,8 +79,8 @@ function namesIn(text: string, pattern: RegExp): string[] {
   return text.split(/\r?\n/).flatMap((line) => pattern.exec(line)?.[1] ?? []);
 }
 
-function missingNames(template: string, own: string, pattern: RegExp): MissingPart[] {
-  const present = new Set(namesIn(own, pattern));
+function missingNames(template: string, existing: string, pattern: RegExp): MissingPart[] {
+  const present = new Set(namesIn(existing, pattern));
   const lines = template.split('\n');
   return lines.flatMap((line, index) => {
     const name = pattern.exec(line)?.[1];
@@ -89,20 +89,21 @@ function missingNames(template: string, own: string, pattern: RegExp): MissingPa
 }
 
 /** Finds the missing `NAME=value` lines of `server.env` or a systemd unit. */
-export function missingAssignments(template: string, own: string): MissingPart[] {
-  return missingNames(template, own, ASSIGNMENT);
+export function missingAssignments(template: string, existing: string): MissingPart[] {
+  return missingNames(template, existing, ASSIGNMENT);
 }
 
 /**
- * Finds the missing rules. `own` is the text of all policy files, as a rule can be in any of them.
+ * Finds the missing rules. `existing` is the text of all policy files, because a rule can be in any
+ * of them.
  */
-export function missingRules(template: string, own: string): MissingPart[] {
-  return missingNames(template, own, RULE_ID);
+export function missingRules(template: string, existing: string): MissingPart[] {
+  return missingNames(template, existing, RULE_ID);
 }
 
-/** The rules that `own` has at an earlier revision than the template. */
-export function outdatedRules(template: string, own: string): MissingPart[] {
-  const present = revisionsOf(own);
+/** The rules that `existing` has at an earlier revision than the template. */
+export function outdatedRules(template: string, existing: string): MissingPart[] {
+  const present = revisionsOf(existing);
   return [...revisionsOf(template)].flatMap(([key, current]) => {
     const revision = present.get(key) ?? current;
     if (revision >= current) return [];
@@ -128,8 +129,8 @@ export function ruleIds(text: string): string[] {
 /**
  * Finds the lines with a word that the setup's file does not have anywhere. It suits any format.
  */
-export function missingLines(template: string, own: string): MissingPart[] {
-  const active = own.split(/\r?\n/).filter((line) => !COMMENT.test(line));
+export function missingLines(template: string, existing: string): MissingPart[] {
+  const active = existing.split(/\r?\n/).filter((line) => !COMMENT.test(line));
   const present = new Set(active.join('\n').match(WORD));
   const lines = template.split('\n');
   return lines.flatMap((line, index) => {
@@ -142,16 +143,16 @@ export function missingLines(template: string, own: string): MissingPart[] {
  * Finds a Caddyfile's missing lines, and specifies where each goes, because Caddy rejects a matcher
  * that is defined twice.
  */
-export function missingCaddyLines(template: string, own: string): MissingPart[] {
+export function missingCaddyLines(template: string, existing: string): MissingPart[] {
   const lines = template.split('\n');
   const depthOf = (line: string): number => line.search(/\S/);
-  return missingLines(template, own).map((part) => {
+  return missingLines(template, existing).map((part) => {
     const at = lines.findIndex((line) => line.trim() === part.key);
     const depth = depthOf(lines[at] ?? '');
     const block = lines.slice(0, at).findLast((line) => line !== '' && depthOf(line) < depth);
     const [matcher = ''] = /^@\w+ /.exec(part.key) ?? [];
     const isDefined =
-      matcher !== '' && own.split('\n').some((one) => one.trim().startsWith(matcher));
+      matcher !== '' && existing.split('\n').some((one) => one.trim().startsWith(matcher));
     const withPlace = (place: string) => ({ ...part, reason: `${part.reason}\n${place}` });
     if (isDefined) return withPlace(`Replace the line that starts with ${matcher.trim()}.`);
     const parent = block && `the block that starts with: ${block.trim()}`;
@@ -162,22 +163,25 @@ export function missingCaddyLines(template: string, own: string): MissingPart[] 
 }
 
 /** Finds what a Cedar schema lacks. A field of one action does not count for another. */
-export function missingDeclarations(template: string, own: string): MissingPart[] {
-  const ofActions = [...template.matchAll(ACTION)].flatMap(([declaration, head = '']) => {
+export function missingDeclarations(template: string, existing: string): MissingPart[] {
+  const inActions = [...template.matchAll(ACTION)].flatMap(([declaration, head = '']) => {
     const [name = ''] = head.split(' ');
     const bare = name.replaceAll('"', '');
-    const relevant = own.replace(ACTION, (text, names) => (names.includes(bare) ? text : ''));
+    const relevant = existing.replace(ACTION, (text, names) => (names.includes(bare) ? text : ''));
     return missingLines(declaration, relevant).map(({ line, reason }) => ({
       key: line.includes(name) ? line : `in action ${name}: ${line}`,
       reason: reason || purposeOf(template),
     }));
   });
-  const others = missingLines(template.replace(ACTION, ''), own);
-  return [...others, ...ofActions.map((part) => ({ ...part, line: part.key }))];
+  const others = missingLines(template.replace(ACTION, ''), existing);
+  return [...others, ...inActions.map((part) => ({ ...part, line: part.key }))];
 }
 
-/** Finds a YAML file's missing keys. `own` is the parsed file. List entries are matched by name. */
-export function missingKeys(template: string, own: unknown): MissingPart[] {
+/**
+ * Finds a YAML file's missing keys. `existing` is the parsed file. List entries are matched by
+ * name.
+ */
+export function missingKeys(template: string, existing: unknown): MissingPart[] {
   const lines = template.split('\n');
   const indexOf = (node: Node): number => template.slice(0, node.range?.[0]).split('\n').length - 1;
   const inMap = (node: unknown, value: unknown, path: string): MissingPart[] => {
@@ -207,13 +211,15 @@ export function missingKeys(template: string, own: unknown): MissingPart[] {
     // An entry without a comment of its own is an example, such as a team.
     return ownComment(lines, indexOf(item)) === '' ? [] : [partAt(lines, indexOf(item), full)];
   };
-  return inMap(parseDocument(template).contents, own, '');
+  return inMap(parseDocument(template).contents, existing, '');
 }
 
 /** Whether a budget counts what the template's does. Its name and amount are the user's choice. */
-function isSameBudget(own: unknown, template: Readonly<Record<string, unknown>>): boolean {
+function isSameBudget(existing: unknown, template: Readonly<Record<string, unknown>>): boolean {
   return (
-    'per' in template && isRecord(own) && BUDGET_SCOPE.every((key) => own[key] === template[key])
+    'per' in template &&
+    isRecord(existing) &&
+    BUDGET_SCOPE.every((key) => existing[key] === template[key])
   );
 }
 

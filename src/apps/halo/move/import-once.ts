@@ -43,7 +43,8 @@ export class ImportOnce {
     try {
       return await lockUntilRetired(this.setup.dataDir);
     } catch (error) {
-      // Halos must not be stopped for a database that the import would reject.
+      // Halos is probably running. Before the operator is told to stop it, check that the database
+      // would accept the import, so that the downtime is not wasted.
       if (!existsSync(this.noteFile)) await requireImportable(this.owner, { newestTimeMs: 0 });
       throw error;
     }
@@ -59,12 +60,14 @@ export class ImportOnce {
     if (isImported && isRetired(dataDir)) return print('The data is already imported.');
 
     const { head, newestTimeMs, bytes } = await StoppedStore.open({ dataDir, holdsLock: true });
-    // Usage changes the files without an audit record.
+    // A fingerprint of the data. The audit log's head is not enough: recording usage changes the
+    // files without adding an audit record.
     const files = `${head.hash} ${newestTimeMs} ${bytes}`;
     if (isImported && note['files'] === files) print('The data is already imported.');
     else if (isImported) throw outdatedCopy();
     else {
-      // A note beside a database that has data would claim that data as this import's.
+      // Write the note only for an empty database. If the database has other data, the import below
+      // fails, and a note could make a later run mistake that data for this import.
       if (!headHash) await this.writeNote({ epoch, headHash: head.hash, files });
       const { urlFile, insecureTls = false } = this.owner;
       const { signingKeyFile, checkpointFile } = server;

@@ -87,7 +87,11 @@ export function withSetupVariables(message: string, directory: string): string {
   return `${rewritten.replace(/\.$/, '')}. The variables are in ${file}.`;
 }
 
-/** Reads the options of the setup at `path`. `file` can be a backup's copy of its `server.env`. */
+/**
+ * Reads the options of the setup at `path`. It merges flags, environment and `server.env`, parses
+ * the server's options from them, and derives the gateway's, whose files have fixed places in the
+ * setup. `file` can be a backup's copy of `server.env`.
+ */
 export async function readUpOptions(
   path: string,
   flags: GivenOptions<string>,
@@ -98,18 +102,19 @@ export async function readUpOptions(
   const set = Object.entries(environment).filter(([, value]) => value);
   const command = new Command();
   declareOptions(command, SPECS);
-  const others = gatherOptions(command, SPECS, {
+  const variables = gatherOptions(command, SPECS, {
     HALO_LOG_LEVEL: isatty(1) ? 'warn' : 'info',
     ...(await readEnvironmentFile(file, path, environment)),
     ...Object.fromEntries(set),
   });
-  const text = (name: string) => flags.text(name) ?? others.text(name);
-  const origin = (name: string) => (flags.text(name) === undefined ? others : flags).origin(name);
+  const text = (name: string) => flags.text(name) ?? variables.text(name);
+  const origin = (name: string) =>
+    (flags.text(name) === undefined ? variables : flags).origin(name);
   // The file backend gets dev mode, which creates missing keys and allows sign-in links.
-  const isSingle = text('database-url-file') === undefined;
-  const on = (name: string) => (name === 'dev' ? isSingle : others.on(name));
+  const usesFileBackend = text('database-url-file') === undefined;
+  const on = (name: string) => (name === 'dev' ? usesFileBackend : variables.on(name));
   const server = readServerOptions({ text, origin, on }, directory);
-  const own: Readonly<Record<string, string | undefined>> = {
+  const gatewayValues: Readonly<Record<string, string | undefined>> = {
     'config-file': join(directory, 'gateway.yaml'),
     'server-url': 'http://127.0.0.1',
     'gateway-token-file': join(directory, 'secrets/gateway-token'),
@@ -120,12 +125,13 @@ export async function readUpOptions(
     'log-level': server.logLevel,
   };
   const gateway = readGatewayOptions({
-    text: (name) => own[name],
+    text: (name) => gatewayValues[name],
     origin: (name) => origin(name === 'listen' ? 'gateway-listen' : name),
     on: () => false,
   });
   const { readyFile } = server;
-  // The first `halo up` writes the gateway's token, outside the storage.
+  // The first `halo up` writes the gateway's token outside the storage. So that file shows that the
+  // setup has run before, even if the storage is now missing or empty.
   const { gatewayTokenFile } = gateway;
   const firstRunMs = existsSync(gatewayTokenFile) ? statSync(gatewayTokenFile).mtimeMs : undefined;
   const needsData = !flags.on('new-storage') && firstRunMs !== undefined;
@@ -143,7 +149,7 @@ export async function readUpOptions(
       ...server,
       dev: false,
       readyFile: null,
-      dailyBackups: isSingle ? backups : undefined,
+      dailyBackups: usesFileBackend ? backups : undefined,
     },
     gateway,
     readyFile,

@@ -129,11 +129,14 @@ async function requireDatabase(admin: Api): Promise<void> {
   );
 }
 
+/**
+ * The server, extended to start the gateway once it is ready (`onReady`), and to stop that first.
+ */
 class UpServer extends Server {
   private worker: Worker | undefined;
   /** The gateway's control interface, while its thread is alive. */
   private gateway: Remote<GatewayControl> | undefined;
-  private readonly written: string[] = [];
+  private readonly readyFiles: string[] = [];
   private isStopping = false;
 
   constructor(
@@ -160,10 +163,10 @@ class UpServer extends Server {
   override async stop(): Promise<void> {
     this.isStopping = true;
     const running = join(this.up.directory, RUNNING_FILE);
-    await Promise.all(this.written.filter((path) => path !== running).map(removeReadyFile));
+    await Promise.all(this.readyFiles.filter((path) => path !== running).map(removeReadyFile));
     await this.gateway?.stop();
     // Responses can run for minutes, and until then `halo kill` must find the server.
-    if (this.written.includes(running)) await removeReadyFile(running);
+    if (this.readyFiles.includes(running)) await removeReadyFile(running);
     await this.worker?.terminate();
     await super.stop();
   }
@@ -220,7 +223,7 @@ class UpServer extends Server {
     const { directory, readyFile } = this.up;
     const running = join(directory, RUNNING_FILE);
     for (const path of readyFile === null ? [running] : [running, readyFile]) {
-      this.written.push(path);
+      this.readyFiles.push(path);
       const write = async (): Promise<void> => {
         if (path === running) await mkdir(dirname(running), { recursive: true });
         await writeReadyFile(path, ready);

@@ -74,7 +74,10 @@ export class Branches {
   /** The kept records up to `kept.oldest`, newest first. */
   private readonly keptPieces: Piece[] = [];
 
-  /** `ends` are the signed runs, newest first. */
+  /**
+   * A run is an unbroken sequence of records from one source. `runs` are all of them, and `ends`
+   * are the signed ones, newest first.
+   */
   constructor(
     private readonly kept: KeptLog,
     private readonly runs: readonly Run[],

@@ -18,7 +18,7 @@ const EPOCH_KINDS: readonly string[] = [
   'server.started',
   'store.restored',
 ] satisfies AuditEventKindName[];
-const OWN_KINDS = /^chain\./;
+const CHAIN_KINDS = /^chain\./;
 /** The context in which the rules yield every change that they can in any other. */
 const WIDEST = { nowMs: 0, isLost: () => false, backupPolicy: '', isBackupToken: () => true };
 
@@ -36,7 +36,7 @@ export function keyIdAfter(record: Fields): string {
 /** Whether a restore has to look at the record. Most are decisions that used up nothing. */
 export function isRelevant(record: Fields): boolean {
   const kind = textAt(record, 'kind');
-  if (OWN_KINDS.test(kind)) return kind !== KIND_CHECKPOINT;
+  if (CHAIN_KINDS.test(kind)) return kind !== KIND_CHECKPOINT;
   if (kind === KIND_RETIRED) return true;
   // Whether an expired change matters depends on the time.
   const hasExpiration = textAt(record, 'data.until') !== '';
@@ -50,7 +50,7 @@ export function changesOf(record: Fields, context: RedoContext): readonly Redo[]
   const kind = textAt(record, 'kind');
   const data = isRecord(record['data']) ? record['data'] : {};
   const text = (path: string): string => textAt(data, path);
-  if (OWN_KINDS.test(kind)) return [];
+  if (CHAIN_KINDS.test(kind)) return [];
   const rule = Object.hasOwn(KINDS, kind) ? KINDS[kind]?.restore : undefined;
   if (rule === undefined) {
     const advice = 'are from a newer version of Halos, and cannot be repeated';
@@ -90,7 +90,10 @@ export function isBookkeeping(kind: string): boolean {
   return kind === KIND_CHECKPOINT || kind === KIND_RETIRED;
 }
 
-/** The epoch that a replica began to serve. Empty for other records, and for a start of 1.2. */
+/**
+ * Returns the storage epoch that a start or a restore has begun to serve. Empty for other records,
+ * and for a start that release 1.2 recorded, which has no epoch.
+ */
 export function enteredEpoch(record: Fields): string {
   return EPOCH_KINDS.includes(textAt(record, 'kind')) ? textAt(record, 'data.epoch') : '';
 }

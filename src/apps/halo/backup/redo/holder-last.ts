@@ -40,14 +40,14 @@ function concernsKill({ calls }: Repeat): boolean {
  * first block, so only one is repeated: the one that still applies, or else one that has ended.
  * `clockAheadMs` is how far the storage clock is ahead of this machine's.
  */
-export function withOneBlock(own: readonly Repeat[], clockAheadMs: number): Redo[] {
-  const before = own.slice(0, own.findIndex(blocksUser));
-  const ofKills = own.filter(concernsKill);
-  const ofStatus = own.filter((redo) => !concernsKill(redo));
-  const deprovisioning = ofStatus.findLast(blocksUser);
-  const kill = ofKills.findLast(blocksUser);
-  const isKilled = kill !== undefined && kill === ofKills.at(-1) && !endsRestriction(kill);
-  if (deprovisioning !== undefined && deprovisioning === ofStatus.at(-1)) {
+export function withOneBlock(holderChanges: readonly Repeat[], clockAheadMs: number): Redo[] {
+  const before = holderChanges.slice(0, holderChanges.findIndex(blocksUser));
+  const killChanges = holderChanges.filter(concernsKill);
+  const statusChanges = holderChanges.filter((redo) => !concernsKill(redo));
+  const deprovisioning = statusChanges.findLast(blocksUser);
+  const kill = killChanges.findLast(blocksUser);
+  const isKilled = kill !== undefined && kill === killChanges.at(-1) && !endsRestriction(kill);
+  if (deprovisioning !== undefined && deprovisioning === statusChanges.at(-1)) {
     return [...before, ...(isKilled ? [omitted(kill)] : []), deprovisioning];
   }
   const last = kill === undefined ? [] : [isKilled ? kill : briefly(kill, clockAheadMs)];

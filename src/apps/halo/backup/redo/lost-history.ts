@@ -1,11 +1,18 @@
 /**
- * Finds the audit records that a restore loses, and whether the sources have all of them.
+ * Finds the audit records that a restore from a backup loses, and whether all of them are known.
+ * `plan.ts` then repeats their changes, such as kills and revocations.
  *
- * The sources (`sources.ts`) are read as runs of records, and the runs that a trusted key has
- * signed are traced back to the restored, or "kept", log (`branches.ts`). The branch that was
- * current before the restore holds the changes to repeat. Anything that suggests missing records,
- * such as a gap, a damaged source or no proof of where the log ended, becomes a "doubt" that the
- * operator must accept.
+ * The audit log is a hash chain. If a backup ends at record 100 and the server had reached 130, the
+ * restored log continues with a different record 101. The terms for this are:
+ * - The *kept* log is the restored one. The *fork* is its last shared record, here 100.
+ * - A *source* may have lost records: an export, an archive, or the data being replaced.
+ * - A *run* is a sequence of consecutive records from one source.
+ * - A *branch* is a lost history, here 101 to 130, traced from its last run back to the fork.
+ * - A *doubt* is a sign that records are missing, such as a gap, a damaged source, or no proof that
+ *   130 was the last record. The operator must accept it.
+ *
+ * Only runs that a trusted key has signed can end a branch. The *latest* branch was current just
+ * before this restore. *Abandoned* branches were lost in earlier restores.
  */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_CHECKPOINT, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
@@ -34,6 +41,7 @@ export interface LostHistory {
   readonly abandoned: readonly Branch[];
   /** The kept log's events after the oldest fork. */
   readonly keptEvents: readonly Fields[];
+  /** Events that were stored, but had not yet been appended to the hash chain. */
   readonly unchained: readonly Fields[];
   /** When the last record that is not lost was written; empty if that is unknown. */
   readonly restorePoint: string;
@@ -42,8 +50,8 @@ export interface LostHistory {
 }
 
 /**
- * Reads the sources, and returns the lost history. `publishedSeq` is a record that it is known to
- * have reached.
+ * Reads the sources, and returns the lost history. `publishedSeq` is a sequence number that the
+ * lost log is known to have reached, so a branch that ends before it is incomplete.
  */
 export async function findLostHistory(
   kept: KeptLog,
@@ -51,19 +59,24 @@ export async function findLostHistory(
   nowMs: number,
   publishedSeq = -1,
 ): Promise<LostHistory> {
-  const isOld = ({ endsBefore = Infinity }: LogSource): boolean => endsBefore <= kept.head.seq;
-  const older = sources.filter(isOld);
-  older.sort((one, other) => (other.endsBefore ?? 0) - (one.endsBefore ?? 0));
-  const read: ReadSource[] = [];
-  // Archives can go back for years, so ever more of them are read until no gap is left.
-  for (let batch = sources.filter((source) => !isOld(source)); ; ) {
-    for (const source of batch) read.push(await readSource(source));
-    // A record beyond the head counts as lost, so the head must be newer than what was read.
+  const endsInKeptLog = ({ endsBefore = Infinity }: LogSource): boolean =>
+    endsBefore <= kept.head.seq;
+  const unreadOlder = sources.filter(endsInKeptLog);
+  unreadOlder.sort((one, other) => (other.endsBefore ?? 0) - (one.endsBefore ?? 0));
+  const readSources: ReadSource[] = [];
+  // Sources that end before the kept log's head are needed only to close a gap. Archives can go
+  // back for years, so they are read newest first, doubling the total each time, until no gap is
+  // left.
+  for (let batch = sources.filter((source) => !endsInKeptLog(source)); ; ) {
+    for (const source of batch) readSources.push(await readSource(source));
+    // A running server keeps appending to its log, and to the sources. Any record beyond the kept
+    // log's head counts as lost, so refresh the head after reading the sources.
     await kept.catchUp();
-    const search = new HistorySearch(kept, read, nowMs);
+    const search = new HistorySearch(kept, readSources, nowMs);
     const latest = await search.latest();
-    if (older.length === 0 || !latest?.gaps.length) return search.finish(latest, publishedSeq);
-    batch = older.splice(0, read.length);
+    if (unreadOlder.length === 0 || !latest?.gaps.length)
+      return search.finish(latest, publishedSeq);
+    batch = unreadOlder.splice(0, readSources.length);
   }
 }
 
@@ -95,49 +108,59 @@ function isRestoredAgain({ events, end }: Branch, keptEvents: readonly Fields[])
 class HistorySearch {
   private readonly branches: Branches;
   /** The signed runs, newest first. */
-  private readonly ends: Run[] = [];
+  private readonly signedRuns: Run[] = [];
   private readonly doubts = new Set<string>();
 
   constructor(
     private readonly kept: KeptLog,
-    private readonly read: readonly ReadSource[],
+    private readonly readSources: readonly ReadSource[],
     private readonly nowMs: number,
   ) {
-    const runs = read.flatMap((one) => one.runs);
+    const runs = readSources.flatMap((one) => one.runs);
     const keys = new TrustedKeys(kept.keys, runs);
     for (const run of runs.filter(({ source }) => source.role !== 'kept')) {
       const signed = keys.signedPart(run);
-      if (signed !== undefined) this.ends.push(signed);
-      const isLast = read.some((one) => one.runs.at(-1) === run);
+      if (signed !== undefined) this.signedRuns.push(signed);
+      const isLast = readSources.some((one) => one.runs.at(-1) === run);
       if (signed !== run && isLast)
-        this.reject(run, 'has records that this log’s key did not sign');
+        this.doubtUnusableRun(run, 'has records that this log’s key did not sign');
     }
-    this.ends.sort(
+    this.signedRuns.sort(
       (one, other) =>
         Date.parse(timeOf(other.last)) - Date.parse(timeOf(one.last)) ||
         other.last.seq - one.last.seq ||
         Number(isRelied(other.source)) - Number(isRelied(one.source)),
     );
-    this.branches = new Branches(kept, runs, this.ends);
+    this.branches = new Branches(kept, runs, this.signedRuns);
   }
 
-  /** Finds the branch that was current just before the restore. */
+  /**
+   * Finds the branch that was current just before the restore. It tries an undamaged source with
+   * the whole log first, and then the signed runs from newest to oldest, until one belongs to this
+   * log.
+   */
   async latest(): Promise<Branch | undefined> {
-    const whole = this.read.find(({ source, fault }) => source.isWhole && !fault)?.runs.at(-1);
-    const preferred = this.ends.filter((run) => run === whole);
-    // The newest records in a server's sink are from after the restore.
-    for (const run of this.kept.isServing ? this.ends : []) {
+    const completeRun = this.readSources
+      .find(({ source, fault }) => source.isWhole && !fault)
+      ?.runs.at(-1);
+    const preferred = this.signedRuns.filter((run) => run === completeRun);
+    // If the restored server already runs, the newest runs can be its own, which it has written to
+    // its audit sink since. So prefer the runs that the kept log lacks.
+    for (const run of this.kept.isServing ? this.signedRuns : []) {
       if (await this.branches.isLost(run)) preferred.push(run);
     }
-    const others = this.ends.filter(({ source }) => !this.kept.isServing || isRelied(source));
+    const others = this.signedRuns.filter(({ source }) => !this.kept.isServing || isRelied(source));
     for (const run of [...preferred, ...others]) {
       const branch = await this.branches.trace(run);
       if (!branch.isForeign) return branch;
-      this.reject(run, 'is from another audit log');
+      this.doubtUnusableRun(run, 'is from another audit log');
     }
     return undefined;
   }
 
+  /**
+   * Completes the result for the chosen branch: adds the abandoned ones, and collects the doubts.
+   */
   async finish(latest: Branch | undefined, publishedSeq: number): Promise<LostHistory> {
     const abandoned = await this.abandoned(latest);
     const forks = [latest ?? [], abandoned].flat().map(({ forkSeq }) => forkSeq);
@@ -152,7 +175,9 @@ class HistorySearch {
       latest,
       abandoned,
       keptEvents,
-      unchained: this.read.flatMap(({ source, unchained }) => (isRelied(source) ? unchained : [])),
+      unchained: this.readSources.flatMap(({ source, unchained }) =>
+        isRelied(source) ? unchained : [],
+      ),
       restorePoint: fork?.time ?? '',
       doubts: [...this.doubts],
     };
@@ -160,25 +185,26 @@ class HistorySearch {
 
   /** Finds the other lost branches that can be traced without a gap. */
   private async abandoned(latest: Branch | undefined): Promise<Branch[]> {
-    const found: Branch[] = [];
+    const branches: Branch[] = [];
     const traced = latest === undefined ? [] : [latest.end];
-    for (const run of this.ends) {
+    for (const run of this.signedRuns) {
       const { seq } = run.last;
       const isCovered = traced.some((one) => fingerprintAt(one, seq) === fingerprintAt(run, seq));
       if (isCovered || !(await this.branches.isLost(run))) continue;
       traced.push(run);
       const branch = await this.branches.trace(run);
-      if (branch.isForeign) this.reject(run, 'is from another audit log');
-      else if (branch.gaps.length === 0) found.push(branch);
+      if (branch.isForeign) this.doubtUnusableRun(run, 'is from another audit log');
+      else if (branch.gaps.length === 0) branches.push(branch);
     }
-    return found;
+    return branches;
   }
 
   /**
-   * Adds a doubt for an unusable run, if the operator named its source or it is current data with
-   * changes. Data that a new setup has created in place of the lost data usually forbids nothing.
+   * Adds a doubt for an unusable run, if the operator named its source, or if it is from the data
+   * being replaced and has changes to repeat. That data is often just a fresh setup, created after
+   * the real data was lost. It then has no such changes, and is no reason for doubt.
    */
-  private reject({ source, events }: Run, why: string): void {
+  private doubtUnusableRun({ source, events }: Run, why: string): void {
     const context = { nowMs: 0, isLost: () => true };
     const hasChanges = events.some(({ fields }) => changesOf(fields, context).some(isRepeat));
     if (source.role === 'named' || (source.role === 'current' && hasChanges)) {
@@ -188,16 +214,21 @@ class HistorySearch {
 
   /** Adds a doubt for each damaged source, unless the history is known beyond the damage. */
   private checkSources(latest: Branch | undefined): void {
-    for (const { source, runs, fault } of this.read) {
+    for (const { source, runs, fault } of this.readSources) {
       if (fault === undefined || !isRelied(source)) continue;
       const lastSeq = runs.at(-1)?.last.seq;
       if (lastSeq === undefined && source.role === 'current') continue;
-      const isPassed = latest?.end.source.isWhole || (latest?.end.last.seq ?? -1) > (lastSeq ?? 0);
-      if (lastSeq === undefined || !isPassed) this.doubts.add(fault);
+      const isKnownBeyondFault =
+        latest?.end.source.isWhole || (latest?.end.last.seq ?? -1) > (lastSeq ?? 0);
+      if (lastSeq === undefined || !isKnownBeyondFault) this.doubts.add(fault);
     }
   }
 
-  /** Adds a doubt unless the branch is known to reach the end of the lost history. */
+  /**
+   * Adds a doubt unless the branch is known to reach the end of the lost history. The proof is a
+   * source with the whole log, the last record of the data being replaced, or a recent final
+   * export. The last two count only if no higher sequence number is known to have existed.
+   */
   private async checkEnd(latest: Branch, keptEvents: readonly Fields[], publishedSeq: number) {
     const { kept } = this;
     const { source, last } = latest.end;
@@ -206,11 +237,11 @@ class HistorySearch {
       (fields) => fields['kind'] === KIND_RESTORE_ACCEPTED && timeOf({ fields }) > timeOf(last),
     );
     const published = accepted.map(({ data }) => (isRecord(data) ? Number(data['lost_to']) : -1));
-    const isShort = last.seq < Math.max(publishedSeq, ...published);
-    const endsReplacedData = this.ends.some(
+    const endsTooEarly = last.seq < Math.max(publishedSeq, ...published);
+    const endsReplacedData = this.signedRuns.some(
       (run) => run.source.role === 'current' && run.last.hash === last.hash,
     );
-    const isComplete = !isShort && (endsReplacedData || isFinal(latest, this.nowMs));
+    const isComplete = !endsTooEarly && (endsReplacedData || isFinal(latest, this.nowMs));
     if (kept.isServing) {
       if (!isComplete) await this.doubtUntilRestore(latest);
       else if (isRestoredAgain(latest, keptEvents)) {
@@ -223,6 +254,7 @@ class HistorySearch {
     else if (!isComplete) this.doubtAfter(timeOf(last));
   }
 
+  /** Adds the doubt for the time between the branch's last record and the restore. */
   private async doubtUntilRestore({ end: { last }, forkSeq }: Branch): Promise<void> {
     // A source without a lost record can be from before the backup, or from after the restore.
     if (forkSeq >= last.seq) return this.doubtAfter('');

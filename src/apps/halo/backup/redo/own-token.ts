@@ -47,25 +47,31 @@ async function withSpareToken(api: Api, redos: readonly Redo[] = []): Promise<Ap
   return undefined;
 }
 
-/** Moves a deprovisioning or kill of the token's own holder to the end: it stops the token. */
+/**
+ * Returns the changes in an order that can complete, and the client to send them with. A "block" is
+ * a kill or deprovisioning of the token's holder. If the holder's last change is the only block,
+ * those changes move to the end. Otherwise another token is used, or else they are cut to one
+ * block.
+ */
 export async function withHolderLast(
   redos: readonly Redo[],
   api: Api,
 ): Promise<{ readonly redos: readonly Redo[]; readonly api: Api }> {
-  const ofUsers = redos.filter(isRepeat).filter(({ target }) => target.startsWith('user/'));
-  if (ofUsers.length === 0) return { redos, api };
+  const userChanges = redos.filter(isRepeat).filter(({ target }) => target.startsWith('user/'));
+  if (userChanges.length === 0) return { redos, api };
   const targets = await holderTargets(api);
-  const own = ofUsers.filter(({ target }) => targets.includes(target));
-  const block = own.find(blocksUser);
+  const holderChanges = userChanges.filter(({ target }) => targets.includes(target));
+  const block = holderChanges.find(blocksUser);
   if (block === undefined) return { redos, api };
-  const others = redos.filter((redo) => !isRepeat(redo) || !own.includes(redo));
-  if (block === own.at(-1) && !endsRestriction(block)) return { redos: [...others, ...own], api };
+  const others = redos.filter((redo) => !isRepeat(redo) || !holderChanges.includes(redo));
+  if (block === holderChanges.at(-1) && !endsRestriction(block))
+    return { redos: [...others, ...holderChanges], api };
   // More follows the block, such as a lift, which the stopped token could not repeat.
-  const spare = await withSpareToken(api, ofUsers);
+  const spare = await withSpareToken(api, userChanges);
   if (spare !== undefined) return { redos, api: spare };
   const { asOf } = readAs(killListDocument, await api.call('GET /api/v1/kill-list'));
   const clockAheadMs = Date.parse(asOf) - systemClock.wallMs();
-  return { redos: [...others, ...withOneBlock(own, clockAheadMs)], api };
+  return { redos: [...others, ...withOneBlock(holderChanges, clockAheadMs)], api };
 }
 
 export async function tokenName(api: Api): Promise<string> {

@@ -1,9 +1,18 @@
 /**
- * Turns the history that a restore loses into a list of changes to repeat or to report. Without
- * them, restoring a backup would undo every later kill and revocation.
+ * Turns the audit records that a restore loses into a list of changes to repeat or to report.
+ * Without them, restoring a backup would undo every later kill and revocation. Pure.
  *
- * Each lost record yields its changes (`changes.ts`). Restrictions that an earlier restore lost are
- * added, duplicates are dropped, and so is whatever the restored server has already done. Pure.
+ * A `Redo` is either a *repeat*, with the API calls that apply a change again, or a *report* for
+ * the operator. Each has a *target*, such as one device. A *restriction* takes access away, and a
+ * *grant* gives it. The *kept* log is the restored one, and the *fork* is the last record that it
+ * shares with the lost history. An *abandoned* history was lost in an earlier restore. A record's
+ * `ref` identifies its event in every history.
+ *
+ * The steps are:
+ * 1. Derive the changes of each lost record (`changes.ts`).
+ * 2. Add the restrictions of abandoned histories.
+ * 3. Drop duplicates, and whatever the restored server has already done.
+ * 4. Report the grants that this backup brings back, although an earlier restore had removed them.
  */
 import type { Fields } from '#actors/audit-chain/cli/source.js';
 import {
@@ -39,17 +48,26 @@ export function planRedo(history: LostHistory, options: PlanOptions): Redo[] {
   const context = { isLost: (id: string) => lostGrants.has(id), ...options };
   const changesIn: ChangesIn = (records) => records.flatMap((one) => changesOf(one, context));
 
-  // A former primary is exported after the new one has begun to serve, so its last record is later.
+  // Kept records are from after the restore if they are newer than the time until which the lost
+  // history served. Its last record would not do: after a failover, the former primary is exported
+  // when the new one already serves, and the export adds a record.
   const endTime = latest?.end.servedUntil ?? '';
-  const isNew = (fields: Fields): boolean => options.isServing && timeOf({ fields }) > endTime;
+  const isAfterRestore = (fields: Fields): boolean =>
+    options.isServing && timeOf({ fields }) > endTime;
   const lostRefs = new Set<unknown>(chained.map(({ ref }) => ref));
-  const own = afterFork.filter(({ ref }) => !lostRefs.has(ref));
+  const keptOnly = afterFork.filter(({ ref }) => !lostRefs.has(ref));
   const changes = [...abandonedRestrictions(history, lost, changesIn), ...changesIn(lost)];
-  const revived = changesIn(own.filter((one) => !isNew(one)));
-  // The lost history can have repeated an adjustment that the backup has too.
-  const counted = revived.filter((redo) => isRepeat(redo) && redo.isCumulative);
-  const since = [...counted, ...condensed(changesIn(own.filter(isNew)))];
-  return [...withoutDone(condensed(changes), since), ...revivedGrants(revived, changes)];
+  // Records that are only in the backup, and older than this restore: an earlier restore had lost
+  // them, and this one brings their changes back.
+  const revived = changesIn(keptOnly.filter((one) => !isAfterRestore(one)));
+  // A cumulative change, such as a budget adjustment, must apply once. After that earlier restore,
+  // the lost history may have repeated one that this backup has too, so it counts as done.
+  const alreadyCounted = revived.filter((redo) => isRepeat(redo) && redo.isCumulative);
+  const doneSinceRestore = [
+    ...alreadyCounted,
+    ...condensed(changesIn(keptOnly.filter(isAfterRestore))),
+  ];
+  return [...withoutDone(condensed(changes), doneSinceRestore), ...revivedGrants(revived, changes)];
 }
 
 /** Turns the repeated grants into reports, for a history that may lack their revocation. */
@@ -70,16 +88,18 @@ function abandonedRestrictions(
   lost: readonly Fields[],
   changesIn: ChangesIn,
 ): Redo[] {
-  const seen = new Set([...lost, ...keptEvents].map(({ ref }) => ref));
-  const decided = [...lost, ...keptEvents];
+  const seenRefs = new Set([...lost, ...keptEvents].map(({ ref }) => ref));
+  const knownRecords = [...lost, ...keptEvents];
   return abandoned.flatMap(({ events }) => {
-    const own = events.filter(({ ref }) => !seen.has(ref)).map(({ fields }) => fields);
-    const since = textAt(own[0], 'chained_at');
-    const later = changesIn(decided.filter((fields) => timeOf({ fields }) >= since));
-    const repeats = changesIn(own).filter(isRepeat);
+    const abandonedOnly = events
+      .filter(({ ref }) => !seenRefs.has(ref))
+      .map(({ fields }) => fields);
+    const forkTime = textAt(abandonedOnly[0], 'chained_at');
+    const later = changesIn(knownRecords.filter((fields) => timeOf({ fields }) >= forkTime));
+    const repeats = changesIn(abandonedOnly).filter(isRepeat);
     const settled = targetsOf([...later.filter(isRepeat), ...repeats.filter(endsRestriction)]);
-    for (const fields of own) seen.add(fields['ref']);
-    for (const fields of own) decided.push(fields);
+    for (const fields of abandonedOnly) seenRefs.add(fields['ref']);
+    for (const fields of abandonedOnly) knownRecords.push(fields);
     return repeats.filter(({ target }) => !settled.has(target));
   });
 }
@@ -110,17 +130,19 @@ function condensed(redos: readonly Redo[]): Redo[] {
  * Drops the changes that were already repeated, and the grants whose target has changed since the
  * restore. So a second run is safe, and undoes no later decision.
  */
-function withoutDone(redos: readonly Redo[], since: readonly Redo[]): Redo[] {
-  const waiting = new Map<string, Repeat[]>();
+function withoutDone(redos: readonly Redo[], doneSinceRestore: readonly Redo[]): Redo[] {
+  const pendingByTarget = new Map<string, Repeat[]>();
   for (const redo of redos.filter(isRepeat)) {
-    const list = waiting.get(redo.target) ?? [];
+    const list = pendingByTarget.get(redo.target) ?? [];
     list.push(redo);
-    waiting.set(redo.target, list);
+    pendingByTarget.set(redo.target, list);
   }
   const done = new Set<Redo>();
   const changed = new Set<string>();
-  for (const change of since.filter(isRepeat)) {
-    const list = waiting.get(change.target) ?? [];
+  for (const change of doneSinceRestore.filter(isRepeat)) {
+    const list = pendingByTarget.get(change.target) ?? [];
+    // If the change equals a pending repeat, that repeat and the target's earlier ones are done.
+    // Otherwise it is a new decision about the target.
     const at = list.findIndex((redo) => keyOf(redo) === keyOf(change));
     if (at < 0) changed.add(change.target);
     for (const redo of list.splice(0, at + 1)) done.add(redo);

@@ -38,10 +38,10 @@ import { fileSource, folderSources, type LogSource, namedSources } from './sourc
  */
 export async function runRedo(
   { paths, isDry, acceptsLoss }: RedoRequest,
-  given: Api,
+  firstApi: Api,
   output: Output,
 ): Promise<CommandOutput> {
-  const api = await workingApi(given);
+  const api = await workingApi(firstApi);
   const { history, rotation } = await withServerLog(serverSource(api), async (kept) => {
     const named = await Promise.all(paths.map(namedSources));
     const sources = [...named.flat(), ...(await localSources(api))];
@@ -49,18 +49,18 @@ export async function runRedo(
     return { history, rotation: lostRotation(history, kept) };
   });
   const plan = planRedo(history, { nowMs: systemClock.wallMs(), isServing: true });
-  const isHeld = history.doubts.length > 0 && !acceptsLoss;
-  const redos = isHeld ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
+  const withholdsGrants = history.doubts.length > 0 && !acceptsLoss;
+  const redos = withholdsGrants ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
   const outcomes: RedoOutcome[] = [];
-  const safe = await withHolderLast([...rotation, ...redos], api);
-  if (safe.api !== given) {
-    const name = printable(await tokenName(safe.api));
+  const ordered = await withHolderLast([...rotation, ...redos], api);
+  if (ordered.api !== firstApi) {
+    const name = printable(await tokenName(ordered.api));
     output.err(
       `halo: using the token ${name}: the first token’s holder was deprovisioned or killed\n`,
     );
   }
-  for (const redo of safe.redos) {
-    const outcome = await redoOne(redo, isDry ? undefined : safe.api);
+  for (const redo of ordered.redos) {
+    const outcome = await redoOne(redo, isDry ? undefined : ordered.api);
     outcomes.push(outcome);
     if (!output.isJson) await output.write(`${printable(outcomeLine(outcome))}\n`);
   }

@@ -1,6 +1,9 @@
 /**
  * Reads a running server's audit log through the API, so that `halo audit redo` can compare it with
  * the lost history. It implements `KeptLog` of `branches.ts`.
+ *
+ * The "kept" log is the one that the restored server has. Its old records move to archives at any
+ * time, after which the API no longer returns them. The whole read then starts again.
  */
 import type { AuditSource, Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_GENESIS, KIND_KEY_ROTATED } from '#audit/format/format.js';
@@ -100,8 +103,9 @@ async function lastRecord(source: Pages): Promise<Fields> {
 }
 
 /**
- * Lists the keys that have signed the log. Empty if the first key is unknown, because lost records
- * can be signed by it.
+ * Lists the keys that have signed the log. Empty if the first record, which has the first key, is
+ * archived. Lost records can be signed by that key, so a partial list would reject them, whereas an
+ * empty one turns the check of signatures off.
  */
 async function publicKeys(source: Pages, first: Fields): Promise<Map<string, string>> {
   const keys = new Map<string, string>();
