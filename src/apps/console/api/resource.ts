@@ -30,6 +30,10 @@ export interface Resource<T> {
   readonly isPolled?: boolean;
 }
 
+/**
+ * Polls one URL for its subscribers. `load` cancels any pending poll and sends a request, and each
+ * response schedules the next poll. For a usage report, `load` first waits in the shared queue.
+ */
 class Poller extends Store<Resource<unknown>> {
   subscribers = 0;
   /** Sends the request of a report that is waiting for its turn. */
@@ -37,7 +41,7 @@ class Poller extends Store<Resource<unknown>> {
   private etag: string | null = null;
   private cancel: (() => void) | undefined;
   /** Numbers the requests, so that a slow response cannot replace a newer one. */
-  private latest = 0;
+  private requestCounter = 0;
 
   constructor(
     private readonly url: string,
@@ -60,7 +64,7 @@ class Poller extends Store<Resource<unknown>> {
 
   private async send(isPolled: boolean): Promise<void> {
     this.queued = undefined;
-    const requestNumber = this.latest;
+    const requestNumber = this.requestCounter;
     const loaded = await this.read(isPolled).catch((cause: unknown) => {
       const error = asApiError(cause);
       // A caller who lost access must not keep seeing the data.
@@ -70,7 +74,7 @@ class Poller extends Store<Resource<unknown>> {
         resource: { ...(keepsData && this.value), error },
       };
     });
-    if (requestNumber !== this.latest) return;
+    if (requestNumber !== this.requestCounter) return;
     this.etag = loaded.etag;
     this.set(loaded.resource);
     // Invalid credentials count as failed attempts, so the request is not repeated.
@@ -81,7 +85,7 @@ class Poller extends Store<Resource<unknown>> {
   }
 
   stop(): void {
-    this.latest += 1;
+    this.requestCounter += 1;
     this.queued = undefined;
     this.cancel?.();
   }
@@ -152,8 +156,11 @@ document.addEventListener('visibilitychange', () => {
  * Polls a request while the component and the tab are visible. With an interval of 0, it reloads
  * only after a change, an outage or a return to the tab.
  */
-export function useResource<T>(of: ApiRequest<T> | undefined, intervalMs = POLL_MS): Resource<T> {
-  const poller = of && pollerOf(of.url, intervalMs);
+export function useResource<T>(
+  resourceRequest: ApiRequest<T> | undefined,
+  intervalMs = POLL_MS,
+): Resource<T> {
+  const poller = resourceRequest && pollerOf(resourceRequest.url, intervalMs);
   useLayoutEffect(() => {
     if (poller === undefined) return;
     poller.subscribers += 1;

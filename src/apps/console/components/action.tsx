@@ -182,6 +182,10 @@ function successNotice(_data: unknown, message: string): VNode {
   return <Notice tone="ok" title={message} />;
 }
 
+/**
+ * Shows the form, and after a successful request the result. `attempt` keeps the idempotency key
+ * and start time of the last submitted values, so that submitting them again is a retry.
+ */
 function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError>();

@@ -46,6 +46,10 @@ interface InputProps {
   readonly values?: Values;
 }
 
+/**
+ * Renders one field with its label, hint and validation. A text field is uncontrolled: the form
+ * reads its value from the DOM, and `text` only mirrors that for `check`, `propose` and the picker.
+ */
 export function Input({ field, values = {} }: InputProps): VNode | null {
   const { name, label, hint, initial, check, list, rows, Picker } = field;
   const choices = typeof field.choices === 'function' ? field.choices(values) : field.choices;
@@ -57,9 +61,9 @@ export function Input({ field, values = {} }: InputProps): VNode | null {
   const input = useRef<HTMLInputElement & HTMLTextAreaElement>(null);
   useLayoutEffect(() => input.current?.setCustomValidity(error ?? ''), [error]);
   const described = [hint && `${id}-hint`, check && `${id}-check`].filter(Boolean).join(' ');
-  const shared = { id, name, 'aria-describedby': described || undefined };
-  const typed = {
-    ...shared,
+  const controlProps = { id, name, 'aria-describedby': described || undefined };
+  const textProps = {
+    ...controlProps,
     ref: input,
     'aria-invalid': error !== undefined,
     onInput: () => setText(input.current?.value ?? ''),
@@ -75,6 +79,7 @@ export function Input({ field, values = {} }: InputProps): VNode | null {
     // The form learns of the change as it would of typing.
     input.current.dispatchEvent(new Event('input', { bubbles: true }));
   };
+  // Follow a changed proposal only while the text is still the previous proposal.
   const proposal = field.propose?.(values);
   const lastProposal = useRef(proposal);
   useLayoutEffect(() => {
@@ -83,9 +88,9 @@ export function Input({ field, values = {} }: InputProps): VNode | null {
   }, [proposal]);
   if (choices?.length === 0) return null;
   const textField = rows ? (
-    <textarea {...typed} rows={rows} spellcheck={false} />
+    <textarea {...textProps} rows={rows} spellcheck={false} />
   ) : (
-    <input {...typed} {...({ list, pattern: '.*\\S.*' } as object)} />
+    <input {...textProps} {...({ list, pattern: '.*\\S.*' } as object)} />
   );
   return (
     <div class="field">
@@ -93,7 +98,7 @@ export function Input({ field, values = {} }: InputProps): VNode | null {
       {Picker && <Picker text={text} onChange={pick} />}
       {choices ? (
         <select
-          {...shared}
+          {...controlProps}
           required={field.mustChoose}
           value={choices.some(([one]) => one === chosen) ? chosen : choices[0]?.[0]}
           onInput={(event) => choose(event.currentTarget.value)}

@@ -51,6 +51,7 @@ export function includesText(text: string | undefined, part: string): boolean {
 
 const keyOf = (heading: string): string => heading.toLowerCase().replaceAll(' ', '-');
 
+/** Returns the two orders of each sortable column, for the URL parameter `name`. */
 function sortingOf<Row>(name: string, sorts: Sorts<Row>, rows: readonly Row[]): Sorting {
   const orders = Object.entries(sorts).map(([heading, sortValue]) => {
     const isNumeric = rows.some((row) => typeof sortValue(row) === 'number');
@@ -59,6 +60,7 @@ function sortingOf<Row>(name: string, sorts: Sorts<Row>, rows: readonly Row[]): 
   return { name, orders: Object.fromEntries(orders) };
 }
 
+/** Sorts by an order from the URL, such as `last-seen`, or `-last-seen` for descending. */
 function sorted<Row>(rows: readonly Row[], sorts: Sorts<Row>, order = ''): readonly Row[] {
   const sign = order.startsWith('-') ? -1 : 1;
   const [, sortValue] =
@@ -76,30 +78,36 @@ function sorted<Row>(rows: readonly Row[], sorts: Sorts<Row>, order = ''): reado
 }
 
 /**
- * A table with search, sorting and paging. Its URL parameters share the prefix of its cursor:
- * `requests-q` goes with `requests-cursor`.
+ * A table with search, sorting and paging, for the rows that `props.of` has loaded.
+ *
+ * Its state is in the URL, and there are two levels of paging. `cursor` selects the server's page
+ * of up to `WHOLE_ROWS` rows, and `row-cursor` is the first row shown from that page. `q` is the
+ * search, and `sort` the order. All share the prefix of `props.cursor`, so that a screen can have
+ * several lists: `requests-q` goes with `requests-cursor`.
  */
 export function List<Row>(props: ListProps<Row>): VNode {
-  const { of, sorts, search, filters, cursor = 'cursor', isPartial = false } = props;
+  const { of: page, sorts, search, filters, cursor = 'cursor', isPartial = false } = props;
   const { query } = useLocation();
   const prefix = cursor.replace(/cursor$/, '');
   const rowCursor = `${prefix}row-cursor`;
-  const { items = [], next } = of.data ?? {};
-  const isWhole = !isPartial && next === undefined && query[cursor] === undefined;
-  const isSearchable = isWhole || search?.isOnServer === true;
-  const wanted = (search && query[`${prefix}q`]) || '';
-  const text = isSearchable ? wanted : '';
-  const own = isWhole && sorts ? sortingOf(`${prefix}sort`, sorts, items) : undefined;
-  const found = items.filter(
-    (row) => !text || search?.textsOf(row).some((one) => includesText(one, text)),
+  const { items = [], next } = page.data ?? {};
+  const hasAllRows = !isPartial && next === undefined && query[cursor] === undefined;
+  const isSearchable = hasAllRows || search?.isOnServer === true;
+  const requestedSearch = (search && query[`${prefix}q`]) || '';
+  const appliedSearch = isSearchable ? requestedSearch : '';
+  const localSorting = hasAllRows && sorts ? sortingOf(`${prefix}sort`, sorts, items) : undefined;
+  const matchingRows = items.filter(
+    (row) => !appliedSearch || search?.textsOf(row).some((one) => includesText(one, appliedSearch)),
   );
-  const rows = sorted(found, sorts ?? {}, useOrder(own));
+  const rows = sorted(matchingRows, sorts ?? {}, useOrder(localSorting));
   const from = Math.max(0, Math.trunc(Number(query[rowCursor])) || 0);
   const to = from + (props.pageRows ?? PAGE_ROWS);
-  const start = { [cursor]: undefined, [rowCursor]: undefined };
-  const more = next === undefined ? undefined : { ...start, [cursor]: next };
-  const names = found.flatMap((row) => search?.textsOf(row)[0] ?? []);
-  const hasSearch = search !== undefined && isSearchable && (items.length > 0 || text !== '');
+  const firstPageQuery = { [cursor]: undefined, [rowCursor]: undefined };
+  const nextServerPageQuery =
+    next === undefined ? undefined : { ...firstPageQuery, [cursor]: next };
+  const suggestions = matchingRows.flatMap((row) => search?.textsOf(row)[0] ?? []);
+  const hasSearch =
+    search !== undefined && isSearchable && (items.length > 0 || appliedSearch !== '');
   const noMatch = (
     <Empty icon="search" title="Nothing matches">
       <a href={changedUrl({ [`${prefix}q`]: undefined })}>Clear the search</a>
@@ -114,25 +122,25 @@ export function List<Row>(props: ListProps<Row>): VNode {
               name={`${prefix}q`}
               label="Search"
               placeholder={search.placeholder}
-              suggestions={names}
+              suggestions={suggestions}
             />
           )}
           {filters}
         </div>
       )}
-      {wanted !== text && (
+      {requestedSearch !== appliedSearch && (
         <Notice tone="warning" title="This list is too long to search">
-          It also shows rows that do not match “{wanted}”.
+          It also shows rows that do not match “{requestedSearch}”.
         </Notice>
       )}
       <Table
         {...props}
-        of={mapped(of, () => ({ items: rows.slice(from, to) }))}
-        sorting={own ?? props.sorting}
-        empty={text ? noMatch : props.empty}
+        of={mapped(page, () => ({ items: rows.slice(from, to) }))}
+        sorting={localSorting ?? props.sorting}
+        empty={appliedSearch ? noMatch : props.empty}
         pages={{
-          first: from > 0 || query[cursor] !== undefined ? start : undefined,
-          next: to < rows.length ? { [rowCursor]: to } : more,
+          first: from > 0 || query[cursor] !== undefined ? firstPageQuery : undefined,
+          next: to < rows.length ? { [rowCursor]: to } : nextServerPageQuery,
         }}
       />
     </>

@@ -99,8 +99,8 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
   const { rows, keyOf, of, empty } = props;
   const box = useRef<HTMLDivElement>(null);
   const shown = useRef(rows);
-  const [, setReleases] = useState(0);
-  const render = (): void => setReleases((count) => count + 1);
+  const [, setRenderCount] = useState(0);
+  const render = (): void => setRenderCount((count) => count + 1);
   // A new filter, order or page always replaces the rows.
   const search = useRef(location.search);
   const isSameView = search.current === location.search;
@@ -111,7 +111,7 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
     isSameView && isInUse && of.isPolled
       ? shown.current.map((row) => current.get(keyOf(row)) ?? row)
       : rows;
-  const isHeld = shown.current.map(keyOf).join() !== rows.map(keyOf).join();
+  const hasPendingUpdates = shown.current.map(keyOf).join() !== rows.map(keyOf).join();
   const showAll = (): void => {
     shown.current = rows;
     render();
@@ -120,7 +120,7 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
     <div class="rows" ref={box} onPointerLeave={render}>
       {props.sorting && rows.length > 1 && <SortMenu sorting={props.sorting} />}
       {shown.current.length === 0 ? empty : <TableElement {...props} rows={shown.current} />}
-      {isHeld && (
+      {hasPendingUpdates && (
         <button type="button" class="held" onClick={showAll}>
           Show updates
         </button>

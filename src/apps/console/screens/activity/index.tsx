@@ -218,12 +218,20 @@ function Reach({ of }: { readonly of: Calls }): VNode | null {
   );
 }
 
+/**
+ * The screen for everyone's calls, or with `isOwn` the user's own. The filters are in the URL. A
+ * filter by text, API key or CI run needs a search (`useTextSearch`), and the others poll a plain
+ * list. A `session` turns the table into a timeline, oldest first, and a `requestId` adds that
+ * call's details.
+ */
 function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const { query } = useLocation();
-  const texts = NAME_FILTERS.filter(([name]) => !isOwn || (name !== 'user' && name !== 'team'));
-  const named = texts.map(([name]) => name);
+  const nameFilters = NAME_FILTERS.filter(
+    ([name]) => !isOwn || (name !== 'user' && name !== 'team'),
+  );
+  const named = nameFilters.map(([name]) => name);
   const names = [...named, 'requestId', 'outcome', 'rule', ...(isOwn ? [] : ['run'])];
-  const typed = {
+  const typedFilter = {
     ...Object.fromEntries(names.map((name) => [name, query[name]])),
     ...useTimeRange(),
   };
@@ -235,18 +243,20 @@ function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const text = isOwn ? undefined : query.text;
   const key = isOwn ? undefined : query.key;
   const isSearch = !!(text || key) || (!isOwn && !!query.run);
-  const requestOf = (filter: typeof typed) => api(calls, { query: filter });
-  const listed = useCompletedPage(isSearch ? undefined : requestOf, typed, named, known);
-  const search = useTextSearch(isSearch ? { text, key, ...typed } : undefined, query.cursor);
+  const requestOf = (filter: typeof typedFilter) => api(calls, { query: filter });
+  const listed = useCompletedPage(isSearch ? undefined : requestOf, typedFilter, named, known);
+  const search = useTextSearch(isSearch ? { text, key, ...typedFilter } : undefined, query.cursor);
   const { filter, matches } = listed;
   const { page } = isSearch ? search : listed;
   const isTimeline = !!query.session;
   const inOrder = mapped(page, (data) => ({ ...data, items: data.items.toReversed() }));
-  const found = query.requestId ? page.data?.items[0] : undefined;
+  const selectedCall = query.requestId ? page.data?.items[0] : undefined;
   const empty = (
     <Empty
       icon="activity"
-      title={isSearch || Object.values(typed).some(Boolean) ? 'No call matches' : 'No calls yet'}
+      title={
+        isSearch || Object.values(typedFilter).some(Boolean) ? 'No call matches' : 'No calls yet'
+      }
     >
       A call appears a few seconds after it ends, and is kept for 7 days by default. Calls with an
       unknown credential are only in the gateway’s log. To connect a client, see{' '}
@@ -260,10 +270,10 @@ function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
       back={isOwn ? ['My access', '/console/me'] : undefined}
     >
       {isTimeline && <SessionSummary of={calls} filter={filter} calls={page.data?.items ?? []} />}
-      {found && <OneCall call={found} isOwn={isOwn} />}
+      {selectedCall && <OneCall call={selectedCall} isOwn={isOwn} />}
       <Card>
         <div class="filters">
-          {texts.map(([name, label]) => (
+          {nameFilters.map(([name, label]) => (
             <NameFilter key={name} name={name} label={label} known={known} />
           ))}
           {!isOwn && <TextFilter name="text" label="Text" placeholder="Command" />}

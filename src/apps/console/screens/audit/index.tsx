@@ -100,6 +100,10 @@ function listedOf(live: SearchedPage, search: SearchedPage | undefined): Listed<
   return { items: oncePerChange(search?.items ?? withSummaries(live)), next };
 }
 
+/**
+ * The filters and the page are in the URL. The newest page polls, unless it is paused. Where the
+ * live log ends, `useArchiveSearch` continues in the archives, and its results are shown instead.
+ */
 export function AuditLog(): VNode {
   const { actor, target, kind, decision, principal, rule, from, to, cursor } = useLocation().query;
   const { user, program, exception } = useLocation().query;
@@ -109,7 +113,8 @@ export function AuditLog(): VNode {
   const filters = {
     actor,
     target,
-    // Devices choose their own names, so one must not hide the records of a user or an agent.
+    // If the target is one device's name, also match that device's ID. The name still matches too:
+    // devices choose their own names, so one must not hide the records of a user or an agent.
     orTarget: devices.items.length === 1 ? devices.items[0]?.id : undefined,
     kind,
     decision,

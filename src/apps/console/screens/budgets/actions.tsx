@@ -23,7 +23,7 @@ import { amountField, perPeriod, typedAmount } from './amount-field.js';
 import { explain } from './explain.js';
 import { subjectHeading, subjectKind, subjectNoun } from './subject-kind.js';
 
-/** One subject's part of a budget. */
+/** One subject's usage and limit in a budget. For an API key, `label` is its display name. */
 export interface Share extends Pick<Subject, 'subject' | 'label' | 'used' | 'limit'> {
   readonly isOverridden?: boolean;
 }
@@ -45,6 +45,7 @@ const SUBJECT_HINTS = {
 
 const unitName = ({ unit }: Budget): string => (unit === 'microusd' ? 'US dollars' : unit);
 
+/** Returns the name and the description that a dialog shows for its subject. */
 function targetOf(
   { name, unit }: Budget,
   { subject, label = subject, used, limit }: Share,
@@ -101,15 +102,15 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
 function LowerLimitWarning(props: { budget: Budget; id: string; typed: string }): VNode | null {
   const { budget, id, typed } = props;
   const limits = useResource(api('GET /api/v1/limits', { query: { key: id } }), 0).data;
-  const read = readAmount(typed, budget.unit === 'microusd');
+  const parsed = readAmount(typed, budget.unit === 'microusd');
   const lower = limits?.budgets.filter(
     ({ per, unit, models, limit, period }) =>
       per !== 'key' &&
       per !== 'prompt' &&
       unit === budget.unit &&
       models === undefined &&
-      'value' in read &&
-      convertedAmount(limit, period, budget.period) < read.value,
+      'value' in parsed &&
+      convertedAmount(limit, period, budget.period) < parsed.value,
   );
   if (!lower?.length) return null;
   return (
@@ -134,30 +135,32 @@ export function durationField(lasting?: string): Field {
   return { name: 'days', label: 'Duration', choices };
 }
 
-/** Returns the action that overrides a subject's limit. Without `of`, it asks for the subject. */
-export function override(budget: Budget, of?: Share): Action<Subject> {
+/** Returns the action that overrides a subject's limit. Without `share`, it asks which one. */
+export function override(budget: Budget, share?: Share): Action<Subject> {
   const { name, unit } = budget;
   const limitField = amountField(unit, {
     name: 'limit',
     label: `New limit in ${unitName(budget)}`,
     hint: `The default is ${defaultLimit(budget)}.`,
-    initial: (of ?? budget).limit,
+    initial: (share ?? budget).limit,
     allows: 'zero or more',
     sentence: (words) => `The limit will be ${perPeriod(words, budget)}.`,
   });
   return {
     title: 'Override a limit',
     verb: 'Set limit',
-    ...(of && { target: targetOf(budget, of) }),
+    ...(share && { target: targetOf(budget, share) }),
     fields: [
-      ...(of ? [] : [subjectField(budget)]),
+      ...(share ? [] : [subjectField(budget)]),
       limitField,
       durationField(budget.per === 'team' ? undefined : 'Until removed'),
       REASON,
     ],
     preview: ({ subject = '', limit = '' }) =>
-      of ? (
-        budget.per === 'key' && <LowerLimitWarning budget={budget} id={of.subject} typed={limit} />
+      share ? (
+        budget.per === 'key' && (
+          <LowerLimitWarning budget={budget} id={share.subject} typed={limit} />
+        )
       ) : (
         <UnknownSubjectWarning budget={budget} typed={subject} />
       ),
@@ -166,43 +169,48 @@ export function override(budget: Budget, of?: Share): Action<Subject> {
       const { id, label } = await resolveDevice(subject);
       return { subject: id, label };
     },
-    request: ({ subject = of?.subject ?? '', limit = '', days, reason = '' }, startMs) => {
+    request: ({ subject = share?.subject ?? '', limit = '', days, reason = '' }, startMs) => {
       const until = days ? new Date(startMs + Number(days) * DAY_MS).toISOString() : undefined;
       const body = { limit: typedAmount(limit, unit), until, reason };
       return api('PUT /api/v1/budgets/{name}/limits/{subject}', { path: { name, subject }, body });
     },
-    done: ({ subject = of?.subject, label = of?.label ?? subject, limit = '' }) =>
+    done: ({ subject = share?.subject, label = share?.label ?? subject, limit = '' }) =>
       `The limit of ${label} is now ${amount(typedAmount(limit, unit), unit)}`,
   };
 }
 
-export function removeOverride(budget: Budget, of: Share): Action {
-  const first = of.label ? 'The limit with which the key was created, or else the' : 'The';
-  const ofTeam =
-    budget.per === 'team' && budget.teamLimits?.find(({ team }) => team === of.subject);
-  const next =
-    budget.per === 'team' ? amount((ofTeam || budget).limit, budget.unit) : defaultLimit(budget);
+export function removeOverride(budget: Budget, share: Share): Action {
+  // Only an API key has a `label`. A key can have been created with its own limit, which then
+  // applies in place of the budget's.
+  const effectStart = share.label ? 'The limit with which the key was created, or else the' : 'The';
+  const teamLimit =
+    budget.per === 'team' && budget.teamLimits?.find(({ team }) => team === share.subject);
+  const usual =
+    budget.per === 'team' ? amount((teamLimit || budget).limit, budget.unit) : defaultLimit(budget);
   return {
     title: 'Remove this override',
     verb: 'Remove override',
     isDestructive: true,
-    target: targetOf(budget, of),
-    effect: `${first} usual limit (${next}) applies again. Earlier overrides are removed too.`,
+    target: targetOf(budget, share),
+    effect:
+      `${effectStart} usual limit (${usual}) applies again. ` +
+      'Earlier overrides are removed too.',
     request: () =>
       api('DELETE /api/v1/budgets/{name}/limits/{subject}', {
-        path: { name: budget.name, subject: of.subject },
+        path: { name: budget.name, subject: share.subject },
       }),
-    done: `Removed the override of ${of.label ?? of.subject}`,
+    done: `Removed the override of ${share.label ?? share.subject}`,
   };
 }
 
-export function adjust(budget: Budget, of: Subject): Action<{ applied: number; used: number }> {
+/** Returns the action that corrects a subject's recorded usage by a positive or negative amount. */
+export function adjust(budget: Budget, share: Subject): Action<{ applied: number; used: number }> {
   const { name, unit } = budget;
   const hint = 'A negative amount is a credit.';
   return {
     title: 'Adjust usage',
     verb: 'Adjust',
-    target: targetOf(budget, of),
+    target: targetOf(budget, share),
     fields: [
       amountField(unit, {
         name: 'amount',
@@ -217,12 +225,12 @@ export function adjust(budget: Budget, of: Subject): Action<{ applied: number; u
     request: (values) => {
       const body = {
         reason: values.reason ?? '',
-        subject: of.subject,
+        subject: share.subject,
         amount: typedAmount(values.amount, unit),
       };
       return api('POST /api/v1/budgets/{name}/adjust', { path: { name }, body });
     },
-    done: `Adjusted the usage of ${of.label ?? of.subject}`,
+    done: `Adjusted the usage of ${share.label ?? share.subject}`,
     result: ({ applied, used }) => (
       <p>
         Applied {amount(applied, unit)}. Usage is now {amount(used, unit)}.

@@ -173,9 +173,10 @@ export function removeBudget({ name }: Budget): Edit {
 }
 
 /**
- * Returns the form for a team's limit. With `share`, it limits the whole team; without, each
- * member. A permanent limit is written to the file, which ends any override. A temporary limit is
- * diverted to an override.
+ * Returns the form for a team's limit. With `share`, the team's current usage and limit, it limits
+ * the whole team. Without, it limits each member. A permanent limit is written to the file, which
+ * ends any override. A temporary limit becomes an override instead, which the server stores outside
+ * the file.
  */
 export function changeTeamLimit(budget: Budget, team: string, share?: Share): Edit {
   const { name, unit } = budget;

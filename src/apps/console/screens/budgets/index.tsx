@@ -1,6 +1,9 @@
 /**
  * The Budgets screens: the list, one budget with its subjects, and one subject's usage. A subject
  * is what a budget counts separately, such as a user, a team or an API key.
+ *
+ * A subject's usage is what is settled (finished calls) plus what is held (reserved for running
+ * calls).
  */
 
 import type { VNode } from 'preact';
@@ -205,23 +208,26 @@ function OneBudget({ name }: { readonly name: string }): VNode {
   );
 }
 
-function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Subject }): VNode {
+function SubjectUsage(props: { readonly budget: Budget; readonly of: Subject }): VNode {
+  const { budget, of: usage } = props;
   const { unit } = budget;
-  const { used, held, remaining, resetAt, ownLimit } = of;
+  const { used, held, remaining, resetAt, ownLimit } = usage;
   const kind = budget.per === 'prompt' ? undefined : subjectKind(budget);
   const isReported = kind === 'user' || kind === 'team' || kind === 'agent';
   return (
     <div class="pad">
-      <Meter of={of} unit={unit} alertAt={budget.alertAt} />
+      <Meter of={usage} unit={unit} alertAt={budget.alertAt} />
       <Facts
         of={{
           Settled: amount(used - held, unit),
-          Held: <a href={holdsHref(budget.name, of.subject)}>{amount(held, unit)}</a>,
+          Held: <a href={holdsHref(budget.name, usage.subject)}>{amount(held, unit)}</a>,
           Remaining: amount(remaining, unit),
           Resets: <Time at={resetAt} absent="—" />,
         }}
       />
-      {isReported && <Difference budget={budget} usage={of} filter={{ [kind]: of.subject }} />}
+      {isReported && (
+        <Difference budget={budget} usage={usage} filter={{ [kind]: usage.subject }} />
+      )}
       {ownLimit && (
         <Notice tone="info" title={`Limit overridden by ${ownLimit.by}: ${ownLimit.reason}`}>
           <div class="spread">
@@ -230,7 +236,7 @@ function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Su
               {ownLimit.revertsTo &&
                 `, then ${amount(ownLimit.revertsTo.limit, unit)} applies again`}
             </span>
-            <ActionButton needs="admin" action={removeOverride(budget, of)} />
+            <ActionButton needs="admin" action={removeOverride(budget, usage)} />
           </div>
         </Notice>
       )}

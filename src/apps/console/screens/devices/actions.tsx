@@ -73,7 +73,8 @@ function command(
   return (
     `mkdir -p ~/.local/bin && curl -fsS -o ${halod} ${download} && chmod +x ${halod} && ` +
     `echo ${token} | ${halod} ${enroll} --name ${shellWord(name)}` +
-    // This is a variable, because the `halod` of an older replica would reject a new flag.
+    // A variable instead of `--if-installed`: during a rolling upgrade, the download can come from
+    // an older replica, whose `halod` would reject that flag.
     clients.map((client) => ` && HALO_IF_INSTALLED=1 ${halod} setup ${client}`).join('')
   );
 }

@@ -1,4 +1,9 @@
-/** The fleet: posture and versions, the required release, and the devices that need attention. */
+/**
+ * The fleet: posture and versions, the required release, and the devices that need attention.
+ *
+ * A device's posture is whether it meets the rules of `posture.yaml`. A silent device has not
+ * reported recently. The release pointer names the release that devices must run.
+ */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';

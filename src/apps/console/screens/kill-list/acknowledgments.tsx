@@ -99,6 +99,7 @@ function AcknowledgmentSummary({
 interface Props {
   /** The version to wait for. It defaults to the current one. */
   readonly of?: ListVersion;
+  /** The gateways of the previous pages. Only the recursion sets this and `cursor`. */
   readonly earlier?: readonly Gateway[];
   readonly cursor?: Gateways['next'];
 }

@@ -68,6 +68,8 @@ function killAction(
       const seconds = Number(values.seconds);
       const expiresAt = seconds ? new Date(startMs + seconds * 1000).toISOString() : undefined;
       const body = { reason: values.reason ?? '', expiresAt };
+      // A target that is already killed can have a kill that lasts longer. The preview then offers
+      // the field `shorten`, whose value is the version of the list that the user saw.
       const query = { shorten: String(values.shorten !== undefined), seen: values.shorten };
       return api('PUT /api/v1/kill-list/{kind}/{id}', { path: { kind, id }, query, body });
     },

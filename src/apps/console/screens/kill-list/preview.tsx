@@ -87,7 +87,11 @@ interface TargetLookup {
   readonly id?: string;
 }
 
-/** Looks the target up. An empty ID sends no request. */
+/**
+ * Looks the target up. A user, team or device has its own route. Any other kind counts as known if
+ * it has a `suggestion` (its label among the suggested names) or a decision in the audit log. An
+ * empty ID sends no request.
+ */
 export function useTargetLookup({ kind, id }: Target, suggestion?: string): TargetLookup {
   const lookups = {
     user: api('GET /api/v1/users', { query: { q: id, limit: 1 } }),
@@ -186,6 +190,8 @@ export function KillPreview({
     id: deviceId,
   } = useTargetLookup({ kind, id: kind && id }, suggestions.get(id));
   const checked = useCheckedName({ kind, id });
+  // The form starts without a kind or with `agent`, so check whether the name is a user or a
+  // device.
   const mayBeMistaken = kind === '' || kind === 'agent';
   const isUser = useTargetLookup({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
   const isDevice = useTargetLookup({ kind: 'device', id: mayBeMistaken ? id : '' }).isKnown;

@@ -41,16 +41,19 @@ const DENIED = { tone: 'danger', title: 'Model calls are denied, whatever the li
 const AGENT_DENIED = { tone: 'info', title: 'Without a user, its model calls are denied' } as const;
 
 /** Polls the limits. A user without a role reads their own keys and led teams under `/me`. */
-function useLimits(of: Caller): Resource<CallerLimits | undefined> {
-  const isListed = useSession().may('viewer') && Object.keys(of).length > 0;
-  const { team, key } = of;
-  const own = team === undefined ? api('GET /api/v1/me/limits', { query: { key } }) : undefined;
-  const found = useResource(isListed ? api('GET /api/v1/limits', { query: of }) : own);
-  const isLed = !isListed && team !== undefined;
+function useLimits(caller: Caller): Resource<CallerLimits | undefined> {
+  const readsAsViewer = useSession().may('viewer') && Object.keys(caller).length > 0;
+  const { team, key } = caller;
+  const ownRequest =
+    team === undefined ? api('GET /api/v1/me/limits', { query: { key } }) : undefined;
+  const limitsResource = useResource(
+    readsAsViewer ? api('GET /api/v1/limits', { query: caller }) : ownRequest,
+  );
+  const isLed = !readsAsViewer && team !== undefined;
   const led = useResource(
     isLed ? api('GET /api/v1/me/teams/{team}', { path: { team } }) : undefined,
   );
-  return isLed ? mapped(led, ({ limits }) => limits) : found;
+  return isLed ? mapped(led, ({ limits }) => limits) : limitsResource;
 }
 
 function BudgetName({ row, of }: { readonly row: Limit; readonly of: Caller }): VNode {
@@ -70,14 +73,18 @@ interface ChangeProps {
   readonly budget: Budget | undefined;
 }
 
+/**
+ * A row's button. Users change their own cap per prompt, or ask for more. An administrator changes
+ * the limit of the row's subject, or on a team's page the limit of each member.
+ */
 function Change({ row, of, budget }: ChangeProps): VNode | null {
-  const own = useSession().me.data?.budgets.find(
+  const ownBudget = useSession().me.data?.budgets.find(
     (one) => one.budget.name === row.name && one.subject === row.subject,
   );
   if (Object.keys(of).length === 0) {
-    if (own === undefined) return null;
-    if (row.per === 'prompt') return <ActionButton action={changeCap(own)} />;
-    return <ActionButton action={askForMore(own)}>Ask for more</ActionButton>;
+    if (ownBudget === undefined) return null;
+    if (row.per === 'prompt') return <ActionButton action={changeCap(ownBudget)} />;
+    return <ActionButton action={askForMore(ownBudget)}>Ask for more</ActionButton>;
   }
   if (budget === undefined) return null;
   const { subject, used, limit, origin } = row;

@@ -64,7 +64,9 @@ const VERBS = { write: 'Apply', 'pull-request': 'Open pull request', manual: 'Wa
 /** Returns the second step, which shows the preview and submits the change. */
 function confirmation(preview: EditPreview, change: object): Omit<Action<RequestedEdit>, 'title'> {
   const { method, errors, digest, summary, changes = [], affectsNoOne } = preview;
-  // A manual edit is submitted only if Halos must end overrides once it loads that edit.
+  // Halos usually has nothing to do for a manual edit. The exception is an override of one
+  // subject's limit that would hide the new limit: Halos then waits for the edit, and ends the
+  // override.
   const awaitsHandEdit = method === 'manual' && preview.endsOverrides === true;
   const isReadOnly = (method === 'manual' && !awaitsHandEdit) || errors.length > 0;
   return {
@@ -148,7 +150,7 @@ function Method(preview: EditPreview): VNode {
 
 function Effects(preview: EditPreview): VNode {
   const { errors, summary, denials = [], warnings = [], changes = [] } = preview;
-  // A replica of an earlier release sends only `consequences`.
+  // During a rolling upgrade, a replica of an earlier release sends only `consequences`.
   const { remarks = preview.consequences, nameLists } = preview;
   const others = remarks.filter((one) => !denials.includes(one) && !warnings.includes(one));
   const concerns = remarks.filter((one) => !others.includes(one));

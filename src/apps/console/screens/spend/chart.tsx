@@ -41,7 +41,10 @@ function seriesOf({ items }: SpendReport, by: Dimension): Series[] {
   );
 }
 
-/** Takes each series' total from `totals`, which can name more series than the chart has colors. */
+/**
+ * Replaces each series' total with that from `totals`, so that the legend matches the screen's
+ * table. `totals` can name more series than the chart has colors, and those count as "other".
+ */
 function withTotals(series: readonly Series[], totals: SpendReport, by: Dimension): Series[] {
   const ranked = seriesOf(totals, by).filter(({ isOther }) => !isOther);
   const totalOf = ({ item, total }: Series): number =>
@@ -71,6 +74,7 @@ interface Grouped {
   readonly hrefOf?: ((item: SpendItem) => string) | undefined;
 }
 
+/** Draws one stacked bar per day, with one series (a color) per value of `by`, and the legend. */
 function Stacks({
   report,
   by,

@@ -1,4 +1,10 @@
-/** The spend report: a daily chart and a ranking, for any grouping and period. */
+/**
+ * The spend report: a daily chart and a ranking, for any grouping and period.
+ *
+ * A dimension is what spend can be grouped or filtered by, such as user, team or model. The URL
+ * holds the state: `by` is the grouping, `team=shop` filters by a value, and `without=user` selects
+ * the calls that have no user. Selecting a row adds it as a filter.
+ */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
@@ -283,12 +289,12 @@ function periodOf({ days, from, to }: Readonly<Record<string, string>>): Query {
 export function SpendScreen({ params }: { readonly params: Params }): VNode {
   const { team: ledTeam } = params;
   const isLed = ledTeam !== undefined;
-  const { query: given } = useLocation();
-  const query: typeof given = isLed ? { ...given, team: ledTeam } : given;
+  const { query: urlQuery } = useLocation();
+  const query: typeof urlQuery = isLed ? { ...urlQuery, team: ledTeam } : urlQuery;
   const { days } = query;
   const by = DIMENSIONS.find((name) => name === query.by) ?? 'user';
-  const chosen = DIMENSIONS.filter((name) => query[name]);
-  const names = Object.fromEntries(chosen.map((name) => [name, query[name]]));
+  const filteredDimensions = DIMENSIONS.filter((name) => query[name]);
+  const names = Object.fromEntries(filteredDimensions.map((name) => [name, query[name]]));
   const { user, team, agent, model, key } = names;
   const absent = absentIn(query).filter((name) => !query[name]);
   const hasSessions = useSession().may('auditor') && !!(user ?? team ?? agent);
@@ -298,7 +304,7 @@ export function SpendScreen({ params }: { readonly params: Params }): VNode {
     ...periodOf(query),
   };
   const scope = { filter, isLed };
-  const removable = chosen.filter((name) => !isLed || name !== 'team');
+  const removable = filteredDimensions.filter((name) => !isLed || name !== 'team');
   const groupings = GROUPINGS.filter(([name]) => !isLed || name !== 'team');
   const ranking = useSpend(scope, { by, top: RANKED_ROWS });
   const { from, to } = ranking.data ?? {};
@@ -325,7 +331,7 @@ export function SpendScreen({ params }: { readonly params: Params }): VNode {
         </Notice>
       )}
       {ranking.data && <Totals total={ranking.data.total} />}
-      {ranking.data && by === 'repository' && chosen.length === 0 && (
+      {ranking.data && by === 'repository' && filteredDimensions.length === 0 && (
         <RepositoryAdvice items={ranking.data.items} />
       )}
       <Card>

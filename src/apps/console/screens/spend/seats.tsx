@@ -77,8 +77,8 @@ export function SeatUsage({
 }): VNode | null {
   const { filter, isOwn } = scope;
   const { query } = useLocation();
-  const standard = GROUPINGS.find((name) => name === by) ?? 'user';
-  const chosen = GROUPINGS.find((name) => name === query.seats) ?? standard;
+  const defaultGrouping = GROUPINGS.find((name) => name === by) ?? 'user';
+  const chosen = GROUPINGS.find((name) => name === query.seats) ?? defaultGrouping;
   const groups: Grouping[] = chosen === 'session' && !isOwn ? ['session', 'user'] : [chosen];
   const urlOf = (top?: number) =>
     api(`GET /api/v1${baseOf(scope)}/seat-usage`, { query: { ...filter, by: groups.join(), top } });
@@ -87,12 +87,13 @@ export function SeatUsage({
   );
   const report = useResource(hasOtherFilter ? undefined : urlOf(RANKED_ROWS), REPORT_POLL_MS);
   const { data, error } = report;
-  // A replica of release 1.2 has no such route, and the spend report explains an invalid period.
+  // Two errors hide the card: 404 from a replica that still runs release 1.2, which lacks the
+  // route, and 422 for an invalid period, which the spend report already explains.
   const hasFailed = error !== undefined && ![404, 422].includes(error.status);
   const isShown = query.seats || hasFailed || data?.items.length || (isOwn && data?.enabled);
   if (hasOtherFilter || !isShown) return null;
   const choices: Choices = GROUPINGS.map((name) => [
-    name === standard && name !== query.seats ? '' : name,
+    name === defaultGrouping && name !== query.seats ? '' : name,
     sentenceCase(name),
   ]);
   const names = groups.map(
