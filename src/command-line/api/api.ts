@@ -189,6 +189,9 @@ export class Api {
     const { repeat, isInDoubt } = outcome;
     if ('error' in outcome) throw isInDoubt ? unknownOutcome(outcome.error) : outcome.error;
     const { result, isOrdered } = outcome.value;
+    // A `numbered` write issues a secret, and the server ignores an attempt that arrives after a
+    // later one. An older server does not, which shows in the missing header, so a delayed first
+    // attempt could still replace the secret.
     if (repeat === 'numbered' && isInDoubt && !isOrdered) onWarning?.(UNORDERED_SECRET);
     return result;
   }

@@ -54,6 +54,7 @@ export function assignmentLine(name: string, value: string): string {
   return `${name}=${isPlain ? value : `'${value.replaceAll("'", "'\\''")}'`}`;
 }
 
+/** Reads the text after `=`: joins its quoted and unquoted parts, and expands their variables. */
 function readValue(
   written: string,
   variables: ReadonlyMap<string, string | undefined>,

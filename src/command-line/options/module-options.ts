@@ -117,7 +117,7 @@ export class ModuleOptionsList<Module extends ModuleOptions> {
   }
 
   paths(options: ResultsOf<Module, 'parse'>): (string | null)[] {
-    return this.modules.flatMap((module) => module.paths?.(partOf(options, module)) ?? []);
+    return this.modules.flatMap((module) => module.paths?.(valueFor(options, module)) ?? []);
   }
 
   async loadForActors(
@@ -127,13 +127,13 @@ export class ModuleOptionsList<Module extends ModuleOptions> {
     const settings: Record<string, unknown> = {};
     for (const module of this.modules) {
       if (module.forActors === undefined) continue;
-      settings[module.name] = await module.forActors(partOf(options, module), startup);
+      settings[module.name] = await module.forActors(valueFor(options, module), startup);
     }
     return settings as ResultsOf<Module, 'forActors'>;
   }
 
   leases(settings: ResultsOf<Module, 'forActors'>): string[] {
-    return this.modules.flatMap((module) => module.leases?.(partOf(settings, module)) ?? []);
+    return this.modules.flatMap((module) => module.leases?.(valueFor(settings, module)) ?? []);
   }
 
   async loadForHttp(
@@ -144,13 +144,17 @@ export class ModuleOptionsList<Module extends ModuleOptions> {
     const settings: Record<string, unknown> = {};
     for (const module of this.modules) {
       if (module.forHttp === undefined) continue;
-      const own = partOf(options, module);
-      settings[module.name] = await module.forHttp(own, startup, partOf(forActors, module));
+      const moduleOptions = valueFor(options, module);
+      settings[module.name] = await module.forHttp(
+        moduleOptions,
+        startup,
+        valueFor(forActors, module),
+      );
     }
     return settings as ResultsOf<Module, 'forHttp'>;
   }
 }
 
-function partOf(results: object, { name }: ModuleOptions): unknown {
+function valueFor(results: object, { name }: ModuleOptions): unknown {
   return (results as ByName)[name];
 }

@@ -30,7 +30,7 @@ export async function readOutboundSettings(
     proxyKeyFile === undefined
       ? null
       : await readProxyKey(proxyKeyFile).catch(unusable('outbound proxy key file', proxyKeyFile));
-  const own =
+  const privateCa =
     caFile === undefined
       ? undefined
       : await readCaFile(caFile).catch(unusable('outbound CA file', caFile));
@@ -38,7 +38,7 @@ export async function readOutboundSettings(
   return {
     ...choices,
     proxyKey,
-    ca: own && [...(await extraCertificates(environment)), ...own],
+    ca: privateCa && [...(await extraCertificates(environment)), ...privateCa],
     ignoredProxyNote: unused === '' ? undefined : `${unused} unless HALO_OUTBOUND_PROXY is set`,
   };
 }
@@ -46,11 +46,12 @@ export async function readOutboundSettings(
 export function openOutbound(settings: OutboundSettings | undefined): OutboundClient {
   if (settings === undefined) return new OutboundClient();
   const { proxyUrl: url, proxyKeyFile, exceptions, ca } = settings;
-  let last = settings.proxyKey;
+  let lastProxyKey = settings.proxyKey;
   // Keeps the previous password if the read fails, because the file may be mid-rotation.
   const key = async (): Promise<string | null> => {
-    if (proxyKeyFile !== undefined) last = await readProxyKey(proxyKeyFile).catch(() => last);
-    return last;
+    if (proxyKeyFile !== undefined)
+      lastProxyKey = await readProxyKey(proxyKeyFile).catch(() => lastProxyKey);
+    return lastProxyKey;
   };
   const proxy = url === undefined ? undefined : { url, exceptions, key };
   return new OutboundClient({ proxy, ca, ignoredProxyNote: settings.ignoredProxyNote });

@@ -137,8 +137,8 @@ export function minor<Row>(column: Column<Row>): Column<Row> {
  * a last resort, each row becomes a block with all of its values. No value is ever cut.
  */
 export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): string {
-  const most = terminalWidth();
-  if (most === undefined || rows.length === 0 || tableWidth(columns, rows) <= most) {
+  const widthMax = terminalWidth();
+  if (widthMax === undefined || rows.length === 0 || tableWidth(columns, rows) <= widthMax) {
     return gridText(columns, rows);
   }
   const filled = columns.filter(({ value }) => rows.some((row) => value(row) !== ''));
@@ -148,29 +148,33 @@ export function tableText<Row>(columns: ReadonlyArray<Column<Row>>, rows: readon
   for (let count = 0; count <= movable.length; count += 1) {
     const moved = movable.slice(0, count);
     const shown = filled.filter((column) => !moved.includes(column));
-    while (tableWidth(shown, rows) > most && shown.some(({ isMinor }) => isMinor)) {
+    while (tableWidth(shown, rows) > widthMax && shown.some(({ isMinor }) => isMinor)) {
       shown.splice(
         shown.findLastIndex(({ isMinor }) => isMinor),
         1,
       );
     }
-    if (tableWidth(shown, rows) <= most) return narrowText({ filled, shown, moved }, rows, most);
+    if (tableWidth(shown, rows) <= widthMax)
+      return narrowText({ filled, shown, moved }, rows, widthMax);
   }
   return rows.map((row) => blockText(factsOfRow(filled, row))).join('\n');
 }
 
+/**
+ * The columns of a narrow table: all that have values, those in the grid, and those below a row.
+ */
 type Layout<Row> = Readonly<Record<'filled' | 'shown' | 'moved', ReadonlyArray<Column<Row>>>>;
 
 function narrowText<Row>(
   { filled, shown, moved }: Layout<Row>,
   rows: readonly Row[],
-  most: number,
+  widthMax: number,
 ): string {
   const others = filled.filter((column) => !shown.includes(column));
   const [headings, ...lines] = gridText(shown, rows).split('\n');
   const body = rows.map((row, at) => {
     const needed = others.filter((one) => moved.includes(one) || one.isNeededFor?.(row));
-    return `${lines[at]}\n${packedText(factsOfRow(needed, row), most)}`;
+    return `${lines[at]}\n${packedText(factsOfRow(needed, row), widthMax)}`;
   });
   const omitted = others.filter((one) => !moved.includes(one)).map(({ heading }) => heading);
   const note = `A wider terminal or a pipe also shows ${omitted.join(', ')}.`;
@@ -178,12 +182,12 @@ function narrowText<Row>(
 }
 
 /** Indented facts, with as many on each line as fit. */
-function packedText(facts: Facts, most: number): string {
+function packedText(facts: Facts, widthMax: number): string {
   const lines: string[] = [];
   for (const [name, value] of facts) {
     if (value === '') continue;
     const fact = printable(`${GAP}${name}: ${value}`);
-    if (lines.length > 0 && width(lines.at(-1)) + width(fact) <= most) {
+    if (lines.length > 0 && width(lines.at(-1)) + width(fact) <= widthMax) {
       lines[lines.length - 1] += fact;
     } else lines.push(...hangingLines(fact));
   }
@@ -192,7 +196,10 @@ function packedText(facts: Facts, most: number): string {
 
 /** Returns a column's width, including the gap that follows it. */
 function columnWidth<Row>({ heading, value }: Column<Row>, rows: readonly Row[]): number {
-  return GAP.length + rows.reduce((most, row) => Math.max(most, width(value(row))), width(heading));
+  return (
+    GAP.length +
+    rows.reduce((widthMax, row) => Math.max(widthMax, width(value(row))), width(heading))
+  );
 }
 
 function tableWidth<Row>(columns: ReadonlyArray<Column<Row>>, rows: readonly Row[]): number {
@@ -221,8 +228,8 @@ export function factsText(facts: Facts): string {
 /** The width of a terminal that output is laid out for. */
 export const LINE_WIDTH = 80;
 
-/** Breaks text at spaces. A word that is longer than `most`, such as a URL, stays whole. */
-export function wrappedLines(text: string, most = LINE_WIDTH): string[] {
+/** Breaks text at spaces. A word that is longer than `widthMax`, such as a URL, stays whole. */
+export function wrappedLines(text: string, widthMax = LINE_WIDTH): string[] {
   const lines: string[] = [];
   let free = 0;
   for (const spaced of printable(text)
@@ -234,7 +241,7 @@ export function wrappedLines(text: string, most = LINE_WIDTH): string[] {
     } else {
       const word = spaced.trimStart();
       lines.push(word);
-      free = most - width(word);
+      free = widthMax - width(word);
     }
   }
   return lines;
@@ -242,18 +249,18 @@ export function wrappedLines(text: string, most = LINE_WIDTH): string[] {
 
 /** Like `factsText`, but a long value continues on the next lines. */
 export function wrappedFactsText(facts: Facts, lineWidth = LINE_WIDTH): string {
-  const most = lineWidth - GAP.length - Math.max(...facts.map(([name]) => width(name)));
+  const widthMax = lineWidth - GAP.length - Math.max(...facts.map(([name]) => width(name)));
   return factsText(
     facts.flatMap(([name, value]) =>
-      wrappedLines(value, most).map((line, at) => [at === 0 ? name : '', line] as const),
+      wrappedLines(value, widthMax).map((line, at) => [at === 0 ? name : '', line] as const),
     ),
   );
 }
 
 /** Like `factsText`, but a terminal gets wrapped values. Not for commands that users copy. */
 export function blockText(facts: Facts): string {
-  const most = terminalWidth();
-  return most === undefined ? factsText(facts) : wrappedFactsText(facts, most);
+  const widthMax = terminalWidth();
+  return widthMax === undefined ? factsText(facts) : wrappedFactsText(facts, widthMax);
 }
 
 /** One line, which is wrapped on a terminal. */
@@ -263,10 +270,10 @@ export function paragraphText(text: string): string {
 
 /** Wraps a line on a terminal, and indents its continuation. Not for text that users copy. */
 export function hangingLines(line: string): string[] {
-  const most = terminalWidth();
-  if (most === undefined || width(line) <= most) return [line];
+  const widthMax = terminalWidth();
+  if (widthMax === undefined || width(line) <= widthMax) return [line];
   const indent = ' '.repeat(line.length - line.trimStart().length);
-  return wrappedLines(line, most - indent.length - GAP.length).map(
+  return wrappedLines(line, widthMax - indent.length - GAP.length).map(
     (part, at) => indent + (at === 0 ? '' : GAP) + part,
   );
 }
