@@ -3,6 +3,9 @@
  * changes, so that tokens rotate without a restart. It polls, because a file watcher misses the
  * symbolic link swap that orchestrators use to update a mounted secret. The path may also be a
  * folder of token files.
+ *
+ * A token's name is also its "holder": the user whose kill or deprovisioning stops the token. A
+ * bare token has no holder, unless it is in a folder, where its file names one.
  */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -42,13 +45,13 @@ export function parseAdminTokens(text: string, fileName?: string): AdminToken[] 
   const tokens: FoundToken[] = [];
   let unnamed = 0;
   try {
-    for (const { line, name: given, role, token } of parseTokens(text)) {
-      if (given === undefined) unnamed += 1;
-      const name = given ?? (unnamed > 1 ? `${defaultName}-${line}` : defaultName);
+    for (const { line, name: writtenName, role, token } of parseTokens(text)) {
+      if (writtenName === undefined) unnamed += 1;
+      const name = writtenName ?? (unnamed > 1 ? `${defaultName}-${line}` : defaultName);
       const digest = digestOf(validateToken(token, line));
       if (!isValidName(name)) throw new TextError(line, 'has an invalid name');
-      const explicit = given ?? fileHolder;
-      const holder = explicit === undefined ? {} : { holder: canonicalUser(explicit) };
+      const holderName = writtenName ?? fileHolder;
+      const holder = holderName === undefined ? {} : { holder: canonicalUser(holderName) };
       tokens.push({ name, digest, ...holder, ...parseRole(role, line), where: `line ${line}` });
     }
   } catch (error) {
@@ -135,19 +138,19 @@ export interface AdminTokensWatch {
 export async function watchAdminTokens(options: AdminTokensOptions): Promise<AdminTokensWatch> {
   const { path, kind = 'admin', clock, random, log, onTokens } = options;
   await makeIfMissing(path, kind, random);
-  let seen = await readTokens(path);
-  onTokens(seen.tokens);
+  let active = await readTokens(path);
+  onTokens(active.tokens);
   let lastWarning = '';
   let closed = false;
   const poll = async (): Promise<void> => {
-    const now = await readTokens(path).catch((error: unknown) => warnOnce(error));
+    const latest = await readTokens(path).catch((error: unknown) => warnOnce(error));
     if (closed) return;
-    if (now !== undefined) {
+    if (latest !== undefined) {
       lastWarning = '';
-      if (now.fingerprint !== seen.fingerprint) {
-        seen = now;
-        log.info({ names: now.tokens.map((token) => token.name) }, 'Tokens reloaded.');
-        onTokens(now.tokens);
+      if (latest.fingerprint !== active.fingerprint) {
+        active = latest;
+        log.info({ names: latest.tokens.map((token) => token.name) }, 'Tokens reloaded.');
+        onTokens(latest.tokens);
       }
     }
   };

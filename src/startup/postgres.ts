@@ -1,6 +1,9 @@
 /**
  * Opens a server's storage on PostgreSQL. It checks the database, divides the connections among the
  * threads, and sets up the main thread's own: the readiness probe and the leases.
+ *
+ * The main URL can lead to a connection pooler. The optional direct URL bypasses that, and is then
+ * used for migrations, leases and LISTEN.
  */
 
 import { readDatabaseUrl } from '#command-line/files/private-file.js';
@@ -72,8 +75,8 @@ export async function openPostgres(
   const url = direct ?? access.url;
   const isPooled = pooled && direct === undefined;
   const leases = new PostgresLeases({ ...common, ...access, url, pooled: isPooled, random });
-  const logins = new FaultSeries(log, clock);
-  const lookups = new FaultSeries(log, clock);
+  const loginFaults = new FaultSeries(log, clock);
+  const dnsFaults = new FaultSeries(log, clock);
   return {
     storeSource: () => ({ source, transferList: [] }),
     leases,
@@ -81,11 +84,12 @@ export async function openPostgres(
       const sentAtMs = clock.wallMs();
       clockWatch.compare(sentAtMs, await probe.ping().finally(() => leases.closeIfObsolete()));
       const error = probe.loginError;
-      if (error === undefined) logins.succeeded();
-      else logins.failed({ error }, 'The database rejects new connections; using the open ones.');
+      if (error === undefined) loginFaults.succeeded();
+      else
+        loginFaults.failed({ error }, 'The database rejects new connections; using the open ones.');
       const { dnsError } = probe;
-      if (dnsError === undefined) lookups.succeeded();
-      else lookups.failed({ error: dnsError }, 'Using the last known address of the database.');
+      if (dnsError === undefined) dnsFaults.succeeded();
+      else dnsFaults.failed({ error: dnsError }, 'Using the last known address of the database.');
     },
     loginError: () => probe.loginError,
     dnsError: () => probe.dnsError,

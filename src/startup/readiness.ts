@@ -42,14 +42,19 @@ export function connectionProblems(storeFacts: Readonly<Record<string, number>>)
   return isMissing ? ['a database connection that requests need cannot be opened'] : [];
 }
 
-/** Polls from `start` to `stop`. Not ready before the first successful write, or after `drain`. */
+/**
+ * Runs two loops from `start` to `stop`. `probe` tests a write to storage. `report` combines the
+ * latest result with the other problems, and publishes it. They are separate, so that a probe that
+ * hangs is still reported. The replica is not ready before the first successful write, or after
+ * `drain`.
+ */
 export class ReadinessWatch {
   private storeProblem: string | undefined = 'the first storage write check has not completed';
   private condition: Condition | undefined;
   private draining = false;
   private stopped = false;
-  private seenReady = false;
-  private sinceMs = 0;
+  private hasBeenReady = false;
+  private startedAtMs = 0;
   /** When the running probe began. */
   private probingSinceMs = Infinity;
   /** Serializes reports, so that an older result cannot overtake a newer one. */
@@ -65,7 +70,7 @@ export class ReadinessWatch {
   }
 
   start(): void {
-    this.sinceMs = this.clock.monotonicMs();
+    this.startedAtMs = this.clock.monotonicMs();
     this.repeat(() => this.probe());
     this.repeat(() => this.report());
   }
@@ -83,7 +88,7 @@ export class ReadinessWatch {
   private repeat(work: () => Promise<void>): void {
     if (this.stopped) return;
     void work().finally(() => {
-      const isSlow = this.seenReady || this.condition === 'disk_full';
+      const isSlow = this.hasBeenReady || this.condition === 'disk_full';
       const pauseMs = isSlow ? POLL_PERIOD_MS : STARTING_PERIOD_MS;
       this.clock.schedule(() => this.repeat(work), pauseMs);
     });
@@ -108,9 +113,10 @@ export class ReadinessWatch {
     const reasons = this.draining ? ['the server is shutting down'] : await this.reasons();
     const condition = this.draining ? undefined : this.condition;
     const readiness = { ready: reasons.length === 0, reasons, ...(condition && { condition }) };
-    const isStarting = !this.seenReady && this.clock.monotonicMs() - this.sinceMs < START_MAX_MS;
+    const isStarting =
+      !this.hasBeenReady && this.clock.monotonicMs() - this.startedAtMs < START_MAX_MS;
     if (!isStarting && !this.draining) this.logReadiness(readiness);
-    this.seenReady ||= readiness.ready;
+    this.hasBeenReady ||= readiness.ready;
     await this.sources.onCheck(readiness);
   }
 
