@@ -1,6 +1,9 @@
 /**
  * Sends one request to a candidate model, bounded in time and size and canceled immediately on
  * abort. It never rejects, and masks the candidate's API key in the provider's errors.
+ *
+ * A candidate is a model on which `halo-shadow` replays production requests, to compare the two.
+ * The result says whether the call can have been billed, which decides what the budget is charged.
  */
 import type { Clock } from '#runtime/time/clock.js';
 import type { CandidateRequest } from './candidate-request.js';

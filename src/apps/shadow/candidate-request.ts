@@ -1,6 +1,9 @@
 /**
  * Builds a candidate's request: the production request with another model and an output cap,
  * without the fields that identify the user.
+ *
+ * A candidate is a model on which `halo-shadow` replays production requests, to compare the two.
+ * The request comes with bounds on its tokens, from which the worker reserves its maximum cost.
  */
 
 import type { CallBounds } from '#pricing/price.js';

@@ -1,6 +1,9 @@
 /**
  * Compares each candidate model with production by cost, latency and response length, over the
  * stored pairs of responses. It reads only their summaries, so it needs no encryption key.
+ *
+ * A pair is production's response to one request, with one candidate's response to the same
+ * request.
  */
 import { type Column, tableText } from '#command-line/program/console.js';
 import { fixedDollars, MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
@@ -41,7 +44,7 @@ export class Comparison {
     const key = JSON.stringify([candidate, model]);
     let tally = this.rows.get(key);
     if (tally === undefined) {
-      const sides = { answers: new Sides(), production: new Sides() };
+      const sides = { answers: new SideSamples(), production: new SideSamples() };
       tally = { candidate, model, pairs: 0, failed: {}, failedCost: 0, ...sides };
       this.rows.set(key, tally);
     }
@@ -77,11 +80,12 @@ interface Tally extends Pick<Compared, 'candidate' | 'model'> {
   readonly failed: Record<string, number>;
   failedCost: number;
   lastCause?: string;
-  readonly answers: Sides;
-  readonly production: Sides;
+  readonly answers: SideSamples;
+  readonly production: SideSamples;
 }
 
-class Sides {
+/** Collects the figures of one side: the candidate's responses, or production's. */
+class SideSamples {
   private readonly costs: number[] = [];
   private readonly latencies: number[] = [];
   private readonly lengths: number[] = [];

@@ -1,6 +1,9 @@
 /**
  * The HTTP API of `halo-shadow`: job submission for gateways, and aggregate results. The job token
  * grants both, but no access to the content of requests or responses.
+ *
+ * A job is a production request with its response. The worker replays it on candidate models, and
+ * stores each result together with production's as a pair.
  */
 import { array, enums, nullable, optional, unknown } from 'superstruct';
 import { budgetProblems } from '#actors/budgets/problems.js';

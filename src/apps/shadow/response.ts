@@ -1,4 +1,9 @@
-/** Parses a candidate's response, plain or streamed, into its text, tool calls and usage. */
+/**
+ * Parses a candidate's response, plain or streamed, into its text, tool calls and usage.
+ *
+ * A candidate is a model on which `halo-shadow` replays production requests. It responds in
+ * OpenAI's chat completion format.
+ */
 
 import { createParser } from 'eventsource-parser';
 import { readUsage, type Usage, UsageReader } from '#pricing/usage.js';

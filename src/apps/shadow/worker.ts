@@ -86,6 +86,10 @@ export interface CandidateCall {
   readonly aborting: AbortController;
 }
 
+/**
+ * `take` runs steps 1 and 2, and starts `finish` for each call, which runs steps 3 and 4. `calls`
+ * has the unsettled calls by pair ID, and `reserving` counts those whose reservation is on its way.
+ */
 export class Worker {
   readonly counts = new ShadowCounts();
   private readonly calls = new Map<string, CandidateCall>();
@@ -116,9 +120,9 @@ export class Worker {
     // nothing needs to be stored.
     const skipped = calls.filter((call) => 'reason' in call && REPEATABLE.has(call.reason));
     if (skipped.length === calls.length) return this.counted(skipped as readonly JobPair[]);
-    const held = Buffer.from(JSON.stringify(job));
+    const jobBytes = Buffer.from(JSON.stringify(job));
     const requests = planned.flatMap(({ request }) => request ?? []);
-    const bytes = requests.reduce((sum, request) => sum + sizeOf({ job: held, request }), 0);
+    const bytes = requests.reduce((sum, request) => sum + sizeOf({ job: jobBytes, request }), 0);
     if (!this.hasCapacity(requests.length, bytes)) throw new HttpProblem(httpProblems.overloaded);
     this.reserving += requests.length;
     this.queuedBytes += bytes;
@@ -128,7 +132,14 @@ export class Worker {
         // A resubmitted job returns the pairs of its first submission, which are not called again.
         if (!('pair' in call && request && pairs.some(({ pair }) => pair === call.pair))) continue;
         const aborting = new AbortController();
-        this.begin({ pair: call.pair, job: held, state, request, reserved: call.amount, aborting });
+        this.begin({
+          pair: call.pair,
+          job: jobBytes,
+          state,
+          request,
+          reserved: call.amount,
+          aborting,
+        });
       }
       return this.counted(pairs);
     } finally {
@@ -258,9 +269,9 @@ export class Worker {
   }
 
   /** Records a call's cost and pair. It retries on failure, because settling is idempotent. */
-  private async settle({ pair, charged, kept: made }: Settle): Promise<void> {
+  private async settle({ pair, charged, kept: initialKept }: Settle): Promise<void> {
     const { budget, clock } = this.options;
-    let kept = made;
+    let kept = initialKept;
     const endMs = clock.monotonicMs() + SETTLE_WITHIN_MS;
     for (let attempt = 1; ; attempt++) {
       try {
