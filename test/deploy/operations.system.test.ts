@@ -24,7 +24,7 @@ const MONITORING = read('operations/monitoring.md');
 /** Every page for operators, as one text. */
 const PAGE = readdirSync(join(ROOT, 'docs/operations'))
   .map((name) => `operations/${name}`)
-  .concat('reference/metrics.md', 'guides/audit-log.md')
+  .concat('reference/metrics.md', 'guides/audit-log.md', 'reference/audit-log.md')
   .map(read)
   .join('\n');
 const ALERTS = readFileSync(join(ROOT, 'deploy/prometheus/halos-alerts.yaml'), 'utf8');

@@ -15,12 +15,13 @@ type Result = 'runs' | 'confirm' | 'approval' | 'denied';
 type Input = Record<string, unknown>;
 
 const GUIDE = readFileSync('docs/guides/tools-and-egress.md', 'utf8');
+const DETAILS = readFileSync('docs/reference/policies.md', 'utf8');
 const PUBLIC_URL = 'https://gateway.example';
 const SERVERS = ['postgres', 'ops', 'billing', 'prod-db'];
 const ON_TOOLS = 'principal is Agent, action == Action::"tool:call"';
 const DROPS = 'context has sql && context.sql.contains("drop")';
 
-const RECIPES = [GUIDE, readFileSync('docs/guides/policies.md', 'utf8')]
+const RECIPES = [GUIDE, DETAILS, readFileSync('docs/guides/policies.md', 'utf8')]
   .flatMap((page) => [...page.matchAll(/^```cedar\n([^`]+)/gm)])
   .map(([, rules]) => rules);
 /** For the combinations that the manual describes without an example. */
@@ -171,7 +172,8 @@ async function compare(t: Test, rows: readonly Row[]): Promise<void> {
 }
 
 t.test('the manual lists exactly the cases in which the results differ', async (t) => {
-  const [, section = ''] = /### Differences from a local MCP server\n(.*?)\n##/s.exec(GUIDE) ?? [];
+  const [, section = ''] =
+    /### Differences from a local MCP server\n(.*?)\n##/s.exec(DETAILS) ?? [];
   const listed = [...section.matchAll(/^\| (.+?) \|/gm)].map(([, name]) => name).slice(1);
   const tested = [...ENFORCED, ...IN_OBSERVE_MODE].flatMap((row) => (row[3] ? [row[4]] : []));
   t.strictSame(listed.sort(), [...new Set([WITHOUT_HOOK, ...tested])].sort());

@@ -64,8 +64,8 @@ const RETRY = 'Repeating a failed command';
 
 /** The rows of the manual's table: the work, and the first word of the client's outcome. */
 function documented({ name }: Client): [work: string, outcome: string][] {
-  const section = readFileSync('docs/guides/profiles.md', 'utf8').split(
-    '### What a sandbox allows',
+  const section = readFileSync('docs/reference/profiles.md', 'utf8').split(
+    '## What a sandbox allows',
   );
   const rows = /(?:^\|.*\n)+/m.exec(section[1]!)![0].trim().split('\n').slice(2);
   return rows.map((row) => {
