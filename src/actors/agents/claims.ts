@@ -75,12 +75,16 @@ export interface Claims {
     readonly root: Root;
     readonly chain: readonly Link[];
     /**
-     * A gateway can replace secrets in prompts with placeholders. This is the tag of the
-     * placeholders that the agent’s hook denies in tool calls. A derived token has none.
+     * A gateway can replace secrets in prompts with placeholders, each of which contains a tag. If
+     * the model copied one into a tool call, the tool would use it in place of the real secret.
+     * `guard` is the tag of the placeholders that the agent’s hook, which checks each tool call
+     * before it runs, denies. A token that was derived from another has none.
      */
     readonly guard?: string;
     /**
-     * Set only if a coding agent signed in directly: the secret that its settings give its hook.
+     * The secret with which the coding agent's hook authenticates to Halos. Set only if the agent
+     * signed in directly, without `halod`. Halos puts the secret into the settings that it serves
+     * to that agent.
      */
     readonly hook?: string;
   };
@@ -138,14 +142,22 @@ export function jobOf({ aud, halo, client_id: agent, scope, jti }: Claims): Job 
   return { workload, agent, scope: words(scope), root: jti, runKey, run };
 }
 
-/** The token's kill targets, and the text that identifies its holder: see `Identified`. */
+/**
+ * Describes who holds the token, for a gateway's admission (see `Identified`).
+ * - `targets` are the workloads, devices, sessions, users and agents in its chain. A kill of any of
+ *   them must end the holder's calls.
+ * - `identity` is a text to compare callers by. It is equal for a renewed or narrowed token, but
+ *   differs between two replicas of one workload, such as two pods.
+ */
 export function holderOf(claims: Claims): { targets: KillTarget[]; identity: string } {
   const { root, chain } = claims.halo;
   const targets: KillTarget[] = [];
   const replicas: string[] = [];
   const addRoot = ({ type, id, holder }: Root, jti: string, user: string | undefined): void => {
     targets.push({ kind: type, id }, ...(user === undefined ? [] : [{ kind: 'user', id: user }]));
-    // A holder key outlasts the workload token that it renews.
+    // Replicas share their workload's ID, so more is needed to tell them apart. `holder` names a
+    // key that the replica created itself. It stays the same when the platform issues the replica a
+    // new workload token, whereas `jti` then changes, so `jti` is only the fallback.
     if (type === 'workload') replicas.push(holder ?? jti);
   };
   addRoot(root, chain[0]?.jti ?? '', userOf(claims));

@@ -8,7 +8,15 @@
  * planned token is checked like a presented one, and `issued` then writes the audit record.
  *
  * A token’s "chain" has one link for each exchange that led to it, and its "root" is the workload,
- * device or session that got the first token. A "run" is the CI job or pod of a workload.
+ * device or session that got the first token. A "run" is the CI job or pod of a workload. A
+ * "sign-in" is a coding agent that has signed in to Halos directly, without `halod`. A gateway can
+ * replace secrets in prompts with placeholders, and a token's "guard" is the tag of the
+ * placeholders that the agent's hook denies in tool calls.
+ *
+ * Three audiences are special, and the first two need no grant:
+ * - `ACTOR_AUDIENCE`: the token only proves a sub-agent's identity when a parent delegates to it.
+ * - `SIGN_IN_AUDIENCE`: the only audience of a sign-in's token.
+ * - `HOOKS_AUDIENCE`: the hook of a run's coding agent uses the token to have tool calls decided.
  */
 
 import type { Party } from '#audit/format/event.js';
@@ -230,8 +238,9 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
 }
 
 /**
- * Adapts a token to a coding agent's own sign-in. It is short-lived, so that its `guard` soon
- * follows a change of the policy.
+ * Adapts a token to a sign-in: replaces its audiences with `SIGN_IN_AUDIENCE`, and adds `hook`, the
+ * secret with which the agent's hook authenticates. The token is short-lived, so that its `guard`
+ * soon follows a change of the policy.
  */
 function forSignIn(planned: Planned, hook: string, nowMs: number): Planned {
   const exp = Math.min(planned.exp, seconds(nowMs + TTL_DEFAULT_MS));
@@ -285,8 +294,10 @@ function guardOf({ guard }: TokenRequest): Pick<Claims['halo'], 'guard'> {
 }
 
 /**
- * Returns the requested audiences, or throws if they are not allowed. A request for none gets all
- * allowed audiences if `hasDefault` is set.
+ * Returns the requested audiences, or throws if one is not in `allowed`. The exception is a request
+ * for `ACTOR_AUDIENCE` alone, which always passes here (`forChild` rejects it earlier). A request
+ * for none gets all of `allowed` if `hasDefault` is set, and otherwise throws. For a sign-in,
+ * `forSignIn` later replaces the result.
  */
 function audiencesWithin(
   { audiences }: TokenRequest,

@@ -8,6 +8,12 @@
  *
  * A "ref" is the ID of an audit record, and an approval is stored under the ref of the decision
  * that opened it. A request is a tool call if it has `arguments`.
+ *
+ * Two kinds of request need more:
+ * - A masked request had apparent secrets hidden in its audit record. An approver may need to see
+ *   what was hidden, so an encrypted copy is kept while the approval is open (`reveal`).
+ * - A CI job can be killed while its hook waits for approval. Its pending approval therefore has a
+ *   short lease, which the hook's polls renew, and ends if they stop (`hooks/job-wait.ts`).
  */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
@@ -50,7 +56,11 @@ import {
 /** Labels for domain separation of the HMACs. */
 const REQUEST_LABEL = 'decision-request';
 const CALL_LABEL = 'decision-call';
-/** Masks lengthen a reason, which must fit into a decision's `message` with the approver's name. */
+/**
+ * The most characters of an approver's reason that an approval keeps. The reason is later shown
+ * with the approver's name in a decision's `message`, whose length is limited. It is cut after
+ * secrets are masked, because masking can lengthen it.
+ */
 const NOTE_LENGTH_MAX = 500;
 
 export interface FoundApproval {

@@ -3,7 +3,11 @@
 import type { Policy, PolicyOutcome } from '#policy/policy.js';
 
 export interface PolicySource {
-  /** The active policy of the thread that this one replaced. It is already audited. */
+  /**
+   * Set if the actor's worker thread was restarted: the policy that was active before the restart.
+   * The actor starts with it, even if the policy directory is now invalid. Its activation is
+   * already in the audit log.
+   */
   readonly inherited?: Policy | undefined;
   /**
    * Is polled for a new version, and returns undefined if nothing changed since the last call. A

@@ -7,8 +7,12 @@
  * 3. the approval of an identical tool call;
  * 4. the mandate that the request names.
  *
- * A mandate is an approval signed in advance. A request is a tool call if it has `arguments`, and a
- * "ref" is the ID of the decision that opened an approval.
+ * A request is a tool call if it has `arguments`. A tool call can take several "rounds". For
+ * example, an approved `deploy` tool asks "Which region?", and the client repeats the call with the
+ * user's input. That second round is a "follow-up", and the first round's approval covers it.
+ *
+ * A mandate is an approval signed in advance. A "ref" is the ID of an audit record. Every recorded
+ * decision has one, and an approval is stored under the ref of the decision that opened it.
  */
 
 import type { Policy } from '#policy/policy.js';
@@ -83,6 +87,9 @@ export class Resolution {
     const callOutcome = input.arguments && this.byCall(unapproved);
     if (callOutcome && callOutcome.verdict.result !== 'needs_approval') return callOutcome;
     const mandateOutcome = this.byMandate(unapproved, false);
+    // If no mandate allows the call, keep the ref of its pending approval, if any, so that no
+    // second one is opened. The verdict comes from `mandateOutcome`, because it carries the reason
+    // why a named mandate does not apply.
     return isAllowed(mandateOutcome) ? mandateOutcome : { ...callOutcome, ...mandateOutcome };
   }
 
@@ -99,6 +106,8 @@ export class Resolution {
     }
     const ref = before.approval ?? input.approval;
     const approval = ref === undefined ? undefined : this.approvals.live(input, ref);
+    // The first attempt must be the decision that redeemed (used up) the approval. A follow-up is
+    // exempt: it redeems nothing, because the call's first round already did.
     return approval !== undefined && (before.isFollowUp ?? approval.redeemedBy === before.ref);
   }
 

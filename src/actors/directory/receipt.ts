@@ -1,6 +1,9 @@
 /**
  * Builds the receipt that the user routes return: a user's status, what their last deprovisioning
  * ended, and which credentials still work. It is gathered from every actor that holds such data.
+ *
+ * One user can have several names, for example after a change of email address. A "binding" ties
+ * those names to the user's OIDC and SCIM identity.
  */
 
 import type { Answer, RouteContext } from '#http/routes/route.js';
@@ -80,6 +83,8 @@ export async function receiptOf(
   const { ask } = context;
   const { user, active, generation, groups, last } = found;
   const identity = await ask(directory).identityOf(user);
+  // `names` are all of the user's names, starting with the requested one. `endedNames` are those
+  // that its last deprovisioning applied to, and always include the requested one.
   const { names, endedNames, binding } = identity;
   const total = async (countEnded: CountEnded): Promise<number> => {
     const counts = await Promise.all(endedNames.map((one) => countEnded(ask, one)));
@@ -100,6 +105,8 @@ export async function receiptOf(
   const keys = endedKeys.length;
   const adminTokens = await tokensOf(context, names, active);
   const { held = [], ended = [] } = adminTokens ?? {};
+  // Deprovisioning does not edit `roles.yaml` or `teams.yaml`. `stillListed` has the entries there
+  // that still name an inactive user, so that an administrator can remove them.
   const listed = active ? [] : sources.listedRoles(context);
   const stillListed = listed.filter((one) => names.includes(one.user));
   const body = {
@@ -109,6 +116,7 @@ export async function receiptOf(
     generation,
     groups,
     otherNames: names.length > 1 ? names.slice(1) : undefined,
+    // A binding is closed if only this OIDC identity may sign in under the user's names.
     identity:
       binding && isClosed(binding)
         ? { issuer: binding.issuer, subject: binding.subject }

@@ -4,8 +4,15 @@
  * when its time is up, when someone ends it, or when its user is deprovisioned. A grant that was
  * approved with a temporary role also ends with that role (`approver-checks.ts`).
  *
- * A "raise" is a request for more budget (`raises.ts`). An approval’s "backing" is the approver’s
- * own temporary grants that it relied on.
+ * A request names a `kind` and an `item`:
+ * - `role`: the item is a Halos role, such as `approver`.
+ * - `rule-exception`, an "exception": the item is the ID of a policy rule to lift for the user.
+ * - `budget`, a "raise": the item is a budget of which the user needs more (`raises.ts`).
+ * - Any other kind is defined by the administrators in `requests.yaml`.
+ *
+ * An approval’s "backing" is the approver’s own temporary grants that it relied on. A "proposal" is
+ * a pull request that would make the access permanent. It is opened on approval if the item has
+ * `pullRequest: true`, and closed if the grant ends early (`proposal.ts`).
  */
 
 import type { Party } from '#audit/format/event.js';

@@ -18,8 +18,9 @@ export interface Membership {
   /** In the order of `teams.yaml`. */
   readonly teams: readonly string[];
   /**
-   * These teams keep their restrictions, but add nothing that a machine's administrator must
-   * consent to, such as a hook or a permission.
+   * Those of `teams` in which the user's membership is known only from a stale or an earlier
+   * sign-in, so the user may have left. Their restrictions still apply. Their settings that need
+   * consent on a device, such as a hook or a permission, are left out.
    */
   readonly unconfirmed?: readonly string[];
 }

@@ -2,7 +2,18 @@
  * The `CallStore` of the backends with a single process, which keep call records and daily totals
  * as documents. Each batch of records is one document, called a chunk. Queries run on a copy in
  * memory (`call-index.ts`), which is loaded on first use, so that it does not delay startup. With a
- * data directory, pruning moves all but the newest chunks into files (`call-blocks.ts`).
+ * data directory, pruning moves all but the newest chunks into files, called blocks
+ * (`call-blocks.ts`).
+ *
+ * A daily total sums one day's calls for one combination of user, model, repository and so on. A
+ * rule count is how many calls one policy rule stopped in one hour. Adding a batch also handles:
+ * - Capacity. Totals and rule counts are all held in memory. From `ORIGIN_TOTALS_MAX` totals on,
+ *   new ones have less detail, and from `TOTALS_MAX` on, a batch that needs a new one is rejected.
+ *   From `RULE_COUNTS_MAX` on, new rule counts are dropped.
+ * - Prompts. One prompt can cause many calls, in several batches. It adds 1 to a total's `prompts`
+ *   only if neither the index nor a block knows its key yet.
+ * - Retries. A gateway numbers its batches within a series. A stored bitmap per series marks the
+ *   batches that were added, so that a batch that is sent again is not counted twice.
  */
 
 import { CodedError } from '#runtime/failure.js';
@@ -65,8 +76,9 @@ const ERASED_MAX = 100;
 /** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
 const TOTALS_MAX = 300_000;
 /**
- * Above this many totals, new ones omit the repository, client and API key. Callers can multiply
- * those, and the remaining capacity must last for every call.
+ * From this many totals on, new ones omit the repository, client and API key. Callers choose those
+ * values, and each new combination needs a total of its own. They could otherwise fill
+ * `TOTALS_MAX`, after which the batches of all callers can be rejected.
  */
 const ORIGIN_TOTALS_MAX = 150_000;
 const NO_CALLER_CHOICES = { repository: '', client: '', apiKey: '' };

@@ -10,7 +10,10 @@ import { fields, opaque } from '#http/schema/schema.js';
 
 export const STREAM_PATH = '/api/v1/kill-list/stream';
 
-/** The default header size limit, so that a long `since` is ignored, not rejected. */
+/**
+ * The longest `since` that the schema accepts. It is far above the length of any valid value,
+ * because a malformed `since` is meant to be ignored, not rejected.
+ */
 const SINCE_LENGTH_MAX = 4_096;
 
 const followKillList = defineRoute({

@@ -1,11 +1,19 @@
 /**
  * Serves an MCP server with `auth: user`, which acts with each user's own OAuth token. Each message
  * gets its caller's access token from Halos, together with the URL to send it to. The gateway keeps
- * no token after the call.
+ * no token after the call. If the server rejects the token, Halos renews it and the message is sent
+ * again, unless it is a tool call, which may already have had an effect.
  *
- * If the user has not connected, `placeholder.ts` responds instead of the server. If the server
- * rejects the token, Halos renews it and the message is sent again, unless it is a tool call, which
- * may already have had an effect.
+ * Until the user has connected their account, the "placeholder" responds instead of the server. It
+ * is a minimal MCP server in the gateway (`placeholder.ts`). Its only tool, the connect tool,
+ * returns "the link": the URL of the Halos page on which the user connects (`page`).
+ *
+ * A client is in one of three kinds of MCP session:
+ * - A real session, which the MCP server opened.
+ * - `PLACEHOLDER_SESSION`, which the placeholder opened because the user had no usable token.
+ * - `rejectedSession(token)`, which the placeholder opened because the server rejected the token.
+ *
+ * Once the user has a new token, the client of a placeholder session is told to start a new one.
  */
 import type { IncomingMessage } from 'node:http';
 import type { CallerConnection, UserToken } from '#client/admissions/connection-types.js';
@@ -119,7 +127,9 @@ export class UserServer {
     const { admission, connections } = this.parts;
     const server = this.settings.name;
     const decision = { action: 'mcp:use', resource: { type: 'Mcp_Server', id: server } };
-    // The gateway responds to its own tool, which therefore gets no decision later.
+    // For a call of the server's tools, `precedesTool` tells Halos that a `tool:call` decision
+    // follows before the token is used. None follows for the connect tool, because the gateway
+    // responds to that tool itself.
     const precedesTool = message?.tool !== undefined && message.tool.name !== CONNECT_TOOL;
     const grant: ConnectionAdmission = await admission.admit(
       pass,
@@ -221,8 +231,9 @@ export class UserServer {
 }
 
 /**
- * Returns whether the placeholder must respond: to its own session, or to a client that is
- * starting, because that would drop a server that fails.
+ * Returns whether the placeholder must respond instead of an error. It must in a session that it
+ * opened. It also must while a client is starting, because clients drop an MCP server that returns
+ * an error at startup.
  */
 function needsPlaceholder({ message, session = '' }: UserCall): boolean {
   const isStarting = message?.method === 'initialize' || message?.method === 'server/discover';

@@ -9,6 +9,8 @@
  * - The marker is no longer empty: the hook's own withdrawal has failed, so repeat it now. This
  *   signal is needed because the hook can run in a resident process, a background `halod` that
  *   serves many calls and does not exit.
+ * - None of these happens within `WATCH_MS_MAX`: the coding agent's timeout for the hook has
+ *   passed, so withdraw the request.
  */
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,7 +27,9 @@ import { statsOf } from './disk.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
 
 /**
- * The timeout of a withdrawal. Claude Code kills a hook about 1.5 seconds after it has signaled it.
+ * The default timeout of a withdrawal. A canceled hook must finish its own withdrawal quickly,
+ * because Claude Code kills it about 1.5 seconds after signaling it. The cleanup process has no
+ * such deadline, and allows five times as long.
  */
 const CALL_MS_MAX = 1_000;
 const POLL_MS = 200;

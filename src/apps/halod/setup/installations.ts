@@ -1,6 +1,8 @@
 /**
  * Finds a coding agent's installations: the settings directories in which it is set up for Halos. A
- * user can have several, which a variable selects. Each has a record of what setup wrote.
+ * user can have several, and selects one with an environment variable, such as `CLAUDE_CONFIG_DIR`.
+ * Each has a record: a file in `halod`'s state directory that lists what setup wrote and which
+ * values it replaced, so that `--undo` can restore them (`record.ts`).
  */
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
@@ -54,8 +56,10 @@ export function recordFileOf(
 }
 
 /**
- * Where the record's copy is, for the client's main settings file. Every starter policy keeps
- * agents from reading and writing a directory named `.halod`.
+ * Returns the path of the record's backup copy, for the client's main settings `file`. The copy is
+ * outside the state directory, so that the replaced values survive if that directory is deleted.
+ * They can be secrets, so the copy is in a directory named `.halod`, which every starter policy
+ * keeps agents from reading and writing.
  */
 export function copyFileOf(client: CodingAgent, file: string, environment: Environment): string {
   const name = `undo-${client}-${hash('sha256', file).slice(0, DIGEST_LENGTH)}.json`;
@@ -89,6 +93,9 @@ export async function installationsOf(
   const { file } = filesOf(client, environment);
   if (recorded.some((one) => one.file === file)) return recorded;
   const table = await tableOrEmpty(file);
+  // `ownSettings` also lists settings that setup usually writes next to a `halod` command, such as
+  // Codex's `model_provider`, whether or not the file has them. Keep only those that are set to
+  // that value. A list item (`isItem`), such as a hook, was found in the file, so it always counts.
   const applied = ownSettings(file, table, state.path).filter(
     ({ path, value, isItem }) => isItem || (!!value && isSame(valueAt(table, path), value)),
   );

@@ -19,7 +19,11 @@ export function valueInvalid(name: string, expected: string): Error {
   return problemError(scimProblems.directory_value_invalid, `${name} must be ${expected}.`);
 }
 
-/** Normalizes a value for storage. Returns undefined if it is null or empty. */
+/**
+ * Normalizes a value for storage. Returns undefined for null, an empty string, or a list or object
+ * in which nothing is left to store. Throws `directory_value_invalid` for a value of the wrong
+ * type. That includes `[]` for a single-valued attribute, which takes only a list of one.
+ */
 export function storedValue(attribute: Attribute, value: unknown): unknown {
   if (attribute.isMany !== true) return keptOne(attribute, onlyOne(value));
   if (value === null || value === undefined) return undefined;

@@ -22,7 +22,11 @@ export function savedUsage(state: StateDirectory): Promise<SavedUsage> {
   return tableOrEmpty(tokenFile(state));
 }
 
-/** Fetches and saves the token. If this throws, as with release 1.2, the saved one stays. */
+/**
+ * Fetches the token, and saves the response if it has changed. If the request fails, this throws
+ * and the saved token stays. It also fails on a server of release 1.2, which lacks the route, as
+ * during a rolling upgrade or after a rollback.
+ */
 export async function refreshUsage(
   device: Device,
   { state, host }: DeviceContext,
