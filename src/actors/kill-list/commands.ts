@@ -265,7 +265,8 @@ export function killListCommands(waitForGateways: WaitForGateways): readonly Com
 /** Reads the kind and the ID, without the whitespace that often comes with a pasted name. */
 function targetOf(words: readonly string[]): Target {
   const [kind = '', id = ''] = words.map((word) => word.trim());
-  if (kind === '' || id === '') throw new UsageError('specify a kind and an ID');
+  if (kind === '' || id === '')
+    throw new UsageError('specify a kind and an ID, such as: agent NAME');
   return { kind, id };
 }
 

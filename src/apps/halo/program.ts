@@ -21,7 +21,7 @@ import {
   gatherOptions,
   type OptionSpec,
 } from '#command-line/options/option-table.js';
-import { parsePath } from '#command-line/options/option-values.js';
+import { isLoopbackUrl, parsePath } from '#command-line/options/option-values.js';
 import {
   type CommandOutput,
   type CommandSpec,
@@ -201,11 +201,7 @@ function addCommand(
               () => openNamedServer(common),
             ),
           )
-        : await callServer(
-            work,
-            { ...readApiOptions(common), ignoredProxyNote: ignoredProxyNote(console.environment) },
-            output,
-          );
+        : await callServer(work, serverOptions(common, console), output);
     if (shown)
       console.out(isJson ? `${JSON.stringify(shown.value)}\n` : readableText(shown, console));
     if (shown?.hasFailed === true) exitStatus.exitCode = EXIT_FAILED;
@@ -320,6 +316,24 @@ function requireLocalServer(): void {
       : `this account runs no \`halo up\` for ${setup}, or it is still starting: start it, use ` +
           'the account that runs it, or specify --url and --token-file',
   );
+}
+
+/** Returns the options of a command's calls, and warns if they go to an unexpected server. */
+function serverOptions(
+  given: GivenOptions<'url' | 'token-file' | 'json'>,
+  console: Console,
+): ApiOptions {
+  const options = readApiOptions(given);
+  const { url } = options;
+  const local = given.origin('url') === 'HALO_URL' ? findLocalServer() : undefined;
+  // The demo sets these variables. A kill would then succeed there, and stop no real agent.
+  if (local !== undefined && isLoopbackUrl(url) && new URL(url).port !== new URL(local.url).port) {
+    console.err(
+      `halo: warning: HALO_URL names ${url}, such as a demo, and not the \`halo up\` that runs ` +
+        `here at ${local.url}. For that one, run: unset HALO_URL HALO_TOKEN_FILE\n`,
+    );
+  }
+  return { ...options, ignoredProxyNote: ignoredProxyNote(console.environment) };
 }
 
 function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {

@@ -6,7 +6,9 @@ import { connect } from 'node:net';
 import { isLoopbackUrl } from '#command-line/options/option-values.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
 
-export const START_ADVICE = 'start `halo up`, or whichever server this machine runs there';
+export const START_ADVICE =
+  'start `halo up`, or whichever server this machine runs there. If it now has other ports, run ' +
+  '`halod setup` for your coding agent again, in the setup’s directory';
 /** Loopback refuses a connection immediately, so a slower attempt has reached a listener. */
 const PROBE_MS_MAX = 100;
 

@@ -94,9 +94,10 @@ export class Api {
       token = options.token ?? firstToken(await readText(tokenFile));
     } catch (error) {
       const by = tokenVariable === undefined ? '' : `, set by ${tokenVariable}`;
+      const unset = `. If a demo has left that variable, run: unset HALO_URL ${tokenVariable}`;
       throw new ApiError(
         `cannot read the token in ${tokenFile} (${whyUnreadable(error)})${by}: specify another ` +
-          `file with ${tokenOption}`,
+          `file with ${tokenOption}${tokenVariable === undefined ? '' : unset}`,
       );
     }
     // Checked here because `fetch` reports an invalid header value with a confusing message.

@@ -153,10 +153,7 @@ export class YamlReader {
     const faults = [...document.errors, ...document.warnings].slice(0, YAML_FAULTS_MAX);
     const written = this.file.text.split('\n');
     for (const { code, message, pos } of faults) {
-      const isPasted = written[this.locationAt(pos[0]).line - 1]?.includes('\u00a0') ?? false;
-      const hint = isPasted
-        ? ' (this line contains a no-break space, which YAML does not treat as a space)'
-        : '';
+      const hint = hintAt(written, this.locationAt(pos[0]).line);
       // Some of the library's messages make sense only to programmers.
       const original = this.file.hasSecrets ? 'it is not valid YAML' : message.split('\n')[0];
       const reason = REWORDED[code] ?? original;
@@ -258,4 +255,14 @@ export class YamlReader {
     const { line, col } = this.lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   }
+}
+
+/** A likely cause of a syntax error in a line, or ''. Lines are counted from 1. */
+function hintAt(lines: readonly string[], line: number): string {
+  if (lines[line - 1]?.includes('\u00a0')) {
+    return ' (this line contains a no-break space, which YAML does not treat as a space)';
+  }
+  // YAML reads `key:value` as one text, and fails only at a later line.
+  const cramped = lines.slice(0, line).findLastIndex((text) => /^\s*\w[\w-]*:[^\s/]/.test(text));
+  return cramped < 0 ? '' : ` (line ${cramped + 1} has no space after its colon)`;
 }

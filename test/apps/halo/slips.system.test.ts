@@ -74,3 +74,40 @@ t.test('a stopped `halo up` is named by the key helper, the prompt hook and stat
   matches(t, status, { code: 1, out: /^fix +The server is on this machine.*`halo up`/m });
   t.notMatch(status.out, /VPN/);
 });
+
+t.test('after `halo up` has moved to other ports, a new setup follows it', async (t) => {
+  const before = JSON.parse(setup.read('.halod/device.json'));
+  await setup.stop();
+  await setup.up();
+  t.not(setup.ready.url, before.url);
+  matches(t, await setup.run('halod', 'status'), { code: 1, out: /now has other\s+ports/ });
+  matches(t, await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /has moved/ });
+  matches(t, JSON.parse(setup.read('.halod/device.json')), { id: before.id, url: setup.ready.url });
+  const { env, apiKeyHelper } = JSON.parse(setup.read('.claude/settings.json'));
+  t.equal(env.ANTHROPIC_BASE_URL, setup.ready.gatewayUrl);
+  matches(t, await shell(apiKeyHelper), { code: 0 });
+});
+
+t.test(
+  'the variables that a demo has left are named, with the command that unsets them',
+  async (t) => {
+    const list = (env: object) =>
+      setup.spawn(process.execPath, [programPath('halo'), 'kill', 'list'], env);
+    const ofDemo = { HALO_URL: 'http://127.0.0.1:1', HALO_TOKEN_FILE: 'gone' };
+    const { err } = await list(ofDemo);
+    t.match(err, /HALO_URL names \S+, such as a demo, and not the `halo up` that runs here/);
+    t.match(err, /cannot read the token in .*run: unset HALO_URL HALO_TOKEN_FILE/);
+    matches(t, await list({ HALO_URL: setup.ready.url }), { code: 0, err: '' });
+  },
+);
+
+t.test('a dry run says that it has changed nothing', async (t) => {
+  t.match(await setup.must('halo', 'restore', '--dry-run', 'saved'), /has changed nothing\.\n$/);
+});
+
+t.test('a missing space after a colon is found in its own line', async (t) => {
+  setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode:enforce'));
+  const line = setup.read('halos/policy/halos.yaml').split('mode:enforce')[0]!.split('\n').length;
+  const { out, err } = await setup.run('halo', 'policy', 'check', 'halos/policy');
+  matches(t, out + err, containing(`(line ${line} has no space after its colon)`));
+});

@@ -79,6 +79,7 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
       await addSettings(restore, path);
     }
     await restoreData(restore);
+    if (request.isDry) print('That is what a restore would do. This dry run has changed nothing.');
   } catch (error) {
     if (!isDiskFull(error)) throw error;
     const advice = 'It keeps the replaced data, so free up as much as the backup takes';

@@ -69,7 +69,7 @@ export async function init(
   for (const [at, provider] of providers.entries()) {
     const { name, key } = provider;
     if (key !== '' || console.confirm === undefined) continue;
-    providers[at] = { ...provider, key: checkedKey(await promptSecret(`API key of ${name}: `)) };
+    providers[at] = { ...provider, key: pastedKey(await promptSecret(`API key of ${name}: `)) };
   }
   const updatesPrices = chosenUpdates ?? (await console.confirm?.(PRICES_QUESTION));
   const choices = { providers, user, domain, installation, updatesPrices };
@@ -203,6 +203,12 @@ async function readKey(file: string): Promise<string> {
     });
   if (key === '') throw new UsageError('--provider-key-file contains no key');
   return checkedKey(key);
+}
+
+/** Rejects what was copied along with a key, as from a shell script. */
+function pastedKey(text: string): string {
+  if (!/^(["']|\w+=[^=])/.test(text)) return checkedKey(text);
+  throw new UsageError('paste only the key, without quotes or NAME=; nothing was written');
 }
 
 function checkedKey(key: string): string {

@@ -175,7 +175,7 @@ export async function readEnvironmentFile(
   environment: Console['environment'],
 ): Promise<Record<string, string>> {
   const text = await readText(path).catch((error: unknown) => {
-    const advice = 'run `halo init`, or name the directory that it wrote';
+    const advice = 'go to your setup’s directory or name it, or run `halo init` to create a setup';
     throw new UsageError(`cannot read ${path} (${whyUnreadable(error)}): ${advice}`);
   });
   const values: Record<string, string> = {};

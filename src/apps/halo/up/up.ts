@@ -91,7 +91,7 @@ function explainFailedStart({ code, message }: CodedError, { directory }: UpOpti
     case 'port_taken':
       return (
         `${message} Is the demo or another setup running? Stop it, or choose other ports with ` +
-        '--listen, --gateway-listen and --metrics-listen.'
+        '--listen, --gateway-listen and --metrics-listen, each as HOST:PORT. They last for one run.'
       );
     default:
       return withSetupVariables(message, directory);

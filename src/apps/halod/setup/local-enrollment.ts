@@ -18,6 +18,7 @@ import { Daemon } from '../daemon.js';
 import { Device } from '../device.js';
 import { enroll } from '../enroll.js';
 import { newWrite, ServerClient } from '../server-client.js';
+import { isStoppedHere } from '../stopped-server.js';
 import type { Setup } from './setup.js';
 
 interface EnrollOptions {
@@ -43,15 +44,38 @@ export async function enrollIfLocal(
   const client = new ServerClient({ url, environment: console.environment }, host);
   if (identity !== undefined) {
     const device = new Device(identity, client, state, host);
-    const isLocal = identity.url === local?.url;
+    const isLocal = identity.url === local?.url || (await followMove(device, local, setup));
     if (!isLocal || (await device.isKnown(await device.usableCredential()))) {
       const isOtherUser = user !== undefined && user.normalize().toLowerCase() !== identity.user;
       if (!isOtherUser && (isLocal || directory === undefined)) return;
-      const advice = 'use another --state-dir, or `halod enroll --force`';
+      const advice =
+        'use another --state-dir, or enroll with `halod enroll --url URL --force` and a token ' +
+        'from `halo enroll-token USER`';
       throw new UsageError(`already enrolled at ${identity.url} for ${identity.user}: ${advice}`);
     }
   }
   if (local !== undefined) await enrollWith(local, { user, replaces: identity?.id }, client, setup);
+}
+
+/**
+ * Points the device at the local server if that is its own server on another port, as after a run
+ * of `halo up` with `--listen`. Returns whether it has done so.
+ */
+async function followMove(
+  device: Device,
+  local: LocalServer | undefined,
+  { state, console }: Setup,
+): Promise<boolean> {
+  const { id, url } = device.identity;
+  // The credential goes to no other server unless its own was on this machine, and has stopped.
+  if (local === undefined || !(await isStoppedHere(url))) return false;
+  if (!(await device.isKnown(await device.usableCredential()))) return false;
+  await state.locked(async () => {
+    const identity = state.identity();
+    if (identity?.id === id) state.saveIdentity({ ...identity, url: local.url });
+  });
+  console.err(`Halos has moved from ${url} to ${local.url}.\n`);
+  return true;
 }
 
 function whyNoServer(setupDirectory: string | undefined): string {
@@ -59,8 +83,9 @@ function whyNoServer(setupDirectory: string | undefined): string {
     return `no \`halo up\` of yours runs in ${setupDirectory}: start it in another terminal`;
   }
   return (
-    'this device is not enrolled: run the console’s command under “Enroll a device”, or name the ' +
-    'directory of a running `halo up` with --dir'
+    'this device is not enrolled, and there is no setup here: go to the directory in which you ' +
+    'ran `halo init`, or name the setup with --dir. For a server elsewhere, run the console’s ' +
+    'command under “Enroll a device”'
   );
 }
 

@@ -61,9 +61,11 @@ export interface Status {
 
 const ENROLL = 'In the console, select “Enroll a device”, and run its command.';
 const UNKNOWN_DEVICE = problem(
-  'The server does not know this device. It may have been restored from an older backup, or an ' +
-    'administrator has rotated the credential.',
-  `${ENROLL} Or give the new credential to \`halod enroll --url URL --force\`.`,
+  'The server does not know this device. It may have been set up again or restored from an older ' +
+    'backup, or an administrator has rotated the credential.',
+  'If `halo up` runs on this machine, run `halod setup` for your coding agent again. ' +
+    'Otherwise, select “Enroll a device” in the console, and run its command, or give the new ' +
+    'credential to `halod enroll --url URL --force`.',
 );
 
 /**
