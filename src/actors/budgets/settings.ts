@@ -98,6 +98,9 @@ export interface PayingTeam {
 const APPLIED_MAX = 100;
 const NO_ZONE =
   'a zone applies only to day, week and month; this is a rolling period (1m is a minute)';
+const LOST_DOLLARS =
+  'this amount is 0, as if a shell had turned $100 into 00. Check every amount in this file, and ' +
+  "write it in single quotes or after <<'EOF'";
 const MONEY_PER_MINUTE = `period: 1m is one minute; write month, or ${MINUTE} if you mean a minute`;
 const NO_WEEK = 'weekStart applies only to the period week';
 const BAD_ZONE = 'zone must be an IANA time zone such as Europe/Berlin, not an abbreviation';
@@ -159,6 +162,8 @@ function validateBudget(
     if (typeof value === 'number') {
       const warning = one.unit === 'microusd' ? unitWarning(value) : undefined;
       if (warning !== undefined) yaml.warnAt(where, `${label}: ${warning}`);
+      // A single 0 is often meant, but no one writes several.
+      if (/^00+$/.test(yaml.textAt(where) ?? '')) yaml.warnAt(where, `${label}: ${LOST_DOLLARS}`);
       return value;
     }
     if (one.unit !== 'microusd') {

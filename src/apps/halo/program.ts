@@ -75,6 +75,10 @@ const COMMON_OPTIONS = [
   { name: 'json', help: 'Print JSON for scripts' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
+const SETUP_ADVICE =
+  'setup is a command of halod: to connect a coding agent, run `halod setup CLIENT`. To write a ' +
+  'new setup, run `halo init`';
+
 const EPILOGUE = `
 Run \`halo COMMAND --help\` for a command’s arguments and options.
 --url, --token-file and --json can also be set with the environment variables
@@ -163,6 +167,14 @@ function buildProgram(console: Console, exitStatus: ExitStatus): Command {
   }
   declareCompletion(program, console, specs);
   groupCommands(program);
+  // The two programs' names differ by one letter, and `halo` has no similar command to suggest.
+  program
+    .command('setup', { hidden: true })
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(() => {
+      throw new UsageError(SETUP_ADVICE);
+    });
   return program;
 }
 

@@ -79,6 +79,9 @@ export async function agentToken(
     // The server has rejected the request. Erase the saved token, whichever session saved it, so
     // that a denied caller cannot regain access by going offline.
     state.saveToken(agent, undefined);
+    if (code === 'device_unknown') {
+      throw new CallError(`${message}. Run \`halod status\`, which names the fix.`, status, code);
+    }
     if (status !== 403) throw error;
     const advice = code === SIGN_IN_REQUIRED ? '' : ' Ask your Halos administrator.';
     throw new CallError(`Halos denied ${agent}: ${message}.${advice}`, status, code);

@@ -1,8 +1,9 @@
 /** The messages that a new user gets one step off the tutorial's path. */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { containing, matches } from '../../fixtures/match.js';
+import { freePort } from '../../fixtures/postgres/server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 
 const setup = await NewSetup.init(t, ['anthropic']);
@@ -78,7 +79,9 @@ t.test('a stopped `halo up` is named by the key helper, the prompt hook and stat
 t.test('after `halo up` has moved to other ports, a new setup follows it', async (t) => {
   const before = JSON.parse(setup.read('.halod/device.json'));
   await setup.stop();
-  await setup.up();
+  // The last test binds this port again.
+  const others = ['--metrics-listen', '127.0.0.1:0', '--gateway-listen', '127.0.0.1:0'];
+  await setup.up(['--listen', `127.0.0.1:${await freePort()}`, ...others]);
   t.not(setup.ready.url, before.url);
   matches(t, await setup.run('halod', 'status'), { code: 1, out: /now has other\s+ports/ });
   matches(t, await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /has moved/ });
@@ -110,4 +113,32 @@ t.test('a missing space after a colon is found in its own line', async (t) => {
   const line = setup.read('halos/policy/halos.yaml').split('mode:enforce')[0]!.split('\n').length;
   const { out, err } = await setup.run('halo', 'policy', 'check', 'halos/policy');
   matches(t, out + err, containing(`(line ${line} has no space after its colon)`));
+});
+
+t.test('a limit from which a shell has removed the dollars gets a warning', async (t) => {
+  setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode:enforce', 'mode: observe'));
+  const checkWith = async (limit: string): Promise<string> => {
+    const budget = `{name: spend, per: user, unit: microusd, period: day, limit: ${limit}}`;
+    setup.edit('halos/policy/budgets.yaml', () => `budgets: [${budget}]\n`);
+    const { code, out, err } = await setup.run('halo', 'policy', 'check', 'halos/policy');
+    t.equal(code, 0);
+    return out + err;
+  };
+  t.match(await checkWith('00'), /limit: this amount is 0, as if a shell/);
+  t.notMatch(await checkWith('0'), /as if a shell/);
+});
+
+t.test('`halo setup` names the program that has that command', async (t) => {
+  matches(t, await setup.run('halo', 'setup', 'claude', '--undo'), { code: 2, err: /halod setup/ });
+});
+
+t.test('the key helper of an unknown device names the next step', async (t) => {
+  await setup.stop();
+  const { port } = new URL(setup.ready.url);
+  rmSync(join(setup.home, 'halos'), { recursive: true });
+  await setup.init(['anthropic']);
+  const others = ['--metrics-listen', '127.0.0.1:0', '--gateway-listen', '127.0.0.1:0'];
+  await setup.up(['--listen', `127.0.0.1:${port}`, ...others]);
+  const { apiKeyHelper } = JSON.parse(setup.read('.claude/settings.json'));
+  matches(t, await shell(apiKeyHelper), { code: 1, err: /Run `halod status`/ });
 });

@@ -71,10 +71,11 @@ export function checkConnections(
     const target = targetOf(config, provider);
     const probe = isReal ? realProbe(target, provider) : emptyProbe(target);
     const outcome = await send(provider, probe, clock);
+    const keyPath = config.keyFiles.find(({ key }) => key === provider.key)?.path;
     const verdict =
       'error' in outcome
         ? unreachable(provider, outcome.error)
-        : providerVerdict(provider, target, outcome, isReal);
+        : providerVerdict(provider, target, outcome, { isReal, keyPath });
     return { name: provider.name, ...verdict };
   };
   const checkMcpServer = async (
@@ -115,7 +116,7 @@ function providerVerdict(
   provider: Provider,
   target: Target,
   reply: Reply,
-  isReal: boolean,
+  { isReal, keyPath }: { readonly isReal: boolean; readonly keyPath: string | undefined },
 ): Verdict {
   const { host } = new URL(provider.url);
   const { model, isServed } = target;
@@ -139,7 +140,7 @@ function providerVerdict(
     return { result: 'ok', detail: `${host} accepted the credentials. ${more}` };
   }
   const summary = summaryOf(reply, error);
-  const known = accessVerdict(provider, status, summary);
+  const known = accessVerdict(provider, status, summary, keyPath);
   // `--call` must prove that calls work, so for it even an `unsure` verdict is a failure.
   if (known !== undefined) return isReal ? { ...known, result: 'failed' } : known;
   const remedy = provider.cloud && !provider.adapt ? ADAPT_ADVICE : REJECTED_ADVICE;
@@ -180,10 +181,12 @@ function accessVerdict(
   { url, cloud }: UpstreamSettings,
   status: number,
   summary: string,
+  keyPath?: string,
 ): Verdict | undefined {
   const { host } = new URL(url);
   if (status === 401 || status === 403) {
-    const advice = cloud === undefined ? 'Check the key.' : PERMISSIONS[cloud.type];
+    const where = keyPath === undefined ? '' : ` in ${keyPath}. A new key needs no restart`;
+    const advice = cloud === undefined ? `Check the key${where}.` : PERMISSIONS[cloud.type];
     return { result: 'failed', detail: `${host} denied access: ${summary}. ${advice}` };
   }
   if (status !== 429 && status < 500) return undefined;

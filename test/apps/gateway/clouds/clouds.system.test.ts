@@ -264,7 +264,7 @@ t.test('a gateway that obtains no cloud credentials loads none of the libraries'
   const direct = { name: 'bedrock', dialect: 'anthropic', url: cloud.url, keyFile: 'key' };
   const { code, out, loaded } = await check([direct]);
   t.strictSame([code, loaded], [1, []]);
-  t.match(out, /failed +bedrock: .* denied access: 401 .*Expired: \*+.* Check the key/);
+  t.match(out, /failed +bedrock: .* denied access: 401 .*Expired: \*+.* Check the key in \S+key\./);
 });
 
 t.test('check --connect explains a failure without quoting the token service', async (t) => {
