@@ -163,7 +163,7 @@ function validateBudget(
       const warning = one.unit === 'microusd' ? unitWarning(value) : undefined;
       if (warning !== undefined) yaml.warnAt(where, `${label}: ${warning}`);
       // A single 0 is often meant, but no one writes several.
-      if (/^00+$/.test(yaml.textAt(where) ?? '')) yaml.warnAt(where, `${label}: ${LOST_DOLLARS}`);
+      if (/^00+$/.test(yaml.sourceAt(where) ?? '')) yaml.warnAt(where, `${label}: ${LOST_DOLLARS}`);
       return value;
     }
     if (one.unit !== 'microusd') {

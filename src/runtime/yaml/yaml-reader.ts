@@ -140,12 +140,6 @@ export class YamlReader {
     if (isNode(node)) this.issueAt(this.locationOf(node), message, 'warning');
   }
 
-  /** The text of the value at a path, as it is written in the file. */
-  textAt(path: readonly (string | number)[]): string | undefined {
-    const node = this.document?.getIn(path, true);
-    return isScalar(node) ? node.source : undefined;
-  }
-
   /** The root node; undefined if the parser reports an error or a warning. */
   root(): unknown {
     const { lines } = this;
