@@ -27,9 +27,7 @@ export interface Oracle {
 
 /** The guarantee that a violation concerns. `halo chaos` prints a verdict for each. */
 export type OracleGuarantee =
-  | 'acknowledged writes persist'
-  | 'revocations are enforced'
-  | 'every request gets a response';
+  'acknowledged writes persist' | 'revocations are enforced' | 'every request gets a response';
 
 export interface Violation {
   readonly guarantee: OracleGuarantee;

@@ -14,13 +14,7 @@ import { FLAG, oneOf, type ValueType } from './value-types.js';
  * - `one`: a team's value replaces that of the base.
  */
 export type Merge =
-  | 'all'
-  | 'models'
-  | 'servers'
-  | 'highest'
-  | 'lowest'
-  | 'one'
-  | readonly (string | boolean)[];
+  'all' | 'models' | 'servers' | 'highest' | 'lowest' | 'one' | readonly (string | boolean)[];
 
 export interface KeyRule {
   readonly type: ValueType;

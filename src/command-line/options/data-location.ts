@@ -42,8 +42,7 @@ export const ONE_SHOT_OPTIONS = [
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
 export type DataLocation =
-  | { readonly dataDir: string }
-  | { readonly urlFile: string; readonly insecureTls: boolean };
+  { readonly dataDir: string } | { readonly urlFile: string; readonly insecureTls: boolean };
 
 export interface OneShotLocation {
   readonly where: DataLocation;

@@ -15,12 +15,7 @@ export type BearerKind = 'agent' | 'device' | 'gateway' | 'hook' | 'scim' | 'usa
  * - `token-in-body`, `websocket-gateway`: the handler or the WebSocket upgrade authenticates.
  */
 export type CallerKind =
-  | Role
-  | 'session'
-  | BearerKind
-  | 'anyone'
-  | 'token-in-body'
-  | 'websocket-gateway';
+  Role | 'session' | BearerKind | 'anyone' | 'token-in-body' | 'websocket-gateway';
 
 export function isRole(kind: CallerKind): kind is Role {
   return (ROLES as readonly string[]).includes(kind);

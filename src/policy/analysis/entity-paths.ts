@@ -7,9 +7,7 @@ import { canonicalEntity } from '../request/user-name.js';
 
 /** Entities are the value itself (`here`), in each member of a set, or in a record's members. */
 export type EntityPaths =
-  | 'here'
-  | { readonly each: EntityPaths }
-  | ReadonlyMap<string, EntityPaths>;
+  'here' | { readonly each: EntityPaths } | ReadonlyMap<string, EntityPaths>;
 
 /** Canonicalizes the user names at these paths. */
 function canonicalIn(value: Json, places: EntityPaths | undefined): Json {

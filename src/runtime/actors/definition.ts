@@ -11,14 +11,11 @@ export type BoundsOf<C extends ActorContract> = Partial<ActorBounds<WriteOf<C>>>
 
 /** What a handler returns: the call's result or a failure, now or as a promise. */
 export type HandlerResult<C extends ActorContract, Kind extends keyof C['calls']> =
-  | ResultOf<C, Kind>
-  | Failure
-  | Promise<ResultOf<C, Kind> | Failure>;
+  ResultOf<C, Kind> | Failure | Promise<ResultOf<C, Kind> | Failure>;
 
 /** What a read's handler returns. A read can also continue as one of the contract's writes. */
 export type ReadResult<C extends ActorContract, Kind extends keyof C['calls']> =
-  | HandlerResult<C, Kind>
-  | (Escalate & WriteOf<C>);
+  HandlerResult<C, Kind> | (Escalate & WriteOf<C>);
 
 export function defineActor<C extends ActorContract>(
   contract: C,

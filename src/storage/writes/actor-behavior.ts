@@ -21,8 +21,7 @@ type Context = ReadContext<StorageTypes>;
 type ByKind<Handler> = Readonly<Record<string, Handler | undefined>>;
 type AnyRead<State> = (state: State, payload: unknown, context: Context) => unknown;
 type AnyWrite<Draft, Settings> =
-  | Decide<Draft, unknown, unknown>
-  | DocumentWrite<Draft, unknown, unknown, Settings>;
+  Decide<Draft, unknown, unknown> | DocumentWrite<Draft, unknown, unknown, Settings>;
 
 /** The handlers of tasks, whose types have been checked against the contract by now. */
 interface AnyTasks {

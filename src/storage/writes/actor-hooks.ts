@@ -24,8 +24,7 @@ export interface ActorHooks<State, Draft> {
 
 /** A read batch can also contain the runtime's own catch-up calls. */
 export type StreamRead<C extends ActorContract> =
-  | ReadOf<C>
-  | { readonly kind: typeof CATCH_UP; readonly payload: undefined };
+  ReadOf<C> | { readonly kind: typeof CATCH_UP; readonly payload: undefined };
 
 /** The further hooks of a stream actor. */
 export interface StreamHooks<C extends ActorContract, State, Settings> {

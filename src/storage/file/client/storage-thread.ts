@@ -37,8 +37,7 @@ export interface StorageThreadData {
   readonly reserveBytes?: number | undefined;
 }
 export type ToWorker =
-  | { readonly type: 'connect'; readonly port: MessagePort }
-  | { readonly type: 'close' };
+  { readonly type: 'connect'; readonly port: MessagePort } | { readonly type: 'close' };
 export type FromWorker =
   | { readonly type: 'opened'; readonly heads: SharedArrayBuffer }
   | { readonly type: 'failed'; readonly code: StoreCode; readonly message: string }
