@@ -1,10 +1,12 @@
 /** Validates a policy directory as the server does, and formats the result. */
 
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { SETTINGS_NAMES } from '#apps/server/modules.js';
 import { checkFiles } from '#apps/server/policy/check-files.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
 import type { ServedModels } from '#client/admissions/model-lists.js';
+import { findSetupDirectory } from '#command-line/api/local-server.js';
 import type { CommandOutput } from '#command-line/program/command.js';
 import type { ObservedNames } from '#policy/names/name-check.js';
 import { openPolicy, type Policy } from '#policy/policy.js';
@@ -32,7 +34,7 @@ export async function checkPolicy(
   fetchServed: () => Promise<ServedModels> = async () => [],
 ): Promise<PolicyCheck> {
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
-    throw new CodedError('policy_unreadable', error.message);
+    throw new CodedError('policy_unreadable', error.message + nearbySetupAdvice(directory));
   });
   const { policy, digest, issues: found } = openPolicy(checkFiles(files));
   const observed = policy && (await observe());
@@ -56,4 +58,12 @@ export async function checkPolicy(
     hasFailed: !accepted,
   };
   return { policy, digest, issues, observed, output };
+}
+
+/** Suggests the nearby setup's directory of that name, for a path that is relative to the setup. */
+function nearbySetupAdvice(directory: string): string {
+  const setup = existsSync(directory) ? undefined : findSetupDirectory();
+  if (setup === undefined) return '';
+  const meant = join(setup, directory);
+  return existsSync(meant) ? `. Did you mean ${meant}?` : '';
 }

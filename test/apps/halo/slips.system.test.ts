@@ -108,6 +108,13 @@ t.test('a dry run says that it has changed nothing', async (t) => {
   t.match(await setup.must('halo', 'restore', '--dry-run', 'saved'), /has changed nothing\.\n$/);
 });
 
+t.test('a policy path that is relative to the setup gets the whole path', async (t) => {
+  matches(t, await setup.run('halo', 'policy', 'check', 'policy'), {
+    code: 1,
+    err: /cannot be found\. Did you mean \/.*\/halos\/policy\?/,
+  });
+});
+
 t.test('a missing space after a colon is found in its own line', async (t) => {
   setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode:enforce'));
   const line = setup.read('halos/policy/halos.yaml').split('mode:enforce')[0]!.split('\n').length;
