@@ -128,11 +128,11 @@ if (requirePrograms(t, 'helm')) {
     t.ok(seconds * 1_000 > LIMITS.silenceMs);
   });
 
-  t.test('the server’s ingress allows the largest body that the server does', async (t) => {
+  t.test('the server’s ingress leaves the limit on a body’s size to the server', async (t) => {
     const ingress = { enabled: true, hosts: [{ host: 'halo.example.com' }] };
     const { manifests } = charts.render(example('gateway'), { server: { ingress } });
     const { annotations } = find(manifests, 'Ingress', 'halos').metadata;
-    t.equal(annotations['nginx.ingress.kubernetes.io/proxy-body-size'], '16m');
+    t.equal(annotations['nginx.ingress.kubernetes.io/proxy-body-size'], '0');
   });
 
   t.test('a path with a dot has a type that ingress-nginx admits', async (t) => {

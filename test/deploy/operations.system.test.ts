@@ -165,6 +165,8 @@ t.test('every documented option, file and example address exists', async (t) => 
     'skip-removed',
     'pair-key-file',
     ...helmFlags,
+    // An option of Claude Code.
+    'settings',
     // An example of a masked option.
     'api-key',
   ];
