@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse, stringify } from 'yaml';
+import { signIn } from '#coding-agents/claude-code/sign-in.js';
 import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
@@ -20,13 +21,18 @@ import { shows } from './expected-output.js';
 const GUIDES = readdirSync('docs/guides').sort();
 /** It needs an identity provider, which the tutorial's test has. */
 const SSO = 'sso.md';
+/** It needs an identity provider and a proxy, which the sign-in's own tests have. */
+const SIGN_IN = 'claude-code-sign-in.md';
 const IN_CONSOLE = 'Change settings in the console';
+const COMPARISON = 'Choose between';
 
 /** The blocks inside the first section's steps, each with the last file that the text names. */
 function blocksOf(guide: string) {
   const sections = readFileSync(join('docs/guides', guide), 'utf8').split(/^##+ /m);
-  // The browser tests cover the console's section.
-  const [, section = ''] = sections.filter((one) => !one.startsWith(IN_CONSOLE));
+  // The browser tests cover the console's section, and a comparison has no steps.
+  const [, section = ''] = sections.filter(
+    (one) => !one.startsWith(IN_CONSOLE) && !one.startsWith(COMPARISON),
+  );
   return [...section.matchAll(/(.*?)^ {3}```(\w+)\n(.*?)^ {3}```/gms)].map(
     ([, prose = '', language, text = '']) => ({
       file: prose.match(/(?<=`)[\w/]+\.(yaml|cedar)(?=`)/g)?.at(-1) ?? '',
@@ -63,7 +69,9 @@ await avoidMidnight();
 
 t.test('each guide begins with steps that show an output', async (t) => {
   const outputOf = (guide: string) => blocksOf(guide).find(({ language }) => language === 'text');
-  for (const guide of GUIDES) t.ok(outputOf(guide), guide);
+  for (const guide of GUIDES.filter((name) => name !== SIGN_IN)) t.ok(outputOf(guide), guide);
+  const settings = blocksOf(SIGN_IN).find(({ language }) => language === 'json');
+  t.strictSame(JSON.parse(settings!.text), signIn.machineSettings('https://halo.example.com'));
   const tutorial = readFileSync('docs/getting-started/tutorial.md', 'utf8');
   matches(t, tutorial, containing(outputOf(SSO)!.text));
 });
@@ -91,7 +99,7 @@ t.test('the steps print what the guides show', async (t) => {
     const { code, out, err } = await setup.spawn('sh', ['-ec', script], variables, directory);
     return code === 0 ? out + err : `Exit code ${code}: ${JSON.stringify(out + err)}`;
   };
-  for (const guide of GUIDES.filter((name) => name !== SSO)) {
+  for (const guide of GUIDES.filter((name) => name !== SSO && name !== SIGN_IN)) {
     let script = '';
     let output = '';
     for (const { file, language, text: written } of blocksOf(guide)) {
