@@ -20,8 +20,11 @@ import { ATTEMPT_PARAMETER, type Repeat, repeatOf } from './route-repeats.js';
 const ATTEMPTS_MAX = 12;
 /** The attempts after a refused connection, which usually means that no server runs there. */
 const REFUSED_ATTEMPTS_MAX = 3;
-/** The pauses after the first failures. The last one applies from then on: 2 s in all. */
-const PAUSES_MS = [0, 50, 100, 200];
+/**
+ * The pause after each failure. Later attempts come in pairs because of round-robin balancers:
+ * other clients stop at a ready replica, so after a pause it is usually the bad replica's turn.
+ */
+const PAUSES_MS = [0, 50, 100, 0, 400, 0, 400, 0, 400, 0, 400];
 /** The least time for an attempt. One with less would only leave its outcome in doubt. */
 const ATTEMPT_MS_MIN = 400;
 /** With `mustTryAgain`, the second attempt starts this long before the deadline at the latest. */
