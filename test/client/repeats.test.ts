@@ -87,6 +87,20 @@ t.test('failures end a request after 12 attempts, or 3 refused connections', asy
   t.equal((await send('safe', () => [1, 'refused'])).attempts.length, 3);
 });
 
+t.test('a round-robin balancer cannot send every attempt to the bad replica', async (t) => {
+  let previousLeftMs = Number.POSITIVE_INFINITY;
+  let count = 0;
+  // Another client takes the ready replica's turn at the first retry, and during every pause.
+  const balance = async ({ leftMs }: { leftMs: number }): Promise<number> => {
+    count += 1;
+    const hasPaused = previousLeftMs - leftMs > 10;
+    previousLeftMs = leftMs;
+    if (count === 2 || hasPaused) return Promise.reject('not applied');
+    return count;
+  };
+  matches(t, await send('safe', () => PROMPT, { send: balance }), { value: 5 });
+});
+
 t.test('only the newest attempt’s secret is used, however the responses arrive', async (t) => {
   const slowFirst = await send('numbered', (count) => (count === 1 ? [2_100] : [500]));
   matches(t, slowFirst, { value: 2, attempts: [{ url: /\?attempt=1$/ }, { url: /\?attempt=2$/ }] });
