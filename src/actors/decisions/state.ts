@@ -58,7 +58,7 @@ export interface Approval {
   readonly by?: string;
   readonly atMs?: number;
   /**
-   * The masked reason of whoever settled it. During an upgrade, release 1.4 can change `status`
+   * The masked reason for the settlement. During an upgrade, release 1.4 can change `status`
    * without updating the note, so the note is shown only while its own `status` matches.
    */
   readonly note?: { readonly status: string; readonly reason: string };

@@ -38,7 +38,7 @@ const CLIENT_VERSION = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[\w.]{1,16})?$/;
 const ORDER = ['rejected', 'excluded', 'behind', 'unreported'] as const;
 
 /**
- * Returns a device's profile report. Whoever has its credential can report anything, so each fact
+ * Returns a device's profile report. Its credential’s holder can report anything, so each fact
  * is validated.
  */
 function reportOf(
