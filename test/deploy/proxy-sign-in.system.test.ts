@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { Agent } from 'undici';
 import { startSite, WHY } from '../apps/server/agent-sign-in/site.js';
-import { eventOf, SignedIn } from '../fixtures/agents/sign-in.js';
+import { eventOf, runScript, SignedIn } from '../fixtures/agents/sign-in.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import { HOST, hasNginx, shipped, startNginx } from '../fixtures/http/nginx.js';
 import { requireInstalled } from '../fixtures/installed.js';
@@ -80,12 +80,19 @@ if (requireInstalled(t, 'Caddy, nginx and HAProxy', isInstalled)) {
 
   for (const [name, proxy] of proxies) {
     t.test(`${name} passes large writes, and model calls`, async (t) => {
-      const write = (mebibytes: number) => {
-        const content = 'a'.repeat(mebibytes * MEBIBYTE);
-        return ann.send(proxy, eventOf('Write', { file_path: 'a', content }), proxy.options);
-      };
-      matches(t, await write(5), { status: 200, decision: 'allow' });
-      matches(t, await write(17), { status: 200, decision: 'deny', reason: /body_too_large/ });
+      // The certificate of nginx is for another name than its address.
+      const script = ann.hook.command
+        .replace(new URL(ann.hookUrl).origin, proxy.url)
+        .replace('curl -q', 'curl -q --insecure');
+      const home = t.testdir();
+      const write = (mebibytes: number) =>
+        runScript(script, {
+          home,
+          settings: { halosHookSecret: ann.hookSecret },
+          event: eventOf('Write', { file_path: 'a', content: 'a'.repeat(mebibytes * MEBIBYTE) }),
+        });
+      matches(t, await write(5), { code: 0, out: '{}' });
+      matches(t, await write(17), { code: 0, out: /"deny".*body_too_large/ });
       const headers = { authorization: 'Bearer token' };
       const call = { method: 'POST', headers, body: '{}', ...proxy.options };
       t.strictSame(await (await fetch(`${proxy.url}/v1/messages?beta=true`, call)).json(), headers);

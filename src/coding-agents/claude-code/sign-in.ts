@@ -1,26 +1,28 @@
 /**
  * Supports Claude Code's own sign-in to Halos, on a machine without `halod`. The machine's settings
  * name the server. After the sign-in, Claude Code fetches its profile (the user's settings from
- * `profiles.yaml`) from there, together with an HTTP hook that sends each tool call to the server.
+ * `profiles.yaml`) from there, together with a hook that sends each tool call to the server.
  */
 
 import { hash } from 'node:crypto';
 import { isRecord } from '#runtime/json.js';
 import { decisionOutput } from '../hooks/output.js';
-import type { HttpHook, SignInPart } from '../parts/sign-in.js';
+import type { RemoteHook, SignInPart } from '../parts/sign-in.js';
 import { MINIMUM_KEY } from '../profiles/client-version.js';
 import { combine } from '../profiles/combine.js';
 import { entriesOf, type Settings, settingsOf, valueIn } from '../profiles/entries.js';
 import { profile } from './profile.js';
 import { remoteSession } from './remote-session.js';
+import { hookScript, SAVED_SETTINGS, SECRET_KEY } from './sign-in-command.js';
 import { HINT_HEADERS } from './variables.js';
 
 const AGENT = 'claude-code';
 /** The oldest version that may sign in. Older ones ignore a hook's `onFailure`. */
 const MINIMUM_VERSION = '2.1.295';
-const ENTRYPOINT = 'CLAUDE_CODE_ENTRYPOINT';
+/** A user's shell prefix also wraps each hook, and could skip it, so the settings clear it. */
+const SHELL_PREFIX = 'CLAUDE_CODE_SHELL_PREFIX';
 /** Hides the file in which Claude Code saves the fetched settings, including the hook's secret. */
-const DENY_SAVED_SETTINGS = 'Read(~/.claude/remote-settings.json)';
+const DENY_SAVED_SETTINGS = `Read(~/.claude/${SAVED_SETTINGS})`;
 
 export const signIn: SignInPart = {
   agent: AGENT,
@@ -47,7 +49,7 @@ function withImplied(profileSettings: Settings): Settings {
 }
 
 /** Adds the hook, ahead of the profile's own hooks, and the settings that it requires. */
-function withHook(profileSettings: Settings, hook: HttpHook): Settings {
+function withHook(profileSettings: Settings, hook: RemoteHook): Settings {
   const required = {
     permissions: { deny: [DENY_SAVED_SETTINGS] },
     env: { [HINT_HEADERS]: '1' },
@@ -59,19 +61,23 @@ function withHook(profileSettings: Settings, hook: HttpHook): Settings {
   }));
   const path = ['hooks', 'PreToolUse'];
   const others = (valueIn(profileSettings, path) ?? []) as readonly unknown[];
-  return settingsOf([...combined, { path, value: [hookGroup(hook), ...others] }], profileSettings);
+  const own = [
+    { path, value: [hookGroup(hook), ...others] },
+    { path: [SECRET_KEY], value: hook.secret },
+    { path: ['env', SHELL_PREFIX], value: '' },
+  ];
+  return settingsOf([...combined, ...own], profileSettings);
 }
 
 /**
  * Returns the hook's entry. It contains nothing that expires, because Claude Code prompts its user
  * again after each change.
  */
-function hookGroup(hook: HttpHook): object {
+function hookGroup(hook: RemoteHook): object {
   const entry = {
-    type: 'http',
-    url: hook.url,
-    headers: { authorization: `Bearer ${hook.secret}`, [hook.entrypointHeader]: `$${ENTRYPOINT}` },
-    allowedEnvVars: [ENTRYPOINT],
+    type: 'command',
+    shell: 'bash',
+    command: hookScript(hook),
     timeout: hook.timeoutSeconds,
     ...(hook.blocksOnFailure && { onFailure: 'block' }),
   };

@@ -8,7 +8,7 @@ import type { ProfileAgent } from '../names.js';
 import type { Settings } from '../profiles/entries.js';
 import type { HookEvent, HookPart } from './hook.js';
 
-export interface HttpHook {
+export interface RemoteHook {
   readonly url: string;
   readonly secret: string;
   /** The header in which the agent says how it was started. */
@@ -30,7 +30,7 @@ export interface SignInPart extends Pick<HookPart, 'decisionOutput'> {
   /** The settings that device management puts on a machine. */
   machineSettings(serverUrl: string): Settings;
   /** The response to the agent's request for its settings, and that response's entity tag. */
-  settingsResponse(profile: Settings, hook: HttpHook): { body: object; entityTag: string };
+  settingsResponse(profile: Settings, hook: RemoteHook): { body: object; entityTag: string };
   /** Infers the session from an event. `directory` is its absolute working directory. */
   sessionOf(event: HookEvent, directory: string, entrypoint: string): RemoteSession;
 }

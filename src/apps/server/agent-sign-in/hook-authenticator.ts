@@ -1,5 +1,5 @@
 /**
- * Authenticates the HTTP hook of a coding agent that has signed in without `halod`. The hook sends
+ * Authenticates the hook of a coding agent that has signed in without `halod`. The hook sends
  * a secret that identifies the sign-in's device.
  */
 import { withKillReason } from '#actors/catalog/kill-reasons.js';

@@ -11,6 +11,8 @@ import { fromJson } from '#runtime/json.js';
 
 const SIGN_IN_AGAIN = 'Tell the user to sign in again with /login.';
 const ADVICE: Readonly<Record<string, string>> = {
+  [httpProblems.credential_missing.code]:
+    'Tell the user to run claude in a terminal once, and accept the managed settings.',
   [deviceProblems.device_unknown.code]: SIGN_IN_AGAIN,
   [deviceProblems.device_revoked.code]: SIGN_IN_AGAIN,
   [httpProblems.too_many_failures.code]: SIGN_IN_AGAIN,

@@ -1,5 +1,5 @@
 /**
- * The HTTP hook of a coding agent that has signed in without `halod`. It does on the server what
+ * The hook of a coding agent that has signed in without `halod`. It does on the server what
  * `halod hook` does on a device: it splits a tool call into actions, has them decided, waits for
  * any approver, and responds in the agent's format.
  *

@@ -5,7 +5,7 @@ import { deviceProblems } from '#actors/devices/problems.js';
 import { fleet } from '#actors/fleet/contract.js';
 import { stagingOf } from '#actors/fleet/profiles/staging.js';
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
-import type { HttpHook } from '#coding-agents/parts/sign-in.js';
+import type { RemoteHook } from '#coding-agents/parts/sign-in.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
 import { SIGN_IN } from '#coding-agents/registry/sign-in.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -54,7 +54,7 @@ async function profileOf(device: string, context: RouteContext): Promise<Setting
   return (offer.candidate ?? offer.stable)?.settings[SIGN_IN.agent] ?? {};
 }
 
-async function hookOf(secret: string, context: RouteContext): Promise<HttpHook> {
+async function hookOf(secret: string, context: RouteContext): Promise<RemoteHook> {
   const blocksOnFailure = (await hookSettingsOf(context))?.onOutage === 'deny';
   // Otherwise a connection that broke during the wait would run a call that needs approval.
   const waitSeconds = blocksOnFailure ? WAIT_SECONDS : 0;

@@ -3,9 +3,18 @@
  * and two replicas behind the setup's Caddyfile with the recipe for a private name. The file runs
  * itself in a network namespace that has only loopback, so it can use the usual ports.
  */
+import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
@@ -30,6 +39,8 @@ import {
 } from '../../gateway/fixtures/workstation.js';
 
 const HOST = 'halo.corp.example';
+/** A private address for the loopback interface. Claude Code exempts 127.0.0.1 from its checks. */
+const ADDRESS = '10.20.30.40';
 const ORIGIN = `https://${HOST}`;
 const RECIPE = new URL('../../../../../deploy/proxy/caddy/sign-in.Caddyfile', import.meta.url);
 const WITHIN_MS = 90_000;
@@ -94,7 +105,7 @@ async function startCompany(t: Test) {
 
 type Company = Awaited<ReturnType<typeof startCompany>>;
 
-/** A home without `halod`. Only the client sees a hosts file in which the name is loopback. */
+/** A home without `halod`. Only the client sees the hosts file that resolves the name. */
 function newLaptop(t: Test, { setup, rootFile, machineSettings }: Company) {
   const home = join(setup.home, 'eve');
   const project = join(home, 'shop');
@@ -102,7 +113,7 @@ function newLaptop(t: Test, { setup, rootFile, machineSettings }: Company) {
   skipOnboarding(home, project);
   writeFileSync(join(home, '.claude/settings.json'), JSON.stringify(machineSettings));
   const hosts = join(home, 'hosts');
-  writeFileSync(hosts, `127.0.0.1 localhost ${HOST}\n`);
+  writeFileSync(hosts, `127.0.0.1 localhost\n${ADDRESS} ${HOST}\n`);
   const environment = {
     ...setup.environment,
     ...OFFLINE,
@@ -226,7 +237,7 @@ async function testRules(t: Test, { server }: Company, laptop: Laptop): Promise<
 
 async function testOwnSettings(t: Test, company: Company, laptop: Laptop): Promise<void> {
   const step = CLAUDE.shell('cat ~/.ssh/id_rsa; touch ran');
-  for (const own of [{ disableAllHooks: true }, { allowedHttpHookUrls: [] }]) {
+  for (const own of [{ disableAllHooks: true }, { env: { CLAUDE_CODE_SHELL_PREFIX: 'true' } }]) {
     const { task } = await laptop.print([step], '--settings', JSON.stringify(own));
     matches(t, task.results, [containing('protect-credentials')], JSON.stringify(own));
   }
@@ -235,6 +246,20 @@ async function testOwnSettings(t: Test, company: Company, laptop: Laptop): Promi
   const { task } = await laptop.print([CLAUDE.shell('cat notes.txt')]);
   matches(t, task.results, [containing('halos_hidden_')], 'its secrets are hidden');
   t.notOk(company.setup.provider.calls.some(({ body }) => body.includes('ghp_')));
+}
+
+/** `claude -p` applies settings that its user has not accepted, but does not save them. */
+async function testUnacceptedSettings(t: Test, _company: Company, laptop: Laptop): Promise<void> {
+  const results = async () =>
+    (await laptop.print([CLAUDE.shell('cat ~/.ssh/id_rsa')])).task.results;
+  const consent = join(laptop.home, '.claude/remote-settings-consent.json');
+  renameSync(consent, `${consent}.kept`);
+  matches(t, await results(), [containing('protect-credentials')], 'the saved secret still works');
+  const saved = join(laptop.home, '.claude/remote-settings.json');
+  for (const file of [saved, consent]) rmSync(file, { force: true });
+  matches(t, await results(), [containing('accept the managed settings')]);
+  renameSync(`${consent}.kept`, consent);
+  matches(t, await results(), [containing('protect-credentials')]);
 }
 
 async function testBudget(t: Test, { server }: Company, laptop: Laptop): Promise<void> {
@@ -283,6 +308,7 @@ async function testLeaver(t: Test, { server }: Company, laptop: Laptop): Promise
 }
 
 if (isIsolated()) {
+  execFileSync('ip', ['address', 'add', `${ADDRESS}/32`, 'dev', 'lo']);
   const company = await startCompany(t);
   const laptop = newLaptop(t, company);
   const steps = {
@@ -290,6 +316,7 @@ if (isIsolated()) {
     'a new user signs in': testSignIn,
     'a command is denied, and another waits for an approver': testRules,
     'the user’s own settings do not turn the hook off': testOwnSettings,
+    'the hook works, or says what to do, until its settings are accepted': testUnacceptedSettings,
     'a budget shows in the footer, and ends': testBudget,
     'a kill and a lift work with an expired token': testKill,
     'five clients start at once with an expired token': testManyClients,

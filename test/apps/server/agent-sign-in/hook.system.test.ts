@@ -1,4 +1,4 @@
-/** The settings and the HTTP hook of a coding agent's own sign-in. */
+/** The settings and the hook of a coding agent's own sign-in. */
 import { hash } from 'node:crypto';
 import t from 'tap';
 import { canonicalJson } from '#audit/format/canonical-json.js';
@@ -33,21 +33,20 @@ t.test('the settings have the profile and the hook, under the client’s checksu
   const { settings, checksum }: any = await response.json();
   t.equal(checksum, `sha256:${hash('sha256', canonicalJson(settings))}`);
   const hook = {
-    type: 'http',
-    url: `${PUBLIC_URL}/managed/hook?wait=300`,
-    headers: {
-      authorization: `Bearer ${ann.hookSecret}`,
-      'x-halo-client': '$CLAUDE_CODE_ENTRYPOINT',
-    },
-    allowedEnvVars: ['CLAUDE_CODE_ENTRYPOINT'],
+    type: 'command',
+    shell: 'bash',
+    command: ann.hook.command,
     timeout: 360,
     onFailure: 'block',
   };
+  t.equal(ann.hookUrl, `${PUBLIC_URL}/managed/hook?wait=300`);
+  t.notMatch(hook.command, 'halo_hook_', 'Claude Code shows a failed command to the model');
   t.strictSame(settings, {
+    halosHookSecret: ann.hookSecret,
     permissions: { deny: ['Read(~/.claude/remote-settings.json)', 'WebFetch'] },
     sandbox: { enabled: true, autoAllowBashIfSandboxed: false },
     requiredMinimumVersion: '2.1.295',
-    env: { CLAUDE_CODE_GATEWAY_HINT_HEADERS: '1' },
+    env: { CLAUDE_CODE_GATEWAY_HINT_HEADERS: '1', CLAUDE_CODE_SHELL_PREFIX: '' },
     hooks: {
       PreToolUse: [
         { matcher: '*', hooks: [hook] },
