@@ -87,7 +87,7 @@ t.test('failures end a request after 12 attempts, or 3 refused connections', asy
   t.equal((await send('safe', () => [1, 'refused'])).attempts.length, 3);
 });
 
-t.test('a round-robin balancer cannot send every attempt to the bad replica', async (t) => {
+t.test('a request succeeds although each pause makes it the bad replica’s turn', async (t) => {
   let previousLeftMs = Number.POSITIVE_INFINITY;
   let count = 0;
   // Another client takes the ready replica's turn at the first retry, and during every pause.

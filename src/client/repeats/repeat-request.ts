@@ -21,8 +21,9 @@ const ATTEMPTS_MAX = 12;
 /** The attempts after a refused connection, which usually means that no server runs there. */
 const REFUSED_ATTEMPTS_MAX = 3;
 /**
- * The pause after each failure. Later attempts come in pairs because of round-robin balancers:
- * other clients stop at a ready replica, so after a pause it is usually the bad replica's turn.
+ * The pause after each failure, 1.75 s in all. Later attempts come in pairs because of round-robin
+ * balancers. Other clients retry until they reach a ready replica, so after a pause the balancer
+ * usually picks the bad one next. An immediate second attempt then reaches a ready one.
  */
 const PAUSES_MS = [0, 50, 100, 0, 400, 0, 400, 0, 400, 0, 400];
 /** The least time for an attempt. One with less would only leave its outcome in doubt. */
