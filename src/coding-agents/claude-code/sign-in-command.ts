@@ -20,18 +20,24 @@ const UNTRUSTED = '60|77';
 /**
  * Returns the script. It prints the server's decision, or else fails.
  *
- * - The system's programs come first, and `-q` ignores `~/.curlrc`, because the agent can write to
- *   the user's folders.
+ * - The user's environment must not change it. So it resets inherited options, functions and
+ *   variables, puts the system's folders first in `PATH`, and ignores `~/.curlrc` with `-q`.
  * - The secret travels on a file descriptor, so that `ps` does not show it. The `curl` of Windows
- *   cannot open one, and also needs `--ssl-no-revoke` for a CA that publishes no revocations.
+ *   cannot open one.
+ * - `--ssl-no-revoke` lets Windows accept a CA that publishes no revocations, and the empty
+ *   `expect` header saves a round trip before a large event.
  * - Claude Code trusts the system's CAs and those of `NODE_EXTRA_CA_CERTS`, so both are tried.
- * - Claude Code runs the tool after any output that is not JSON, such as a proxy's page.
+ * - Claude Code runs the tool after any output that is no decision, such as a proxy's page. So the
+ *   script checks both the body and the status, which `-w` appends to it.
  */
 export function hookScript({
   url,
   entrypointHeader,
 }: Pick<RemoteHook, 'url' | 'entrypointHeader'>): string {
   return `# Halos: sends each tool call to your organization's server for a decision.
+set +aeux
+unset -f cat curl printf sed
+unset event secret header decision
 PATH=/usr/bin:/bin:$PATH
 event=$(cat)
 saved=\${CLAUDE_CONFIG_DIR:-$HOME/.claude}/${SAVED_SETTINGS}
@@ -39,16 +45,20 @@ secret=$(sed -n 's/.*"${SECRET_KEY}": *"\\([a-z0-9_]*\\)".*/\\1/p' "$saved")
 header=@/dev/fd/3
 [ "$OS" != Windows_NT ] || header="authorization: Bearer $secret"
 send() {
-  printf %s "$event" | curl -q -fsS --ssl-no-revoke --connect-timeout ${CONNECT_SECONDS} \\
-    -H "$header" -H "${entrypointHeader}: $CLAUDE_CODE_ENTRYPOINT" -H expect: \\
-    -H 'content-type: application/json' --data-binary @- "$@" ${shellWord(url)} 3<<END
+  printf %s "$event" | curl -q -fsS -w '%{http_code}' --ssl-no-revoke \\
+    --connect-timeout ${CONNECT_SECONDS} -H "$header" -H expect: \\
+    -H "${entrypointHeader}: $CLAUDE_CODE_ENTRYPOINT" -H 'content-type: application/json' \\
+    --data-binary @- "$@" ${shellWord(url)} 3<<END
 authorization: Bearer $secret
 END
 }
 decision=$(send) || case $? in
   ${UNTRUSTED}) [ "$NODE_EXTRA_CA_CERTS" ] && decision=$(send --cacert "$NODE_EXTRA_CA_CERTS") ;;
   *) false ;;
-esac && case $decision in '{'*) printf %s "$decision"; exit ;; esac
+esac && case $decision in
+  '{}200' | '{"hookSpecificOutput":'*'}}'*200) printf %s "\${decision%200}"; exit ;;
+  *) echo 'The response did not come from Halos.' >&2 ;;
+esac
 echo 'Halos gave no decision. Try again, or tell your Halos administrator.' >&2
 exit 1`;
 }

@@ -26,7 +26,7 @@ async function start(t: Test, shell: string) {
     'company.pem': authority.certificate,
     'other.pem': newAuthority('Other CA').certificate,
     '.curlrc': 'insecure\noutput = /dev/null\n',
-    bin: { curl: '#!/bin/sh\necho {}' },
+    bin: { curl: '#!/bin/sh\necho {}200' },
   });
   chmodSync(join(home, 'bin/curl'), 0o755);
   const site = {
@@ -57,6 +57,7 @@ for (const shell of requirePrograms(t, 'curl', 'dash', 'bash', 'ps') ? ['dash', 
     const laptops = [
       {},
       { OS: 'Windows_NT' },
+      { SHELLOPTS: 'nounset:errexit', 'BASH_FUNC_curl%%': '() { echo {}200; }' },
       { CLAUDE_CONFIG_DIR: join(home, 'my settings') },
       { PATH: `${join(home, 'bin')}:${process.env.PATH}` },
       { CURL_CA_BUNDLE: join(home, 'company.pem'), NODE_EXTRA_CA_CERTS: join(home, 'other.pem') },
@@ -76,7 +77,8 @@ for (const shell of requirePrograms(t, 'curl', 'dash', 'bash', 'ps') ? ['dash', 
     t.strictSame(site.received, [], 'an untrusted server gets nothing');
     const responses: Record<string, typeof site.respond> = {
       'an outage': (response) => response.writeHead(503).end('{}'),
-      'a redirect': (response) => response.writeHead(302, { location: '/' }).end(),
+      'a redirect': (response) => response.writeHead(302, { location: '/' }).end('{}'),
+      'other JSON': (response) => response.end('{"message":"Sign in to the proxy."}'),
       'a page': (response) => response.end('<html>\n{}'),
       'a cut response': (response) => response.write('{', () => response.destroy()),
     };
@@ -86,15 +88,15 @@ for (const shell of requirePrograms(t, 'curl', 'dash', 'bash', 'ps') ? ['dash', 
     }
   });
 
-  t.test(`${shell} keeps the secret out of the list of processes`, async (t) => {
+  t.test(`${shell} keeps the secret out of the list of processes and a trace`, async (t) => {
     const site = await start(t, shell);
     let processes = '';
     site.respond = (response) => {
       processes = execFileSync('ps', ['-eww', '-o', 'args'], { encoding: 'utf8' });
       response.end(DECISION);
     };
-    await site.run();
+    const { err } = await site.run({ SHELLOPTS: 'xtrace' });
     t.ok(/^curl .*managed\/hook/m.test(processes));
-    t.notOk(processes.includes(SECRET));
+    t.notOk((processes + err).includes(SECRET));
   });
 }
