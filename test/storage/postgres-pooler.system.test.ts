@@ -148,7 +148,9 @@ if (hasPgbouncer()) {
   });
 
   t.test('a replica can start while a pooler still has sessions on another server', async (t) => {
-    const [home, elsewhere] = await Promise.all([startCluster(), startCluster()]);
+    // Both are copies of one cluster, so only their start times tell them apart.
+    const home = await startCluster();
+    const elsewhere = await startCluster();
     const proxy = await TcpProxy.start(elsewhere.server);
     const kept = await startPgbouncer(proxy, ['halo_serving']);
     t.teardown(() => Promise.all([kept.stop(), proxy.stop(), home.stop(), elsewhere.stop()]));
