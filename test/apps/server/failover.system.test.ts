@@ -1,4 +1,5 @@
 /** After the database address moves, no request is served from the old primary, even if it runs. */
+import pg from 'pg';
 import t from 'tap';
 import { CurrentServer, serverRun } from '#storage/postgres/connection/current-server.js';
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
@@ -11,6 +12,15 @@ import { afterOutage, eventually, type HaloServer } from '../../fixtures/program
 /** A probe reconnects at least every two seconds. The rest allows for a busy machine. */
 const NOTICED_WITHIN_MS = 8_000;
 const BACK_WITHIN_MS = 15_000;
+/** Behind a pooler alone, each reconnection replaces only one session on the old primary. */
+const POOL_SIZE = 2;
+
+/** Makes the pooler open all of its sessions, as a busy replica does. */
+async function fillPool(url: string): Promise<void> {
+  const pool = new pg.Pool({ connectionString: url, max: POOL_SIZE });
+  await Promise.all(Array.from({ length: POOL_SIZE }, () => pool.query('SELECT pg_sleep(0.3)')));
+  await pool.end();
+}
 
 t.test('after a failover every replica moves to the new primary and stays there', async (t) => {
   const halo = await startHaloCluster(0);
@@ -20,12 +30,14 @@ t.test('after a failover every replica moves to the new primary and stays there'
   t.teardown(() => name.stop());
   const url = name.urlOf(halo.database.url);
   const replicas = [await halo.add([], url), await halo.add([], url)];
+  const pooledUrls: string[] = [];
   // One replica with a direct connection that bypasses its pooler, and one without.
   for (const directFiles of hasPgbouncer() ? [[halo.storage(url)[1]!], []] : []) {
-    const pooler = await startPgbouncer(name, ['halo_serving']);
+    const pooler = await startPgbouncer(name, ['halo_serving'], POOL_SIZE);
     t.teardown(() => pooler.stop());
     const direct = directFiles.flatMap((file) => ['--database-direct-url-file', file]);
     replicas.push(await halo.add(['--database-pooled', ...direct], pooler.urlOf(url)));
+    pooledUrls.push(pooler.urlOf(url));
   }
   const other = halo.storage((await halo.cluster.database()).url)[1]!;
   const elsewhere = ['--database-pooled', '--database-direct-url-file', other];
@@ -40,6 +52,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
   t.equal(await all((server) => server.authenticate(lost.credential)), 'in');
 
   await standby.sql('SELECT pg_promote()');
+  await Promise.all(pooledUrls.map(fillPool));
   name.retarget(standby);
   const revoke = `/api/v1/devices/${lost.id}/revoke`;
   const revoked = async (): Promise<boolean> =>
