@@ -54,6 +54,13 @@ function teamsOf(engineers: number): { name: string; users: string[] }[] {
     }));
 }
 
+/** Adds the teams' budget. Periods are rolling, so that midnight resets no usage during a run. */
+function budgetsFrom(starter: string): string {
+  return starter
+    .replace('# - {name: team,', '- {name: team,')
+    .replaceAll(/period: (?:day|month)/g, 'period: 7d');
+}
+
 export async function startCompany(
   engineers: number,
   serverArgs: readonly string[],
@@ -69,7 +76,7 @@ export async function startCompany(
   const teams = teamsOf(engineers);
   const policy = writeFiles(join(directory, `${name}-policy`), {
     ...starter,
-    'budgets.yaml': starter['budgets.yaml']?.replace('# - {name: team,', '- {name: team,') ?? '',
+    'budgets.yaml': budgetsFrom(starter['budgets.yaml'] ?? ''),
     'repositories.yaml': 'organizations: [github.com/acme]',
     'teams.yaml': JSON.stringify({ teams }),
   });
