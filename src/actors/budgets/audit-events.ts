@@ -7,6 +7,7 @@
  */
 import { operation } from '#client/api/operations.js';
 import { isRecord } from '#runtime/json.js';
+import { dollarsText } from '#runtime/text/dollars.js';
 import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
 import { CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
 
@@ -24,12 +25,18 @@ const BUDGET_STANDING = {
   resetAt: 'when the oldest usage expires, or a full budget has capacity again; null if never',
 };
 
+const UNIT_IF_RECORDED = `${BUDGET_STANDING.unit}; absent before release 1.7`;
+
 /** An override must expire in the future, also on a server whose clock is somewhat ahead. */
 const SHORTEST_OVERRIDE_MS = 10_000;
 
 function limitOf({ text }: LostEvent) {
   const target = `the limit of ${text('subject')} in ${text('budget')}`;
   return { target, path: { name: text('budget'), subject: text('subject') } };
+}
+
+function amountText(amount: number, unit: string): string {
+  return unit === 'microusd' ? dollarsText(amount) : `${amount} ${unit}`.trim();
 }
 
 const SET_LIMIT = 'PUT /api/v1/budgets/{name}/limits/{subject}';
@@ -49,7 +56,8 @@ const setAgain: RedoEvent = (event) => {
   if (until === undefined || Date.parse(until) > nowMs) {
     const body = { limit, until, reason, period: text('period') || null };
     const calls = [operation(SET_LIMIT, { path, body })];
-    return [{ target, what: `set ${target} to ${limit}`, calls, grants }];
+    const what = `set ${target} to ${amountText(limit, text('unit'))}`;
+    return [{ target, what, calls, grants }];
   }
   // It has expired, but the longer raise that it replaced has not.
   if (grants || !(Date.parse(text('replaced.until')) > nowMs)) return [];
@@ -70,7 +78,7 @@ const removeAgain: RedoEvent = (event) => {
 const adjustAgain: RedoEvent = ({ data, text }) => {
   const amount = Number(data['applied']);
   const target = `the usage of ${text('subject')} in ${text('budget')}`;
-  const what = `adjust ${target} by ${amount}`;
+  const what = `adjust ${target} by ${amountText(amount, text('unit'))}`;
   // A refund can be for spend that is lost too.
   const advice = 'must be repeated if it still applies';
   if (amount <= 0) return [{ target: what, what, advice, needsAcceptance: false }];
@@ -107,6 +115,7 @@ export const budgetAuditEvents = {
       subject: SUBJECT,
       label: LABEL,
       limit: 'in the budget’s unit',
+      unit: UNIT_IF_RECORDED,
       period: 'the period that the limit is for; null if a restore repeated an event without one',
       until: 'expiration time, or null',
       reason: 'stated reason',
@@ -165,6 +174,7 @@ export const budgetAuditEvents = {
       subject: SUBJECT,
       label: LABEL,
       amount: 'requested adjustment; negative reduces usage',
+      unit: UNIT_IF_RECORDED,
       applied: 'applied adjustment; usage cannot go below zero',
       used: 'resulting usage',
       reason: 'stated reason',

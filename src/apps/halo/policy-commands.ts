@@ -6,6 +6,7 @@
 
 import { join, resolve } from 'node:path';
 import { policyFiles } from '#actors/decisions/schemas.js';
+import { findSetupDirectory } from '#command-line/api/local-server.js';
 import { readAs } from '#command-line/api/read-response.js';
 import { policyDirectoryOf } from '#command-line/files/setup-policy.js';
 import { parsePath } from '#command-line/options/option-values.js';
@@ -15,11 +16,20 @@ import { printable } from '#command-line/program/console.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { TRIAL } from './policy-trial.js';
 
+/** Without `DIR`, uses the setup that other commands find, as messages that omit it expect. */
+function namedOrNearbyPolicy(path: string | undefined): string {
+  const directory = path === undefined ? findSetupDirectory() : parsePath('DIR', path);
+  if (directory === undefined) throw new UsageError('there is no setup here: specify DIR');
+  return policyDirectoryOf(directory);
+}
+
 const CHECK: CommandSpec = {
-  usage: 'check <DIR>',
-  description: 'Validate a policy directory or setup; with a server, also find unmatched names',
-  prepare: ({ words: [path = ''] }) => {
-    const directory = policyDirectoryOf(parsePath('DIR', path));
+  usage: 'check [DIR]',
+  description:
+    'Validate a policy directory or setup (default: the setup here); with a server, also find ' +
+    'unmatched names',
+  prepare: ({ words: [path] }) => {
+    const directory = namedOrNearbyPolicy(path);
     return new Offline(async (output, _, openApi) => {
       const { checkPolicy } = await import('./policy-check.js');
       const { fetchObservedNames } = await import('./policy-names.js');
@@ -36,10 +46,10 @@ const CHECK: CommandSpec = {
 };
 
 const TEST: CommandSpec = {
-  usage: 'test <DIR> [FILE]',
+  usage: 'test [DIR] [FILE]',
   description: 'Check the example requests in FILE (default: DIR/tests.yaml), without a server',
-  prepare: ({ words: [path = '', file] }) => {
-    const directory = policyDirectoryOf(parsePath('DIR', path));
+  prepare: ({ words: [path, file] }) => {
+    const directory = namedOrNearbyPolicy(path);
     const tests = file === undefined ? join(directory, 'tests.yaml') : parsePath('FILE', file);
     return new Offline(async () => {
       const { checkPolicy } = await import('./policy-check.js');

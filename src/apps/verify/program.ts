@@ -146,7 +146,8 @@ async function resolveLocation(
   const [name] = count === 1 ? onCommandLine : inEnvironment;
   if (name === undefined) {
     throw new UsageError(
-      'missing audit log to verify: specify FILE, DIR, --data-dir or --database-url-file',
+      'missing audit log to verify: specify FILE, DIR, --data-dir or --database-url-file. ' +
+        'To get a FILE from a running server, run `halo audit export FILE`',
     );
   }
   const file = parsePath(given.origin(name), given.text(name) ?? '');

@@ -59,11 +59,12 @@ async function startSite() {
   const { id } = (await scim('POST', '/Users', { userName: 'ann' })).json;
   await scim('POST', '/Groups', { displayName: 'staff', members: [{ value: id }] });
   const device = await server.enroll('ann');
-  return { site, server, device, tab: await ConsoleTab.signIn(chromium, server, 'olga', 'ops') };
+  const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
+  return { site, server, device, chromium, tab };
 }
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
-  const { site, server, device, tab } = await startSite();
+  const { site, server, device, chromium, tab } = await startSite();
   const { page } = tab;
   const fact = (label: string, within = page.locator('main')) =>
     within.locator(`dt:text-is("${label}") + dd`);
@@ -231,6 +232,18 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.strictSame(await layoutFindings(), []);
     await tab.load('/audit?kind=decision.revealed');
     await tab.sees('olga revealed the masked values of an approval request');
+  });
+
+  t.test('an approver learns at once that she cannot decide her own call', async (t) => {
+    const ann = await ConsoleTab.signIn(chromium, server, 'ann', 'ops');
+    await ann.load('/approvals');
+    const isDisabled = (row: string, name: string) =>
+      ann.row(row).getByRole('button', { name }).getAttribute('aria-disabled');
+    t.equal(await isDisabled('ops/shell', 'Deny'), 'true');
+    t.equal(await isDisabled('ops/deploy', 'Approve'), 'false', 'a call for no user');
+    // Playwright does not click a button that is marked as disabled.
+    await ann.row('ops/shell').getByRole('button', { name: 'Approve' }).dispatchEvent('click');
+    await ann.sees('another approver must decide it', ann.dialog);
   });
 
   t.test('a mandate shows the user whom its agent must act for', async (t) => {

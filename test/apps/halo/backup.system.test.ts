@@ -95,6 +95,26 @@ t.test('a restore keeps later kills and revocations, and the data that it replac
   matches(t, await setup.run('halo', 'restore', 'monday'), { code: 3, err: /has changed/ });
 });
 
+t.test('a restore names the policy files that it does not bring back', async (t) => {
+  const setup = await NewSetup.init(t, ['anthropic']);
+  const rules = join(setup.home, 'halos/policy/own.cedar');
+  writeFileSync(rules, '@id("own") forbid (principal, action, resource == Program::"npm");\n');
+  await setup.up();
+  await setup.must('halo', 'backup', 'monday');
+  await setup.must('halo', 'budget', 'limit', 'spend', 'ann', '$15', '--reason', 'a test');
+  await setup.stop();
+  t.notMatch(await setup.must('halo', 'restore', 'monday', '--dry-run'), /keeps the policy/);
+
+  rmSync(rules);
+  setup.edit('halos/policy/budgets.yaml', (text) => text.replace('$100', '$90'));
+  const listed = /Missing: own\.cedar\n +Changed: budgets\.yaml\n.*monday\/setup\/policy\.\n/;
+  t.match(await setup.must('halo', 'restore', 'monday', '--dry-run'), listed);
+  const said = await setup.must('halo', 'restore', 'monday');
+  t.match(said, listed);
+  t.match(said, containing('set the limit of ann in spend to $15.00: done'));
+  t.notOk(existsSync(rules));
+});
+
 t.test('backups under writes and archiving are whole, and restore on a new machine', async (t) => {
   const setup = await NewSetup.init(t, ['anthropic']);
   setup.edit('halos/server.env', (text) => text.replace('AFTER=7d', 'AFTER=1s'));
@@ -151,7 +171,6 @@ t.test('a setup with its policy from Git is restored where only its keys are', a
   symlinkSync('new', at('link'));
   matches(t, await setup.run('halo', 'backup', 'link'), { code: 2, err: /a link or a mount/ });
 
-  cpSync(at('halos/secrets'), at('new/secrets'), { recursive: true });
   const restore = (flag: string) =>
     setup.spawn(
       process.execPath,
@@ -159,6 +178,9 @@ t.test('a setup with its policy from Git is restored where only its keys are', a
       {},
       at('new'),
     );
+  matches(t, await restore('--accept-lost-changes'), { err: /put back your copy of secrets/ });
+  t.strictSame(readdirSync(at('new')), [], 'nothing is added without the keys');
+  cpSync(at('halos/secrets'), at('new/secrets'), { recursive: true });
   matches(t, await restore('--dry-run'), { code: 0, out: /is intact/ });
   t.strictSame(readdirSync(at('new')), ['secrets'], 'a dry run changes nothing');
   matches(t, await restore('--accept-lost-changes'), { code: 0, out: /Restored/ });

@@ -27,6 +27,19 @@ t.test('halo and halod find the running setup from a folder inside it', async (t
   });
 });
 
+t.test('`halo policy check` works without a directory, as messages suggest it', async (t) => {
+  for (const folder of ['.', 'halos', 'halos/policy']) {
+    matches(
+      t,
+      await runIn(folder, 'halo', 'policy', 'check'),
+      { code: 0, out: /^accepted/ },
+      folder,
+    );
+  }
+  matches(t, await runIn('halos', 'halo', 'policy', 'test'), { code: 0 });
+  matches(t, await runIn('..', 'halo', 'policy', 'check'), { code: 2, err: /specify DIR/ });
+});
+
 t.test('a restore does not replace the data of a setup above unless that is named', async (t) => {
   await setup.must('halo', 'backup', 'saved');
   mkdirSync(join(setup.home, 'halos/drill'));

@@ -26,6 +26,7 @@ import { isRepeat } from '#storage/writes/redo.js';
 import { setupPath } from '../up/options.js';
 import { isBelow } from './copy-files.js';
 import { DataSwap } from './data-swap.js';
+import { keptPolicyLines } from './kept-policy.js';
 import { DATA, type Manifest, POLICY, readVerified, SETUP } from './manifest.js';
 import { addMissingFiles, addMissingPolicy, addMissingSettings } from './missing-settings.js';
 import { namedFiles, RETIRED_KEY_ID, SIGNING_KEY_ID } from './named-files.js';
@@ -76,6 +77,8 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
       lock = await lockData(swap.dataDir);
       await swap.recover();
       lock ??= await lockData(swap.dataDir);
+      // The keys are checked first, because added settings decide which setup the next try finds.
+      await signingKeysOf(restore);
       await addSettings(restore, path);
     }
     await restoreData(restore);
@@ -121,14 +124,18 @@ async function lockData(dataDir: string): Promise<DirectoryLock | undefined> {
 async function addSettings({ folder, manifest, setup, print }: Restore, path: string) {
   const added = await addMissingSettings(folder, manifest, path);
   if (added.length > 0) print(`Added to ${path} from the backup: ${added.join(', ')}.`);
-  const { policyDir } = setup.server;
-  const isApart = policyDir !== null && !isBelow(policyDir, setup.dataDir);
-  if (isApart && (await addMissingPolicy(folder, manifest, policyDir))) {
+  const policyDir = separatePolicyOf(setup);
+  if (policyDir !== undefined && (await addMissingPolicy(folder, manifest, policyDir))) {
     print(`Added the policy in ${policyDir} from the backup.`);
   }
   for (const file of await addMissingFiles(folder, manifest, setup)) {
     print(`Added ${file} from the backup.`);
   }
+}
+
+/** The setup's policy directory, unless it has none or the policy is restored with the data. */
+function separatePolicyOf({ server: { policyDir }, dataDir }: Setup): string | undefined {
+  return policyDir === null || isBelow(policyDir, dataDir) ? undefined : policyDir;
 }
 
 async function restoreData(restore: Restore): Promise<void> {
@@ -137,6 +144,10 @@ async function restoreData(restore: Restore): Promise<void> {
   const { head, gaps, notes } = await verifyData(folder, keys, manifest);
   print(`The backup of ${manifest.createdAt} is intact.`);
   for (const line of [...gaps, ...notes, ...(await lackingFiles(restore))]) print(line);
+  const keptPolicy = separatePolicyOf(setup);
+  if (keptPolicy !== undefined) {
+    for (const line of await keptPolicyLines(folder, manifest, keptPolicy)) print(line);
+  }
   const plan = await planRestore({ ...restore, head, keys, replaced: await swap.replaced() });
   for (const line of historyLines(plan.history)) print(line);
   if (plan.nextKeyId !== undefined) {

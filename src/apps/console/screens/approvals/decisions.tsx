@@ -47,10 +47,16 @@ function settle(approvalRequest: ApprovalRequest, route: keyof typeof DONE): Act
 }
 
 function Buttons({ approvalRequest }: { readonly approvalRequest: ApprovalRequest }): VNode {
+  const { user } = useSession();
+  const isOwn = user !== undefined && user === approvalRequest.caller?.user;
+  const access = {
+    needs: 'approver',
+    blocked: isOwn && 'This call was made for you, so another approver must decide it.',
+  } as const;
   return (
     <>
-      <ActionButton needs="approver" action={settle(approvalRequest, 'deny')} />
-      <ActionButton needs="approver" look="primary" action={settle(approvalRequest, 'approve')} />
+      <ActionButton {...access} action={settle(approvalRequest, 'deny')} />
+      <ActionButton {...access} look="primary" action={settle(approvalRequest, 'approve')} />
     </>
   );
 }
