@@ -16,7 +16,7 @@ import { printable } from '#command-line/program/console.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { TRIAL } from './policy-trial.js';
 
-/** Without `DIR`, uses the setup that other commands find, as messages that omit it expect. */
+/** Without `DIR`, uses the nearby setup. Several messages suggest the command in that form. */
 function namedOrNearbyPolicy(path: string | undefined): string {
   const directory = path === undefined ? findSetupDirectory() : parsePath('DIR', path);
   if (directory === undefined) throw new UsageError('there is no setup here: specify DIR');
@@ -47,7 +47,9 @@ const CHECK: CommandSpec = {
 
 const TEST: CommandSpec = {
   usage: 'test [DIR] [FILE]',
-  description: 'Check the example requests in FILE (default: DIR/tests.yaml), without a server',
+  description:
+    'Check the example requests in FILE (default: DIR/tests.yaml) against DIR (default: the ' +
+    'setup here), without a server',
   prepare: ({ words: [path, file] }) => {
     const directory = namedOrNearbyPolicy(path);
     const tests = file === undefined ? join(directory, 'tests.yaml') : parsePath('FILE', file);

@@ -234,7 +234,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.sees('olga revealed the masked values of an approval request');
   });
 
-  t.test('an approver learns at once that she cannot decide her own call', async (t) => {
+  t.test('an approver learns immediately that she cannot decide her own call', async (t) => {
     const ann = await ConsoleTab.signIn(chromium, server, 'ann', 'ops');
     await ann.load('/approvals');
     const isDisabled = (row: string, name: string) =>

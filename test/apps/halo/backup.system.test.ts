@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -105,9 +106,10 @@ t.test('a restore names the policy files that it does not bring back', async (t)
   await setup.stop();
   t.notMatch(await setup.must('halo', 'restore', 'monday', '--dry-run'), /keeps the policy/);
 
-  rmSync(rules);
+  renameSync(rules, join(setup.home, 'halos/policy/new.cedar'));
   setup.edit('halos/policy/budgets.yaml', (text) => text.replace('$100', '$90'));
-  const listed = /Missing: own\.cedar\n +Changed: budgets\.yaml\n.*monday\/setup\/policy\.\n/;
+  const listed =
+    /Missing: own\.cedar\n +Changed: budgets\.yaml\n +Added: new\.cedar\n.*monday\/setup\/policy\.\n/;
   t.match(await setup.must('halo', 'restore', 'monday', '--dry-run'), listed);
   const said = await setup.must('halo', 'restore', 'monday');
   t.match(said, listed);
@@ -185,6 +187,8 @@ t.test('a setup with its policy from Git is restored where only its keys are', a
   t.strictSame(readdirSync(at('new')), ['secrets'], 'a dry run changes nothing');
   matches(t, await restore('--accept-lost-changes'), { code: 0, out: /Restored/ });
   await setup.up(['new', '--listen', '127.0.0.1:0']);
-  await git(...commit, '--allow-empty');
+  setup.edit('halos/policy/budgets.yaml', (text) => text.replace('$100', '$90'));
+  await git(...commit, '--all');
   t.match(await setup.must('halo', 'policy', 'sync', 'new/data/policy', ...source), /^deployed/);
+  matches(t, await restore('--dry-run'), { out: /Changed: budgets\.yaml\nIt comes from Git/ });
 });

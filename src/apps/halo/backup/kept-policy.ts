@@ -6,32 +6,44 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashFile } from '#actors/audit-retention/archive-files.js';
 import { ORIGIN_FILE } from '#apps/server/policy/policy-origin.js';
+import { namesIn } from './copy-files.js';
 import { filesIn, type Manifest, POLICY } from './manifest.js';
 
 const NAMED_MAX = 10;
+const POLICY_FILE = /^[^.].*\.(cedar|cedarschema|yaml)$/i;
 
-/** Returns the lines that name the missing and the changed files, or none if there are none. */
+/** Returns the lines that name the files that differ, or no lines if the policies are the same. */
 export async function keptPolicyLines(
   folder: string,
   manifest: Manifest,
-  policyDir: string,
+  policyDir: string | null,
 ): Promise<string[]> {
-  // A missing directory is added whole.
-  if (!existsSync(policyDir)) return [];
+  // The restore adds a missing directory from the backup.
+  if (policyDir === null || !existsSync(policyDir)) return [];
+  const saved = filesIn(manifest, POLICY).filter((file) => file !== ORIGIN_FILE);
   const missing: string[] = [];
   const changed: string[] = [];
-  for (const file of filesIn(manifest, POLICY).filter((one) => one !== ORIGIN_FILE)) {
+  for (const file of saved) {
     const path = join(policyDir, file);
     const sha256 = await hashFile(path).catch(() => undefined);
     if (sha256 === manifest.files[`${POLICY}/${file}`]) continue;
     (existsSync(path) ? changed : missing).push(file);
   }
-  if (missing.length + changed.length === 0) return [];
-  return [
-    `The restore keeps the policy in ${policyDir}, which differs from the backup’s.`,
+  const names = await namesIn(policyDir).catch(() => []);
+  const added = names.filter((name) => POLICY_FILE.test(name) && !saved.includes(name)).sort();
+  const lists = [
     ...listLine('Missing', missing),
     ...listLine('Changed', changed),
-    `If you want the earlier files, copy them from ${join(folder, POLICY)}.`,
+    ...listLine('Added', added),
+  ];
+  if (lists.length === 0) return [];
+  const advice = existsSync(join(policyDir, ORIGIN_FILE))
+    ? 'It comes from Git. If you want the earlier policy, revert the later commits.'
+    : `If you want the earlier files, copy them from ${join(folder, POLICY)}.`;
+  return [
+    `The restore keeps the policy in ${policyDir}, which differs from the backup’s.`,
+    ...lists,
+    advice,
   ];
 }
 

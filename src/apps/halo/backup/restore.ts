@@ -1,7 +1,7 @@
 /**
  * `halo restore`: replaces a stopped setup's data with a backup, without undoing later kills and
  * revocations.
- * 1. Verify the backup, and add the settings that the setup lacks.
+ * 1. Verify the backup, find the signing key, and add the settings that the setup lacks.
  * 2. Find the later changes in the audit logs (`restore-plan.ts`). Stop if some may be missing,
  *    unless the operator accepts that.
  * 3. Copy the data to a staging folder, and repeat the changes there (`prepare-data.ts`).
@@ -77,7 +77,8 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
       lock = await lockData(swap.dataDir);
       await swap.recover();
       lock ??= await lockData(swap.dataDir);
-      // The keys are checked first, because added settings decide which setup the next try finds.
+      // The signing key is checked before any file is added, because a half-filled ./halos would
+      // become the target of the next attempt.
       await signingKeysOf(restore);
       await addSettings(restore, path);
     }
@@ -124,18 +125,14 @@ async function lockData(dataDir: string): Promise<DirectoryLock | undefined> {
 async function addSettings({ folder, manifest, setup, print }: Restore, path: string) {
   const added = await addMissingSettings(folder, manifest, path);
   if (added.length > 0) print(`Added to ${path} from the backup: ${added.join(', ')}.`);
-  const policyDir = separatePolicyOf(setup);
-  if (policyDir !== undefined && (await addMissingPolicy(folder, manifest, policyDir))) {
+  const { policyDir } = setup.server;
+  const isApart = policyDir !== null && !isBelow(policyDir, setup.dataDir);
+  if (isApart && (await addMissingPolicy(folder, manifest, policyDir))) {
     print(`Added the policy in ${policyDir} from the backup.`);
   }
   for (const file of await addMissingFiles(folder, manifest, setup)) {
     print(`Added ${file} from the backup.`);
   }
-}
-
-/** The setup's policy directory, unless it has none or the policy is restored with the data. */
-function separatePolicyOf({ server: { policyDir }, dataDir }: Setup): string | undefined {
-  return policyDir === null || isBelow(policyDir, dataDir) ? undefined : policyDir;
 }
 
 async function restoreData(restore: Restore): Promise<void> {
@@ -144,10 +141,7 @@ async function restoreData(restore: Restore): Promise<void> {
   const { head, gaps, notes } = await verifyData(folder, keys, manifest);
   print(`The backup of ${manifest.createdAt} is intact.`);
   for (const line of [...gaps, ...notes, ...(await lackingFiles(restore))]) print(line);
-  const keptPolicy = separatePolicyOf(setup);
-  if (keptPolicy !== undefined) {
-    for (const line of await keptPolicyLines(folder, manifest, keptPolicy)) print(line);
-  }
+  for (const line of await keptPolicyLines(folder, manifest, setup.server.policyDir)) print(line);
   const plan = await planRestore({ ...restore, head, keys, replaced: await swap.replaced() });
   for (const line of historyLines(plan.history)) print(line);
   if (plan.nextKeyId !== undefined) {

@@ -238,8 +238,10 @@ testWithRelease(
   [LAST_RELEASE, RELEASE_1_5, RELEASE_1_4, RELEASE_1_3, RELEASE_1_2, RELEASE_0_1],
   'both versions share the uses of a mandate',
   async (t, program) => {
-    const both = [await start(onDatabase, program), replicas[0]!];
-    const { id: mandate } = await json(...SIGN, ...at(both[0]!));
+    const old = await start(onDatabase, program);
+    t.teardown(() => old.stop());
+    const both = [old, replicas[0]!];
+    const { id: mandate } = await json(...SIGN, ...at(old));
     const decisions: string[] = [];
     for (let n = 0; n < 7; n += 1)
       decisions.push((await decide(both[n % 2]!, { mandate })).json.decision);
