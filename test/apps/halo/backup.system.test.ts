@@ -108,11 +108,11 @@ t.test('a restore names the policy files that it does not bring back', async (t)
 
   renameSync(rules, join(setup.home, 'halos/policy/new.cedar'));
   setup.edit('halos/policy/budgets.yaml', (text) => text.replace('$100', '$90'));
-  const listed =
-    /Missing: own\.cedar\n +Changed: budgets\.yaml\n +Added: new\.cedar\n.*monday\/setup\/policy\.\n/;
-  t.match(await setup.must('halo', 'restore', 'monday', '--dry-run'), listed);
+  const listed = /Missing: own\.cedar\n +Changed: budgets\.yaml\n +Added: new\.cedar\n/;
+  matches(t, await setup.must('halo', 'restore', 'monday', '--dry-run'), listed);
   const said = await setup.must('halo', 'restore', 'monday');
-  t.match(said, listed);
+  matches(t, said, listed);
+  t.match(said, /copy them from .*monday\/setup\/policy\.\n/);
   t.match(said, containing('set the limit of ann in spend to $15.00: done'));
   t.notOk(existsSync(rules));
 });
