@@ -23,6 +23,11 @@ export function isPolicyFile(name: string, settings: readonly string[]): boolean
   return [SCHEMA_FILE, HALOS_FILE, ...settings].includes(name) || POLICY_FILE.test(name);
 }
 
+/** Whether the name is that of rules, a trial, a schema or any YAML file, such as the tests. */
+export function hasPolicyExtension(name: string): boolean {
+  return /^[^.].*\.(cedar|cedar\.trial|cedarschema|yaml)$/.test(name);
+}
+
 /**
  * The correct name for a file that looks like part of the policy but is not read; otherwise
  * undefined. `path` is relative to the policy directory, and `all` lists every path in it.

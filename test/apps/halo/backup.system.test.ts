@@ -106,9 +106,12 @@ t.test('a restore names the policy files that it does not bring back', async (t)
   await setup.stop();
   t.notMatch(await setup.must('halo', 'restore', 'monday', '--dry-run'), /keeps the policy/);
 
+  const trial = '@id("tried") forbid (principal, action, resource == Program::"yarn");\n';
+  writeFileSync(join(setup.home, 'halos/policy/next.cedar.trial'), trial);
   renameSync(rules, join(setup.home, 'halos/policy/new.cedar'));
   setup.edit('halos/policy/budgets.yaml', (text) => text.replace('$100', '$90'));
-  const listed = /Missing: own\.cedar\n +Changed: budgets\.yaml\n +Added: new\.cedar\n/;
+  const listed =
+    /Missing: own\.cedar\n +Changed: budgets\.yaml\n +Added: new\.cedar, next\.cedar\.trial\n/;
   matches(t, await setup.must('halo', 'restore', 'monday', '--dry-run'), listed);
   const said = await setup.must('halo', 'restore', 'monday');
   matches(t, said, listed);

@@ -6,11 +6,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashFile } from '#actors/audit-retention/archive-files.js';
 import { ORIGIN_FILE } from '#apps/server/policy/policy-origin.js';
+import { hasPolicyExtension } from '#policy/files/file-names.js';
 import { namesIn } from './copy-files.js';
 import { filesIn, type Manifest, POLICY } from './manifest.js';
 
 const NAMED_MAX = 10;
-const POLICY_FILE = /^[^.].*\.(cedar|cedarschema|yaml)$/i;
 
 /** Returns the lines that name the files that differ, or no lines if the policies are the same. */
 export async function keptPolicyLines(
@@ -30,7 +30,7 @@ export async function keptPolicyLines(
     (existsSync(path) ? changed : missing).push(file);
   }
   const names = await namesIn(policyDir).catch(() => []);
-  const added = names.filter((name) => POLICY_FILE.test(name) && !saved.includes(name)).sort();
+  const added = names.filter((name) => hasPolicyExtension(name) && !saved.includes(name)).sort();
   const lists = [
     ...listLine('Missing', missing),
     ...listLine('Changed', changed),

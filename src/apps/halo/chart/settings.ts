@@ -10,6 +10,7 @@ import { policyDirectoryOf } from '#command-line/files/setup-policy.js';
 import { environmentName } from '#command-line/options/option-table.js';
 import { isLoopback } from '#command-line/options/option-values.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
+import { hasPolicyExtension } from '#policy/files/file-names.js';
 import { durationMs } from '#runtime/time/duration.js';
 import { entriesOf, WEBHOOK_SECRET_KEY } from '../backup/named-files.js';
 import { DATABASE_MOUNT, mountedUrl } from './database.js';
@@ -29,7 +30,6 @@ type Placement = (value: string, target: Target) => void | Promise<void>;
 
 const SECRETS_MOUNT = '/halos/secrets';
 const ARCHIVE_CLAIM = 'halos-archive';
-const POLICY_FILE = /^[^.].*\.(cedar|cedar\.trial|cedarschema|yaml)$/;
 
 /**
  * Skips an option, because the conversion reads it from the parsed options or the pod has its own.
@@ -152,7 +152,7 @@ async function addPolicy(path: string, { release, secrets }: Target): Promise<vo
   const policy = new FileObject('ConfigMap', 'halos-policy');
   release.attach('server.policy.existingConfigMap', policy);
   const webhookSecrets = new Set<string>();
-  for (const name of (await readdir(folder)).filter((one) => POLICY_FILE.test(one)).sort()) {
+  for (const name of (await readdir(folder)).filter(hasPolicyExtension).sort()) {
     policy.set(name, await readSetupFile(join(folder, name)));
     for (const [key, value] of name.endsWith('.yaml') ? await entriesOf(join(folder, name)) : []) {
       if (WEBHOOK_SECRET_KEY.test(key) && isAbsolute(value)) webhookSecrets.add(value);
