@@ -52,6 +52,17 @@ export function authenticateBearer(
   throw new HttpProblem(httpProblems.token_unknown);
 }
 
+/** Rejects unless the credential is valid now, even if the route's handler would check it later. */
+export async function verifyBearer(
+  authenticators: BearerAuthenticators,
+  authorization: string,
+  { verifiesGatewayToken, verifiesDeviceCredential, ...route }: Route,
+): Promise<void> {
+  const found = authenticateBearer(authenticators, authorization, route);
+  const caller = typeof found === 'function' ? (await found()).caller : found;
+  await authenticators.admin?.confirm?.(caller, route);
+}
+
 export function adminAuthenticator(tokens: () => AdminTokens): BearerAuthenticator {
   return {
     authenticate: (credential, { callers }) => {

@@ -7,6 +7,7 @@
 import { systemClock } from '#runtime/time/clock.js';
 import type { RequestHeader } from '../request/header-names.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
+import { BodyCollector, type BodyReader, type BodySource } from './body-collector.js';
 import type { HttpRequest, HttpServerHost, StreamedResponse } from './http-server.js';
 import { IncomingBody } from './incoming-body.js';
 
@@ -23,7 +24,7 @@ export interface StreamWriter {
   end(): void;
 }
 
-export abstract class BaseRequest implements HttpRequest {
+export abstract class BaseRequest implements HttpRequest, BodySource {
   /** The request's body, if it has one. */
   protected readonly body: IncomingBody | undefined;
   protected isAborted = false;
@@ -45,6 +46,8 @@ export abstract class BaseRequest implements HttpRequest {
   abstract path(): string;
   abstract query(): string;
   abstract address(): ArrayBuffer;
+  abstract pauseInput(): void;
+  abstract resumeInput(): void;
   /** Writes a whole response. It must lead to `sent`, unless the connection ends first. */
   protected abstract write(response: CompleteResponse, requestId: string): void;
   /** Writes a response before the body has arrived: see `WaitingResponse`. */
@@ -65,9 +68,9 @@ export abstract class BaseRequest implements HttpRequest {
     return undefined;
   }
 
-  readBody(bytesMax: number, done: (body: Buffer | undefined) => void): void {
-    if (this.body === undefined) done(NO_BYTES);
-    else this.body.read(bytesMax, done);
+  readBody(reader: BodyReader): void {
+    if (this.body === undefined) reader.done(NO_BYTES);
+    else this.body.collectWith(new BodyCollector(reader, this));
   }
 
   onAbort(handler: () => void): void {
@@ -117,6 +120,11 @@ export abstract class BaseRequest implements HttpRequest {
     } catch (error) {
       this.failed(error);
     }
+  }
+
+  failed(error: unknown): void {
+    this.host.handlerFailed(error);
+    this.cut();
   }
 
   /** Reports that the connection has closed. It is safe to repeat. */
@@ -179,11 +187,6 @@ export abstract class BaseRequest implements HttpRequest {
     } catch (error) {
       this.host.handlerFailed(error);
     }
-  }
-
-  private failed(error: unknown): void {
-    this.host.handlerFailed(error);
-    this.cut();
   }
 }
 

@@ -5,6 +5,7 @@
 
 import type { RequestHeader } from '../request/header-names.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
+import type { BodyReader } from './body-collector.js';
 
 /**
  * One request, and the means to answer it. The handler must eventually call `send`, `stream` or
@@ -25,11 +26,8 @@ export interface HttpRequest {
   /** The peer's 4 or 16 bytes. Call it before responding; it is empty after an abort. */
   address(): ArrayBuffer;
 
-  /**
-   * Calls `done` with the body, or with undefined as soon as it exceeds `bytesMax`. The bytes are
-   * valid only during that call. Call it before the handler returns.
-   */
-  readBody(bytesMax: number, done: (body: Buffer | undefined) => void): void;
+  /** Collects the body for `reader`. Call it before the handler returns. */
+  readBody(reader: BodyReader): void;
   /**
    * `handler` runs if the connection ends before the whole response is on its way. Call this before
    * the route's handler returns, because an earlier end is not reported.

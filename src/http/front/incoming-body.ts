@@ -1,5 +1,5 @@
 /**
- * Collects a request body, and times a response that is ready before the body has arrived.
+ * Follows a request body, and times a response that is ready before the body has arrived.
  *
  * Both libraries close a connection as soon as a closing response ends. Whatever the client still
  * sends then triggers a TCP reset, which discards the response for clients that send before they
@@ -9,6 +9,7 @@
  */
 
 import type { Clock, Timer } from '#runtime/time/clock.js';
+import type { BodyCollector } from './body-collector.js';
 
 /** A body counts as stalled after this long without data. Some are announced but never sent. */
 const STALL_MS = 50;
@@ -37,7 +38,7 @@ export class IncomingBody {
   isComplete = false;
   private isAborted = false;
   private receivedBytes = 0;
-  private collect: ((chunk: Buffer, isLast: boolean) => void) | undefined;
+  private collector: BodyCollector | undefined;
   /** Runs, outside the library's callback, once the body has arrived or is given up. */
   private onComplete: (() => void) | undefined;
   private closeAtBytes = Number.POSITIVE_INFINITY;
@@ -49,25 +50,15 @@ export class IncomingBody {
   receive(chunk: Buffer, isLast: boolean): void {
     this.receivedBytes += chunk.length;
     this.isComplete = isLast;
-    this.collect?.(chunk, isLast);
+    this.collector?.receive(chunk, isLast);
     if (this.onComplete && (isLast || this.receivedBytes > this.closeAtBytes)) {
       this.scheduleCompletion();
     }
   }
 
-  /** Collects the body for a handler: see `HttpRequest.readBody`. */
-  read(bytesMax: number, done: (body: Buffer | undefined) => void): void {
-    const chunks: Buffer[] = [];
-    this.collect = (chunk, isLast) => {
-      if (this.receivedBytes > bytesMax) {
-        this.collect = undefined;
-        done(undefined);
-      } else if (isLast && chunks.length === 0) done(chunk);
-      else {
-        chunks.push(Buffer.from(chunk));
-        if (isLast) done(Buffer.concat(chunks));
-      }
-    };
+  /** Passes the body to a handler's collector. Without one, the body is discarded. */
+  collectWith(collector: BodyCollector): void {
+    this.collector = collector;
   }
 
   /**
@@ -82,7 +73,7 @@ export class IncomingBody {
   /** Gives up on the body, because the connection has closed. */
   abort(): void {
     this.isAborted = true;
-    this.collect = undefined;
+    this.collector?.end();
     this.timer?.cancel();
   }
 

@@ -12,6 +12,7 @@ import {
   type Authentication,
   authenticateBearer,
   type BearerAuthenticators,
+  verifyBearer,
 } from '../callers/authenticators.js';
 import { acceptsSessions, type BearerKind, needsCredential } from '../callers/caller-kinds.js';
 import {
@@ -158,10 +159,32 @@ export class RouteServer {
     }
     const { bytesMax = BODY_BYTES_MAX } = route.body;
     if (exchange.contentLength > bytesMax) throw bodyTooLarge(bytesMax);
-    exchange.request.readBody(bytesMax, (bytes) => {
-      if (bytes === undefined) this.reject(exchange, bodyTooLarge(bytesMax));
-      else void this.handle(accepted, bytes);
+    exchange.request.readBody({
+      bytesMax,
+      verifyCaller: () => this.verifyCaller(accepted),
+      done: (bytes) => {
+        if (bytes === undefined) this.reject(exchange, bodyTooLarge(bytesMax));
+        else void this.handle(accepted, bytes);
+      },
     });
+  }
+
+  /**
+   * Verifies the caller of a large body before the rest is collected, and rejects the request if
+   * that fails. `handle` still authenticates, because access can end during an upload.
+   */
+  private async verifyCaller({ call, session }: AcceptedCall): Promise<boolean> {
+    const { exchange, route } = call;
+    const { bearers, sessions } = this.options;
+    try {
+      if (session !== undefined && sessions !== undefined) {
+        await sessions.of(session, route, call.isBackground);
+      } else await verifyBearer(bearers, exchange.header('authorization') ?? '', route);
+      return true;
+    } catch (error) {
+      this.reject(exchange, error);
+      return false;
+    }
   }
 
   /**

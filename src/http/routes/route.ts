@@ -16,6 +16,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { CallerKind } from '../callers/caller-kinds.js';
+import { UNVERIFIED_BYTES_MAX } from '../front/body-collector.js';
 import type { PageLink } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { RequestHeader } from '../request/header-names.js';
@@ -299,10 +300,10 @@ export interface AuthenticationRoute {
 }
 
 /**
- * The default limit of a body. It is far larger than a typical one (a few 256-character fields),
- * but still cheap to buffer.
+ * The default limit of a body. It is far larger than a typical one (a few 256-character fields).
+ * Only a route whose callers the pipeline authenticates can receive more.
  */
-export const BODY_BYTES_MAX = 64 * 1024;
+export const BODY_BYTES_MAX = UNVERIFIED_BYTES_MAX;
 
 type TypedShape = Omit<ResponseShape, 'body'> & { readonly body?: Described };
 

@@ -1,6 +1,7 @@
 /** The contract of the HTTP interface over time, with the shipped timeouts, for each front end. */
 import { setTimeout as pause } from 'node:timers/promises';
 import t from 'tap';
+import { UNVERIFIED_BYTES_MAX } from '#http/front/body-collector.js';
 import { until } from '../../fixtures/http/http-front.js';
 import { headOf, type WireClient } from '../../fixtures/http/wire-client.js';
 import { startProbe } from './fixtures/probe-client.js';
@@ -51,6 +52,16 @@ t.test('no connection outlives its timeouts, and none that makes progress is cut
   (await connect()).write(headOf('GET /never')).socket.end();
 
   const waiting = (await connect()).write(headOf(`GET /bytes?later=${TIMEOUT_PASSED_MS}`));
+  // One upload is complete when its caller is verified, and the other is not.
+  const uploaders = await Promise.all(
+    [UNVERIFIED_BYTES_MAX + 1, HUGE].map(async (size) =>
+      (await connect())
+        .write(headOf(`POST /upload?later=${TIMEOUT_PASSED_MS}`, `Content-Length: ${size}`))
+        .write(bytesOf(size)),
+    ),
+  );
+  await until(() => probe.uploads.length === uploaders.length);
+  for (const verify of probe.uploads) verify(true);
   let isSlow = true;
   const readers = await Promise.all(
     ['/bytes', '/stream'].map(async (path): Promise<WireClient> => {
@@ -63,8 +74,9 @@ t.test('no connection outlives its timeouts, and none that makes progress is cut
   await pause(TIMEOUT_PASSED_MS);
   isSlow = false;
   t.equal((await waiting.next())?.status, 200, 'a handler may take its time');
+  for (const client of uploaders) t.equal((await client.next())?.status, 200, 'also after a pause');
   for (const reader of readers) t.ok((await reader.next())?.body.equals(bytesOf(HUGE)));
-  for (const client of [waiting, ...readers]) client.destroy();
+  for (const client of [waiting, ...uploaders, ...readers]) client.destroy();
 
   const isEmpty = (): boolean => probe.metrics.connections === 0;
   await until(isEmpty, CLOSED_WITHIN_MS - TIMEOUT_PASSED_MS).catch(() => undefined);

@@ -1,6 +1,7 @@
 /** The contract of Halos's HTTP interface. The runner repeats this file for each front end. */
 import { setTimeout as pause } from 'node:timers/promises';
 import t from 'tap';
+import { UNVERIFIED_BYTES_MAX } from '#http/front/body-collector.js';
 import { ResponseHead } from '#http/response/response.js';
 import { until } from '../../fixtures/http/http-front.js';
 import { headOf, type WireClient } from '../../fixtures/http/wire-client.js';
@@ -159,6 +160,52 @@ t.test('a body is rejected from one byte above its limit', async (t) => {
     client.write(headOf('POST /echo', `Content-Length: ${size}`)).write(bytesOf(size));
     t.equal((await client.next())?.status, size > BODY_BYTES_MAX ? 413 : 200);
   }
+});
+
+t.test('a large body stays unread until its caller is verified', async (t) => {
+  const { probe, connect } = await startProbe(t);
+  const [client, other] = [await connect(), await connect()];
+  const body = bytesOf(HUGE);
+  for (const isVerified of [true, false]) {
+    probe.receivedBytes = 0;
+    client.write(headOf('POST /upload', `Content-Length: ${HUGE}`)).write(body);
+    await until(() => probe.uploads.length > 0);
+    // Each of these requests takes an iteration, in which a flowing body would be read further.
+    for (let round = 0; round < 50; round += 1) await isReusable(other);
+    t.ok(probe.receivedBytes <= KIB * KIB, `${probe.receivedBytes} bytes were read`);
+    probe.uploads.pop()!(isVerified);
+    const expected = isVerified ? echoOf('POST', '/upload', [], body) : 'unverified';
+    t.equal(String((await client.next())?.body), expected);
+  }
+  t.strictSame(probe.faults, []);
+});
+
+t.test('a large body is verified once, even if it is complete by then', async (t) => {
+  const { probe, connect } = await startProbe(t);
+  const client = await connect();
+  const small = bytesOf(UNVERIFIED_BYTES_MAX);
+  client.write(headOf('POST /upload', `Content-Length: ${small.length}`)).write(small);
+  t.equal(String((await client.next())?.body), echoOf('POST', '/upload', [], small));
+  const large = bytesOf(UNVERIFIED_BYTES_MAX + 1);
+  client.write(headOf('POST /upload', 'Transfer-Encoding: chunked'));
+  client.write(`${String(large).replaceAll(/./g, '1\r\n$&\r\n')}0\r\n\r\n`);
+  await until(() => probe.uploads.length > 0);
+  probe.uploads.pop()!(true);
+  t.equal(String((await client.next())?.body), echoOf('POST', '/upload', [], large));
+  t.strictSame([await isReusable(client), probe.uploads, probe.faults], [true, [], []]);
+});
+
+t.test('a client that leaves during its verification ends its request', async (t) => {
+  const { probe, connect } = await startProbe(t);
+  for (const isVerified of [true, false]) {
+    const client = await connect();
+    client.write(headOf('POST /upload', `Content-Length: ${HUGE}`)).write(bytesOf(KIB * KIB));
+    await until(() => probe.uploads.length > 0);
+    client.socket.resetAndDestroy();
+    probe.uploads.pop()!(isVerified);
+    await until(() => probe.metrics.connections === 0);
+  }
+  t.strictSame([probe.metrics.inFlight, probe.faults], [0, []]);
 });
 
 t.test('a response does not wait for a body that stalls, and is exact', async (t) => {

@@ -62,6 +62,7 @@ export class NativeRequest extends BaseRequest {
   private readonly isMisframed = reading.isMisframed;
   private readonly asksToClose = reading.asksToClose;
   private earlyBytes = 0;
+  private input: 'flowing' | 'pausing' | 'paused' = 'flowing';
 
   constructor(
     host: HttpServerHost,
@@ -94,6 +95,25 @@ export class NativeRequest extends BaseRequest {
 
   address(): ArrayBuffer {
     return this.isOver ? NO_ADDRESS : this.res.getRemoteAddress();
+  }
+
+  /**
+   * Pauses once the library has delivered all of its current read, and only if the body is still
+   * incomplete. Resuming restarts the library's timeout for a body, which after a complete body
+   * would close the connection of a handler that waits.
+   */
+  pauseInput(): void {
+    this.input = 'pausing';
+    systemClock.afterTurn(() => {
+      if (this.input !== 'pausing' || this.isOver || this.body?.isComplete) return;
+      this.input = 'paused';
+      this.res.pause();
+    });
+  }
+
+  resumeInput(): void {
+    if (this.input === 'paused' && !this.isOver) this.res.resume();
+    this.input = 'flowing';
   }
 
   protected write(response: CompleteResponse, requestId: string): void {

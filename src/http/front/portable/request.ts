@@ -53,6 +53,14 @@ export class PortableRequest extends BaseRequest {
     return this.isAborted ? NO_ADDRESS : this.connection.address;
   }
 
+  pauseInput(): void {
+    this.response.req.pause();
+  }
+
+  resumeInput(): void {
+    this.response.req.resume();
+  }
+
   protected write(complete: CompleteResponse, requestId: string): void {
     const length = lengthOf(complete);
     this.writeHead(complete.head, requestId, length, this.host.closesConnections());
