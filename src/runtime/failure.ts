@@ -24,6 +24,12 @@ export type RuntimeCode = (typeof RUNTIME_CODES)[number];
 /** A cause that programs act on, and that is more specific than the error's code. */
 export type Condition = 'disk_full' | 'database_disk_full' | 'token_revoked' | 'holder_ended';
 
+/** An object that an error's sentence names, for the programs that need to look it up. */
+export interface FailureTarget {
+  readonly kind: string;
+  readonly id: string;
+}
+
 /** The plain form of a `CodedError`, which can cross threads. */
 export interface Failure {
   /** The stable code, which the HTTP error catalog maps to a status. */
@@ -34,9 +40,10 @@ export interface Failure {
   /** The user or object concerned, for the log only: names and IDs, never a secret. */
   readonly about?: string;
   readonly condition?: Condition;
+  readonly target?: FailureTarget;
 }
 
-export interface CodedErrorOptions extends Pick<Failure, 'retryAfterSeconds' | 'about'> {
+export interface CodedErrorOptions extends Pick<Failure, 'retryAfterSeconds' | 'about' | 'target'> {
   readonly cause?: unknown;
   readonly condition?: Condition | undefined;
 }
@@ -52,10 +59,12 @@ export class CodedError extends Error {
     this.retryAfterSeconds = options.retryAfterSeconds;
     this.about = options.about;
     this.condition = options.condition;
+    this.target = options.target;
   }
   readonly condition: Condition | undefined;
   readonly retryAfterSeconds: number | undefined;
   readonly about: string | undefined;
+  readonly target: FailureTarget | undefined;
 }
 
 /**
@@ -85,8 +94,13 @@ export function isFailure(value: unknown): value is Failure {
 export function toFailure(error: unknown): Failure {
   if (!(error instanceof CodedError)) return failure('internal_error');
   const plain = failure(error.code, error.message, error.retryAfterSeconds);
-  const { about, condition } = error;
-  return { ...plain, ...(about !== undefined && { about }), ...(condition && { condition }) };
+  const { about, condition, target } = error;
+  return {
+    ...plain,
+    ...(about !== undefined && { about }),
+    ...(condition && { condition }),
+    ...(target && { target }),
+  };
 }
 
 export function toError({ failure: code, detail, ...others }: Failure): CodedError {

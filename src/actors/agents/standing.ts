@@ -44,7 +44,8 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
 /** Returns the failure `agent_killed` if the target is on the kill list. */
 export function killOf(at: Snapshot, kind: string, id: string): Failure | undefined {
   if (!at.state.kills.isKilled(kind, id, at.nowMs)) return undefined;
-  return problemFailure(agentProblems.agent_killed, `${kind}/${id} is on the kill list.`);
+  const detail = `${kind}/${id} is on the kill list.`;
+  return { ...problemFailure(agentProblems.agent_killed, detail), target: { kind, id } };
 }
 
 /** Returns why the workload, session or device that began a chain is no longer accepted. */

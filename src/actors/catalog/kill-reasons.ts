@@ -4,13 +4,10 @@
  */
 import { RESOURCE_KINDS } from '#client/catalog.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { CodedError } from '#runtime/failure.js';
+import { CodedError, toError, toFailure } from '#runtime/failure.js';
 import { devices } from '../devices/contract.js';
 import { type KillTarget, killList } from '../kill-list/contract.js';
 import { catalogs } from './contract.js';
-
-/** Extracts a kill's kind and ID from the message of `agent_killed`. */
-const IN_ERROR = /^([a-z0-9-]+)\/(.+) is on the kill list\.$/s;
 
 /** For a promise's `catch`: rethrows a device's error, with the reason if a kill caused it. */
 export function withKillReason(
@@ -19,13 +16,12 @@ export function withKillReason(
 ): (error: unknown) => Promise<never> {
   return async (error) => {
     if (!(error instanceof CodedError)) throw error;
-    const { code, message, about } = error;
+    const { code, message, target } = error;
     if (code !== 'device_killed' && code !== 'agent_killed') throw error;
-    const targets =
-      code === 'agent_killed' ? targetsIn(message) : ask(devices).killTargets(credentialDigest);
+    const targets = target ? [target] : ask(devices).killTargets(credentialDigest);
     const reason = await reasonOf(targets, ask);
     if (reason === undefined) throw error;
-    throw new CodedError(code, `${message} ${reason}`, about === undefined ? {} : { about });
+    throw toError({ ...toFailure(error), detail: `${message} ${reason}` });
   };
 }
 
@@ -33,11 +29,6 @@ export function withKillReason(
 export async function killMessage(target: KillTarget, ask: Ask): Promise<string> {
   const sentences = [await reasonOf([target], ask), 'Only a Halos administrator can lift a kill.'];
   return sentences.filter(Boolean).join(' ');
-}
-
-function targetsIn(text: string): KillTarget[] {
-  const [, kind, id] = IN_ERROR.exec(text) ?? [];
-  return kind === undefined || id === undefined ? [] : [{ kind, id }];
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The errors that the gateway itself returns. `docs/reference/model-gateway.md` lists them. */
 
-import type { KillTarget, NotAdmitted } from '#client/gateway.js';
+import type { CallOutcome } from '#client/calls/outcomes.js';
+import type { NotAdmitted } from '#client/gateway.js';
 import type { RejectedFeature } from '#client/rejected-features.js';
 
 export const ERROR_STATUS = {
@@ -48,7 +49,7 @@ export const ERROR_STATUS = {
   control_plane_unavailable: 503,
   shutting_down: 503,
   call_timeout: 504,
-} as const;
+} as const satisfies Partial<Record<CallOutcome, number>>;
 
 /** The code of an error, which is stable, and safe as a metric label. */
 export type ErrorCode = keyof typeof ERROR_STATUS;
@@ -69,9 +70,7 @@ const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** What caused a rejection, for the call's record. */
-export interface RejectionFacts extends Pick<NotAdmitted, 'caller' | 'decision' | 'refusedBy'> {
-  readonly kill?: KillTarget;
-}
+export type RejectionFacts = Pick<NotAdmitted, 'caller' | 'decision' | 'kill' | 'refusedBy'>;
 
 /**
  * Why a call is rejected or ended. The message of a 4xx may quote the request, so it is not logged.

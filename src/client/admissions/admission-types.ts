@@ -215,6 +215,8 @@ export interface NotAdmitted extends Partial<Identified> {
    * `holder_ended`. Absent from a server of release 1.6 or older.
    */
   readonly condition?: string;
+  /** With `agent_killed`: the kill that covers the caller. */
+  readonly kill?: KillTarget;
   /** Halos is unavailable, so the same request may succeed later. */
   readonly retryable: boolean;
   readonly decision?: Decision;

@@ -176,6 +176,13 @@ t.test('showKillReasons decides whether a killed caller learns the reason', asyn
   }
 });
 
+t.test('a caller that the gateway has never seen learns the reason of its kill', async (t) => {
+  const own = await site.gateway(t, { config: { ...config, showKillReasons: true } });
+  const { token, user } = await agent();
+  await site.kill(t, 'user', user);
+  t.match((await own.call(token)).json.error.message, `The user ${user} is killed: a test`);
+});
+
 t.test('a killed MCP server does not look like a missing sign-in', async (t) => {
   const { token } = await agent(MCP_AUDIENCE);
   await site.kill(t, 'mcp-server', 'ops');

@@ -3,6 +3,7 @@
  * the call records, so they cost a call nothing and agree with the activity log.
  */
 
+import { CALL_OUTCOMES, isByRule } from '#client/calls/outcomes.js';
 import { HOUR_MS } from '#runtime/time/units.js';
 
 export const RULE_COUNT_KIND = 'call-rule-count';
@@ -12,12 +13,7 @@ export const RULE_WINDOW_MS = 7 * 24 * HOUR_MS;
 export const ANY_RULE = '';
 
 export const RULE_OUTCOMES = [
-  'policy_denied',
-  'approval_pending',
-  'confirmation_required',
-  'would_deny',
-  'would_need_approval',
-  'would_confirm',
+  ...CALL_OUTCOMES.filter(isByRule),
   // The results of `POST /decisions`, which have an audit record but no call record.
   'deny',
   'needs_approval',

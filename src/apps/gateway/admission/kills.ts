@@ -8,8 +8,8 @@ import type { KillList, KillTarget } from '#client/gateway.js';
 import type { GatewayConfig } from '../config/config.js';
 import { Rejection } from '../errors.js';
 
-/** The ways in which the server names a kill: in an error's detail, and in a decision's reason. */
-const NAMED_KILL = [/^([a-z0-9-]+)\/(.+) is on the kill list\.$/s, /^killed:([^/]+)\/(.+)$/s];
+/** The reason of a decision that a kill denied. */
+const KILL_REASON = /^killed:([^/]+)\/(.+)$/s;
 
 export class KillRejections {
   constructor(
@@ -31,12 +31,12 @@ export class KillRejections {
    * Returns the message for a kill that the server reported, if this gateway knows the kill. `last`
    * is the caller's previous identification, because the server does not name a killed device.
    */
-  messageOf({ code, detail, decision }: NotAdmitted, last?: Identified): string | undefined {
+  messageOf({ code, kill, decision }: NotAdmitted, last?: Identified): string | undefined {
     if (this.config.showKillReasons === undefined) return undefined;
-    const text = decision?.reasons[0] ?? detail;
-    const [, kind, id] = NAMED_KILL.map((one) => one.exec(text)).find(Boolean) ?? [];
+    const [, kind, id] = KILL_REASON.exec(decision?.reasons[0] ?? '') ?? [];
+    const named = kind === undefined || id === undefined ? kill : { kind, id };
     const unnamed = code.endsWith('_killed') ? (last?.watch ?? []) : [];
-    const targets = kind !== undefined && id !== undefined ? [{ kind, id }] : unnamed;
+    const targets = named === undefined ? unnamed : [named];
     return targets.map((target) => this.of(target)).find(Boolean)?.message;
   }
 }

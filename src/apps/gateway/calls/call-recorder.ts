@@ -7,6 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Identified } from '#client/admissions/admission-types.js';
 import { type CallRecord, REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
 import { rulesOf } from '#client/calls/call-rules.js';
+import { type CallOutcome, isByRule } from '#client/calls/outcomes.js';
 import type { Admissions, KillList } from '#client/gateway.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -35,7 +36,7 @@ export interface CallContext {
 }
 
 /** The route-specific fields of a record. */
-export type CallFacts = Omit<CallRecord, 'requestId' | 'at'>;
+export type CallFacts = Omit<CallRecord, 'requestId' | 'at'> & { readonly outcome: CallOutcome };
 
 export interface SpanSink {
   /** Never throws or waits. */
@@ -118,11 +119,10 @@ export class CallRecorder {
     const watched = code === 'killed' ? identified?.watch : undefined;
     const kill = facts.kill ?? watched?.map(({ kind, id }) => kills.find(kind, id)).find(Boolean);
     const [full] = facts.refusedBy ?? [];
-    const isByPolicy = code === 'policy_denied' || code === 'approval_pending';
     return {
       reason: QUOTING.has(code) ? undefined : recordText(message, REASON_LENGTH_MAX),
       kill: kill && recordText(`${kill.kind}:${kill.id}`),
-      rules: isByPolicy ? rulesOf(facts.decision?.reasons ?? []) : undefined,
+      rules: isByRule(code) ? rulesOf(facts.decision?.reasons ?? []) : undefined,
       budget: full?.budget,
       subject: full?.subject,
       ...(facts.decision && { decision: facts.decision.ref }),

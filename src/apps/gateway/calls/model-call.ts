@@ -1,5 +1,7 @@
 /** Builds a model call's record for the activity log, with its model, provider, tokens and cost. */
+
 import { type CallRecord, recordText } from '#client/calls/call-record.js';
+import type { CallOutcome } from '#client/calls/outcomes.js';
 import type { Rejection } from '../errors.js';
 import { presentedBy } from '../http/headers.js';
 import { requestIdOf } from '../http/request-id.js';
@@ -10,7 +12,7 @@ import { originOf } from './call-origin.js';
 import type { CallRecorder } from './call-recorder.js';
 
 export interface ModelCallEnd extends Partial<RelayResult> {
-  readonly outcome: string;
+  readonly outcome: CallOutcome;
   readonly rejection: Rejection | undefined;
   readonly audience: string;
 }

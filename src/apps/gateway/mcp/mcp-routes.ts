@@ -9,6 +9,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Decision, Intent } from '#client/admissions/admission-types.js';
+import type { CallOutcome } from '#client/calls/outcomes.js';
 import type { Admissions } from '#client/gateway.js';
 import { cutResponse } from '#http/front/cut-connection.js';
 import { TOOL_ACTION, USE_ACTION } from '#policy/request/tool-actions.js';
@@ -323,6 +324,8 @@ export class McpRoutes {
     const { metrics, log, clock } = this.options;
     const { request, response, message } = call;
     const forwarded = response.statusCode < 400 ? 'ok' : 'provider_error';
+    const outcome: CallOutcome =
+      rejection?.code ?? (response.writableEnded ? forwarded : 'client_closed');
     const requestId = requestIdOf(response);
     const fields = {
       requestId,
@@ -330,20 +333,19 @@ export class McpRoutes {
       method: message?.method ?? request.method,
       tool: message?.tool?.name,
       status: response.statusCode,
-      outcome: rejection?.code ?? (response.writableEnded ? forwarded : 'client_closed'),
+      outcome,
       toolError: call.toolError,
       durationMs: Math.round(clock.monotonicMs() - startMs),
       client: request.socket.remoteAddress,
       ...call.pass?.caller,
     };
-    if (fields.tool !== undefined) metrics.toolCalled(fields.server, fields.outcome);
+    if (fields.tool !== undefined) metrics.toolCalled(fields.server, outcome);
     // Messages other than tool calls, such as `initialize`, are recorded only if they were
     // rejected.
     if (fields.tool !== undefined || (rejection && response.statusCode >= 400)) {
       const presented = () => presentedBy(request, call.route.resource);
       const context = { request, requestId, startMs, pass: call.pass, presented, rejection };
       const tool = fields.tool === undefined ? fields.server : `${fields.server}/${fields.tool}`;
-      const { outcome } = fields;
       const facts = { tool, outcome, toolError: call.toolError, decision: call.decision?.ref };
       this.options.recorder.record(context, { kind: 'tool', ...facts });
     }

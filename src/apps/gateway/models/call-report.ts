@@ -1,5 +1,6 @@
 /** Reports a model call that has ended: its activity record, its metrics and its log line. */
 
+import type { CallOutcome } from '#client/calls/outcomes.js';
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import { recordModelCall } from '../calls/model-call.js';
 import type { Rejection } from '../errors.js';
@@ -63,7 +64,7 @@ export function reportCall(
  * Returns the call's outcome: `ok` or an error code. A provider's refusal comes first, because a
  * client may disconnect as soon as it reads one.
  */
-export function outcomeOf(result: RelayResult | undefined, rejection?: Rejection): string {
+export function outcomeOf(result: RelayResult | undefined, rejection?: Rejection): CallOutcome {
   const decided = result?.refusal?.outcome ?? rejection?.code;
   if (decided !== undefined) return decided;
   if (result === undefined || result.isClientGone) return 'client_closed';

@@ -10,7 +10,7 @@ import {
 import { isRetryable } from '#http/problems/problem-details.js';
 import { type ExchangeHost, problemOf } from '#http/routes/exchange.js';
 import type { RouteContext } from '#http/routes/route.js';
-import { describe } from '#runtime/failure.js';
+import { CodedError, describe } from '#runtime/failure.js';
 
 export function errorReporter(
   host: ExchangeHost,
@@ -30,6 +30,13 @@ export function errorReporter(
     const detail = extras.detail ?? problem.detail ?? `${problem.title}.`;
     const { condition } = extras;
     const retryable = problem.status >= 500 && isRetryable(problem);
-    return { code: problem.code, detail, retryable, ...(condition !== undefined && { condition }) };
+    const kill = error instanceof CodedError ? error.target : undefined;
+    return {
+      code: problem.code,
+      detail,
+      retryable,
+      ...(condition !== undefined && { condition }),
+      ...(kill && { kill }),
+    };
   };
 }

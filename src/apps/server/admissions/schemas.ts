@@ -96,16 +96,19 @@ export const admissionRequest = fields({
 
 const { pending: _pending, ...decision } = madeDecision.schema;
 
+const killTarget = fields({ kind: name('A kill’s kind.'), id: name('Its target.') });
+
 export const admission = fields({
   admitted: yesOrNo('Whether the call may be forwarded.'),
   code: optional(name('Why it is not admitted.')),
   detail: optional(string()),
   condition: optional(name('With `agent_token_revoked`: `token_revoked` or `holder_ended`.')),
+  kill: optional(killTarget),
   retryable: optional(yesOrNo('Whether the same request may succeed later.')),
   caller: optional(caller),
   identity: optional(string()),
   expiresAt: optional(time('When the agent token expires.')),
-  watch: optional(array(fields({ kind: name('A kill’s kind.'), id: name('Its target.') }))),
+  watch: optional(array(killTarget)),
   budgets: optional(
     array(
       fields({

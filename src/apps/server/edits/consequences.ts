@@ -12,6 +12,7 @@ import { directory } from '#actors/directory/contract.js';
 import { type EditMethod, type EditPlan, edits, type RoleChange } from '#actors/edits/contract.js';
 import type { editPreview } from '#actors/edits/schemas.js';
 import { type RoleSettings, rolesFile, rolesOf } from '#actors/sessions/settings.js';
+import { classOf } from '#client/calls/outcomes.js';
 import type { RouteContext } from '#http/routes/route.js';
 import type { Info } from '#http/schema/info.js';
 import { mayActAs } from '#identity/roles.js';
@@ -173,7 +174,7 @@ async function hookConsequence(ask: Ask, mode: 'observe' | 'enforce'): Promise<s
   if (mode === 'observe') return 'Hooks will stop calls only for kills and revocations.';
   const { counts } = await ask(calls).ruleCounts();
   const observed = counts.filter(
-    ({ rule, outcome }) => rule === ANY_RULE && outcome.startsWith('would_'),
+    ({ rule, outcome }) => rule === ANY_RULE && classOf(outcome) === 'observed',
   );
   const total = observed.reduce((sum, count) => sum + count.calls, 0).toLocaleString('en-US');
   return `Hooks will apply the rules. Calls that this would have stopped in seven days: ${total}.`;

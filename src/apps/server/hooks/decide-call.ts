@@ -25,6 +25,7 @@ import type { Requester } from '#actors/devices/requester.js';
 import type { KillTarget } from '#actors/kill-list/contract.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { rulesOf } from '#client/calls/call-rules.js';
+import type { CallOutcome } from '#client/calls/outcomes.js';
 import { confirmationAdvice, WAITING_PATH } from '#coding-agents/hooks/links.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -52,13 +53,13 @@ const OUTCOMES = {
   confirm: 'confirmation_required',
   needs_approval: 'approval_pending',
   deny: 'policy_denied',
-} as const;
+} as const satisfies Record<string, CallOutcome>;
 const OBSERVED_OUTCOMES = {
   allow: 'ok',
   confirm: 'would_confirm',
   needs_approval: 'would_need_approval',
   deny: 'would_deny',
-} as const;
+} as const satisfies Record<string, CallOutcome>;
 
 export async function decideHookCall(
   call: SentCall,

@@ -2,10 +2,12 @@
  * The route from which `halod finish` learns, at the end of a CI job, what the job's model calls
  * cost and what the gateways denied it.
  */
+
 import { array, type Infer, optional } from 'superstruct';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import type { CallPosition } from '#actors/calls/records/call-store.js';
 import { decisions } from '#actors/decisions/contract.js';
+import { classOf, type OutcomeClass } from '#client/calls/outcomes.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type RouteContext } from '#http/routes/route.js';
 import { count, fields, integerBetween, name, yesOrNo } from '#http/schema/schema.js';
@@ -19,19 +21,8 @@ const SEARCH_MS = 4_000;
 const DENIALS_MAX = 50;
 /** The most sessions to check. Each costs the read of a document. */
 const SESSIONS_MAX = 100;
-/** The outcomes with which Halos stops a call, as opposed to failures of a provider or a client. */
-const DENIED: readonly string[] = [
-  'policy_denied',
-  'model_not_allowed',
-  'provider_tool_denied',
-  'address_denied',
-  'budget_subject_missing',
-  'price_missing',
-  'approval_pending',
-  'killed',
-  'insufficient_quota',
-  'prompt_cap_reached',
-];
+/** The classes with which Halos stops a call, as opposed to failures of a provider or a client. */
+const STOPPED: readonly OutcomeClass[] = ['denied', 'waiting', 'unauthenticated'];
 
 const runReport = fields({
   modelCalls: count('The model calls that the gateways have recorded so far.'),
@@ -89,14 +80,15 @@ async function reportOf(job: Job, sinceMs: number, context: RouteContext): Promi
     microusd: models.reduce((sum, { microusd = 0 }) => sum + microusd, 0),
     isComplete,
     denials: denialsAmong(found),
-    ...(latest && DENIED.includes(latest.outcome) && { stoppedBy: latest.outcome }),
+    ...(latest && STOPPED.includes(classOf(latest.outcome)) && { stoppedBy: latest.outcome }),
     sessionsWithoutHook: [...(await context.ask(decisions).flaggedSessions(sessions))],
   };
 }
 
 /**
  * Lists the denials. `found` is newest first. The result has no duplicates, because clients repeat
- * a denied call.
+ * a denied call. A call that waited and then passed is left out, and so is a rejected token, which
+ * clients renew.
  */
 function denialsAmong(found: readonly RecordedCall[]): RunReport['denials'] {
   const denials = new Map<string, RunReport['denials'][number]>();
@@ -105,8 +97,8 @@ function denialsAmong(found: readonly RecordedCall[]): RunReport['denials'] {
     const target = model ?? tool ?? host ?? '-';
     const key = `${kind} ${target}`;
     if (outcome === 'ok') succeededLater.add(key);
-    const wasApproved = outcome === 'approval_pending' && succeededLater.has(key);
-    if (DENIED.includes(outcome) && !wasApproved) {
+    const isStillWaiting = classOf(outcome) === 'waiting' && !succeededLater.has(key);
+    if (classOf(outcome) === 'denied' || isStillWaiting) {
       denials.set(`${key} ${outcome}`, { kind, target, outcome });
     }
   }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import t from 'tap';
 import { slackMessage } from '#actors/audit-export/slack.js';
+import { ERROR_STATUS } from '#apps/gateway/errors.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { summaryText } from '#summaries/summary-text.js';
 import {
@@ -233,6 +234,33 @@ t.test('a job’s report and the filter have only its own calls', async (t) => {
   const countOf = async (name: string) =>
     (await server.admin('GET', `/api/v1/calls?run=${name}`)).json.items.length;
   t.strictSame(await Promise.all(['30', '30/1', '2', '3'].map(countOf)), [5, 5, 1, 0]);
+});
+
+t.test('a job’s report has every outcome with which a gateway stops a call', async (t) => {
+  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'stops' })).json;
+  let job = 0;
+  /** Returns the report of a new job that has made calls of one kind with these outcomes. */
+  const reportAfter = async (kind: string, ...outcomes: string[]) => {
+    job += 1;
+    const run = { ...RUN, id: '31/1', job: `${job}` };
+    const records = outcomes.map((outcome, index) => {
+      const call = { requestId: `stop-${job}-${index}`, at: new Date().toISOString() };
+      return { ...call, agent: 'builder', kind, outcome, run };
+    });
+    const body = { batchId: `stops-${job}`, hasRuns: true, records };
+    await server.call('POST', '/api/v1/calls', { token, body });
+    const own = { token: await tokenOfRun('31', { check_run_id: run.job }) };
+    const { stoppedBy, denials } = (await server.call('GET', '/api/v1/hooks/run', own)).json.report;
+    return [stoppedBy, denials.map(({ outcome }: { outcome: string }) => outcome)];
+  };
+  for (const [code, status] of Object.entries(ERROR_STATUS)) {
+    const expected = [403, 429].includes(status) ? [code, [code]] : [undefined, []];
+    t.strictSame(await reportAfter('model', code), status === 401 ? [code, []] : expected, code);
+  }
+  t.strictSame(await reportAfter('model', 'of_a_custom_gateway'), [undefined, []]);
+  t.strictSame(await reportAfter('model', 'rate_limit_exceeded', 'ok'), [undefined, []]);
+  t.strictSame(await reportAfter('tool', 'credential_invalid'), [undefined, []]);
+  t.strictSame(await reportAfter('tool', 'user_required', 'ok'), [undefined, ['user_required']]);
 });
 
 t.test('without a run, an approval belongs to the holder key', async (t) => {

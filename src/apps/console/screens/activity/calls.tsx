@@ -1,6 +1,7 @@
 /** Components that several screens use to show calls: outcome, caller, links and agent sessions. */
 
 import type { VNode } from 'preact';
+import { classOf, type OutcomeClass } from '#client/calls/outcomes.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
 import { api, path, type Query, splitId } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -21,7 +22,17 @@ const SESSIONS_SHOWN = 5;
 const RANKING_POLL_MS = 30_000;
 /** The number of leading characters shown, which is enough to recognize a UUID. */
 const SESSION_SHOWN = 8;
-const NEUTRAL = /^(?:client_closed|approval_pending|confirmation_required|would_\w+)$/;
+const TONES: Readonly<Record<OutcomeClass, Tone>> = {
+  ok: 'ok',
+  waiting: 'warning',
+  observed: 'warning',
+  canceled: 'warning',
+  denied: 'danger',
+  unauthenticated: 'danger',
+  upstream: 'danger',
+  invalid: 'danger',
+  failed: 'danger',
+};
 
 /** A link to the matching calls in the activity log, shown only to auditors. */
 export function ActivityLink({ filter }: { readonly filter: Query }): VNode | null {
@@ -38,8 +49,9 @@ export function Outcome({
   toolError,
 }: Pick<ActivityCall, 'outcome' | 'toolError'>): VNode {
   if (toolError && outcome === 'ok') return <Badge tone="warning">Tool error</Badge>;
-  const tone: Tone = outcome === 'ok' ? 'ok' : NEUTRAL.test(outcome) ? 'warning' : 'danger';
-  return <Badge tone={tone}>{outcome === 'ok' ? 'OK' : sentenceCase(outcome)}</Badge>;
+  return (
+    <Badge tone={TONES[classOf(outcome)]}>{outcome === 'ok' ? 'OK' : sentenceCase(outcome)}</Badge>
+  );
 }
 
 type Caller = Pick<CallSession, 'user' | 'agent'> & Partial<Pick<ActivityCall, 'kind' | 'client'>>;

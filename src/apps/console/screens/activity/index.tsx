@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import { CALL_OUTCOMES, classOf, type OutcomeClass } from '#client/calls/outcomes.js';
 import { api, path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -34,22 +35,15 @@ const NAME_FILTERS = [
   ['model', 'Model'],
   ['session', 'Session'],
 ] as const;
+/** The classes whose outcomes the filter offers one by one. */
+const OFFERED: readonly OutcomeClass[] = ['denied', 'waiting', 'observed', 'upstream'];
 const OUTCOMES: Choices = [
   ['', 'Any'],
   ['ok', 'OK'],
   ['failed', 'Denied or failed'],
-  ['policy_denied', 'Policy denied'],
-  ['approval_pending', 'Approval pending'],
-  ['confirmation_required', 'Confirmation required'],
-  ['would_deny', 'Would deny'],
-  ['would_need_approval', 'Would need approval'],
-  ['would_confirm', 'Would confirm'],
-  ['insufficient_quota', 'Insufficient quota'],
-  ['prompt_cap_reached', 'Prompt cap reached'],
-  ['killed', 'Killed'],
-  ['provider_error', 'Provider error'],
-  ['provider_refused', 'Provider refused'],
-  ['safety_stop', 'Safety stop'],
+  ...CALL_OUTCOMES.filter((outcome) => OFFERED.includes(classOf(outcome))).map(
+    (outcome) => [outcome, sentenceCase(outcome)] as const,
+  ),
 ];
 const KINDS: Readonly<Record<string, string>> = { tool: 'MCP', hook: 'Local tool' };
 const CLOCK = new Intl.DateTimeFormat('en-US', { timeStyle: 'medium', hourCycle: 'h23' });

@@ -3,6 +3,7 @@
  * have stopped if hooks were not only observing (`observed`).
  */
 
+import { classOf } from '#client/calls/outcomes.js';
 import { api } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -24,7 +25,7 @@ export const enforced = (all: Stopped): Stopped => all.filter((one) => !isObserv
 export const observed = (all: Stopped): Stopped => all.filter(isObserved);
 
 function isObserved({ outcome }: Stopped[number]): boolean {
-  return outcome.startsWith('would_');
+  return classOf(outcome) === 'observed';
 }
 
 export function callsIn(all: Stopped): number {

@@ -5,7 +5,9 @@
  * would settle its holds (the amounts reserved on its budgets). A snapshot includes some output in
  * advance, and is rewritten when the call outgrows it.
  */
+
 import type { CallRecord } from '#client/calls/call-record.js';
+import type { CallOutcome } from '#client/calls/outcomes.js';
 import type { RunningCall, RunningCalls, RunningSource } from '#client/usage/running-calls.js';
 import { inputTokens } from '#pricing/usage.js';
 import type { Grant } from '../../admission/admission.js';
@@ -15,7 +17,7 @@ import type { Meter } from './meter.js';
 import { settlementsOf } from './spending.js';
 
 /** The outcome in the record of a call that was running when its gateway crashed. */
-export const CRASHED = 'gateway_crashed';
+export const CRASHED: CallOutcome = 'gateway_crashed';
 /** A checkpoint includes this much future output, so that it need not follow every event. */
 const AHEAD = { tokensMin: 32, share: 0.05 };
 
