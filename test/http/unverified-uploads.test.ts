@@ -98,7 +98,7 @@ t.test('a route that takes a large body needs a credential', async (t) => {
   const open = uploadRoute(['anyone']);
   const front = await startFront({ routes: [open] });
   t.teardown(() => front.close());
-  t.match(await responseTo(await beginUpload(front, open, {})), 'credential_missing');
+  t.match(await responseTo(await beginUpload(front, open, {})), /credential_missing/);
 });
 
 t.test('a large body is verified even if the route’s handler checks the credential', async (t) => {
@@ -112,8 +112,8 @@ t.test('a large body is verified even if the route’s handler checks the creden
   front.actor.respond = () => ({ answer: failure('device_revoked') });
   const upload = async (bearer: string) =>
     responseTo(await beginUpload(front, route, { authorization: `Bearer ${bearer}` }));
-  t.match(await upload(GATEWAY_TOKEN), 'token_unknown');
-  t.match(await upload(CREDENTIAL), 'device_revoked');
+  t.match(await upload(GATEWAY_TOKEN), /token_unknown/);
+  t.match(await upload(CREDENTIAL), /device_revoked/);
 });
 
 t.test('a valid caller’s large body is served, unless access ends during the upload', async (t) => {
@@ -135,6 +135,6 @@ t.test('a valid caller’s large body is served, unless access ends during the u
       : { answer: failure('device_revoked') };
   client.write(BEGINNING);
   await until(() => front.actor.calls.length > verified);
-  t.match(await responseTo(client.write('{}')), 'device_revoked');
+  t.match(await responseTo(client.write('{}')), /device_revoked/);
   t.equal(front.actor.calls.length, verified + 2);
 });

@@ -34,7 +34,7 @@ export interface BodySource {
 
 export class BodyCollector {
   private state: 'small' | 'verifying' | 'verified' | 'ended' = 'small';
-  /** One buffer holds all chunks, because a buffer for each would cost far more than a tiny chunk. */
+  /** One buffer holds all chunks, because a buffer for each can cost far more than its bytes. */
   private bytes: Buffer = NO_BYTES;
   private length = 0;
   private isComplete = false;

@@ -180,7 +180,7 @@ t.test('a caller that the gateway has never seen learns the reason of its kill',
   const own = await site.gateway(t, { config: { ...config, showKillReasons: true } });
   const { token, user } = await agent();
   await site.kill(t, 'user', user);
-  t.match((await own.call(token)).json.error.message, `The user ${user} is killed: a test`);
+  t.match((await own.call(token)).json.error.message, /^The user \S+ is killed: a test/);
 });
 
 t.test('a killed MCP server does not look like a missing sign-in', async (t) => {

@@ -164,7 +164,8 @@ t.test('a body is rejected from one byte above its limit', async (t) => {
 
 t.test('a large body stays unread until its caller is verified', async (t) => {
   const { probe, connect } = await startProbe(t);
-  const [client, other] = [await connect(), await connect()];
+  const client = await connect();
+  const other = await connect();
   const body = bytesOf(HUGE);
   for (const isVerified of [true, false]) {
     probe.receivedBytes = 0;
