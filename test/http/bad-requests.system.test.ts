@@ -16,9 +16,10 @@ import {
   secretsIn,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { credentialFor, credentialNeeded } from '../fixtures/http/route-credentials.js';
 import { HAS_OLDER_LIBRARY, IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { containing, matches } from '../fixtures/match.js';
-import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
+import { goodBody, pathOf } from './fixtures/http-bodies.js';
 
 const needsToken = (route: Route): boolean => needsCredential(route.callers);
 /** Node's parser itself responds to an unknown method with 400. */
@@ -30,9 +31,8 @@ const STANDARD = ROUTES.filter(({ dialect }) => dialect === undefined);
 const withBody = STANDARD.filter(({ body }) => body !== undefined && body.isForm !== true);
 
 function send(front: Front, route: Route, sent: Sent = {}): Promise<Received> {
-  const credential: Sent = needsToken(route) ? credentialFor(route) : {};
-  const headers = { ...credential.headers, ...sent.headers };
-  return call(front.url, route.method, pathOf(route), { ...credential, ...sent, headers });
+  const headers = { ...credentialFor(route), ...sent.headers };
+  return call(front.url, route.method, pathOf(route), { ...sent, headers });
 }
 
 /** Asserts that the response is an error that the route documents, and contains no secret. */
@@ -147,7 +147,7 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
         `${route.method} ${pathOf(route)} HTTP/1.1\r\nHost: a\r\n${twice}\r\n` +
           `Content-Length: ${text.length}\r\n\r\n${text}`,
       );
-      if (route.callers.includes('hook') && response.text.startsWith('HTTP/1.1 200 ')) {
+      if (credentialNeeded(route) === 'hook' && response.text.startsWith('HTTP/1.1 200 ')) {
         matches(t, response.text, /"deny".*headers_invalid/, 'a hook gets a denial instead');
         continue;
       }
@@ -308,7 +308,7 @@ t.test('a body over the limit gets 413, however its length is declared', async (
   t.teardown(() => front.close());
   for (const route of withBody) {
     const limit = route.body?.bytesMax ?? 64 * 1024;
-    const { bearer, headers = { authorization: `Bearer ${bearer}` } }: Sent = credentialFor(route);
+    const headers = credentialFor(route);
     const credential = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
     const head =
       `${route.method} ${pathOf(route)} HTTP/1.1\r\nHost: a\r\n` +
@@ -338,7 +338,10 @@ t.test('badly encoded paths and queries get 400', async (t) => {
     for (const id of ['%', '%2', '%zz', '%ff', '%C3', '%ed%a0%80']) {
       const path = pathOf(route, { [parameter]: id });
       const body = goodBody(route);
-      const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
+      const response = await call(front.url, route.method, path, {
+        headers: credentialFor(route),
+        body,
+      });
       assertDocumented(t, route, response, 'url_invalid');
     }
     // The console's routes take any path: it names a screen or an asset, never a stored record.
@@ -346,7 +349,10 @@ t.test('badly encoded paths and queries get 400', async (t) => {
     for (const id of ['%00', 'a%0Ab', 'x'.repeat(257)]) {
       const path = pathOf(route, { [parameter]: id });
       const body = goodBody(route);
-      const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
+      const response = await call(front.url, route.method, path, {
+        headers: credentialFor(route),
+        body,
+      });
       assertDocumented(t, route, response, 'validation_failed');
       const pointer = `/${parameter}`;
       matches(t, response.json.errors[0], { in: 'path', pointer });

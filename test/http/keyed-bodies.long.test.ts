@@ -1,9 +1,11 @@
 /** An invalid body gets the same error with an `Idempotency-Key`, which adds a body HMAC. */
+
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
 import { problemsOf } from '#http/routes/route-problems.js';
 import { call } from '../fixtures/http/http-client.js';
-import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
+import { startFront } from '../fixtures/http/http-front.js';
+import { credentialFor } from '../fixtures/http/route-credentials.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { openDecidingReplicas } from '../fixtures/replicas/decision-replica.js';
 import { goodBody, otlpCode, pathOf } from './fixtures/http-bodies.js';
@@ -52,8 +54,8 @@ for (const route of ROUTES) {
     t.teardown(() => front.close());
     const documented = new Set(problemsOf(route).map(({ code }) => code));
     const send = async (body: string, headers = {}): Promise<string | undefined> => {
-      const sent = { 'content-type': 'application/json', ...headers };
-      const input = { bearer: ADMIN_TOKEN, headers: sent, body };
+      const sent = { ...credentialFor(route), 'content-type': 'application/json', ...headers };
+      const input = { headers: sent, body };
       const { status, json } = await call(front.url, route.method, pathOf(route), input);
       const code = (json?.code ?? otlpCode(route, json)) as string | undefined;
       if (code === undefined) t.equal(status < 300, true, `${status}: ${body}`);

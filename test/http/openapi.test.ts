@@ -15,9 +15,10 @@ import { jsonSchemaOf } from '#http/schema/json-schema.js';
 import type { Problem } from '#runtime/problem.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
+import { credentialFor, isServedByMocks } from '../fixtures/http/route-credentials.js';
 import { matches } from '../fixtures/match.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
-import { credentialFor, goodBody, isDeclared, pathOf } from './fixtures/http-bodies.js';
+import { goodBody, isDeclared, pathOf } from './fixtures/http-bodies.js';
 
 /** Untyped, because the tests navigate the document by known keys. */
 type Json = any;
@@ -227,7 +228,7 @@ t.test('each body’s example is valid and appears in the document', async (t) =
       headers: { 'content-type': form },
       body: new URLSearchParams(route.dialect ? (goodBody(route) as Json) : example).toString(),
     };
-    const sent = body.isForm === true ? asForm : { bearer: ADMIN_TOKEN, body: example };
+    const sent = body.isForm === true ? asForm : { headers: credentialFor(route), body: example };
     const { status, text } = await call(front.url, method, pathOf(route), sent);
     t.notOk([400, 413, 415, 422].includes(status), `${operationId}: ${text.slice(0, 200)}`);
   }
@@ -247,22 +248,15 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
   );
   const isJson = ({ answers: [first] }: Route): boolean =>
     first?.body !== undefined && first.mediaType === undefined;
-  for (const route of ROUTES.filter(isJson)) {
-    if (route.callers.includes('websocket-gateway')) continue;
-    // It needs a signed token: see `calls/servers.system.test.ts`.
-    if (route.operationId === 'exportUsage') continue;
-    // It needs an authorization server: see `connections/users.system.test.ts`.
-    if (route.operationId === 'beginConnection') continue;
-    // It needs a job's token: see `hooks/jobs.system.test.ts`.
-    if (route.operationId === 'getRunReport') continue;
-    // They need a policy that allows sign-ins: see `agent-sign-in/sign-in.system.test.ts`.
-    if (/^(requestAgentSignIn|reviewAgentSignIn|getSignInSettings)$/.test(route.operationId))
-      continue;
+  for (const route of ROUTES.filter(isJson).filter(isServedByMocks)) {
     const body = goodBody(route);
     const response = await call(front.url, route.method, pathOf(route), {
-      ...credentialFor(route),
+      headers: credentialFor(route),
       ...(body === undefined ? {} : { body }),
-      ...(route.body?.isForm && { headers: FORM, body: String(new URLSearchParams(body as Json)) }),
+      ...(route.body?.isForm && {
+        headers: { ...credentialFor(route), ...FORM },
+        body: String(new URLSearchParams(body as Json)),
+      }),
     });
     if (response.status === 404 && isDeclared(route, response)) continue;
     const declared = route.answers.find(({ status }) => status === response.status);

@@ -1,4 +1,5 @@
 /** Any request body gets a success or an error that the route documents. */
+
 import fc from 'fast-check';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
@@ -12,6 +13,7 @@ import {
   secretsIn,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { credentialFor } from '../fixtures/http/route-credentials.js';
 import { goodBody, otlpCode, pathOf } from './fixtures/http-bodies.js';
 
 /** Set HALO_TEST_SEED to the printed seed to see the same bodies again. */
@@ -80,8 +82,7 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
     const bodies = fc.oneof(anyBodies, nearlyGood(route));
     const property = fc.asyncProperty(bodies, async (body) => {
       const response = await call(front.url, route.method, path, {
-        bearer: ADMIN_TOKEN,
-        headers: { 'content-type': 'application/json' },
+        headers: { ...credentialFor(route), 'content-type': 'application/json' },
         body,
       });
       const code = (response.json?.code ?? otlpCode(route, response.json)) as string | undefined;

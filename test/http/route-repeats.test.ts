@@ -1,4 +1,5 @@
 /** What a route declares about repetitions is what clients do, and is true of its handler. */
+
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
 import { repeatOf } from '#client/repeats/route-repeats.js';
@@ -7,8 +8,9 @@ import type { Route, RouteContext } from '#http/routes/route.js';
 import { jsonSchemaOf } from '#http/schema/json-schema.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
+import { credentialFor } from '../fixtures/http/route-credentials.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
+import { goodBody, pathOf } from './fixtures/http-bodies.js';
 
 keepAlive(t);
 
@@ -116,10 +118,9 @@ t.test('every other repeatable write passes its Idempotency-Key to an actor', as
   const writes = ROUTES.filter(({ method, repeat }) => method !== 'GET' && repeat !== 'never');
   const unkeyed = [];
   for (const route of writes.filter(({ operationId }) => !EXCUSED.includes(operationId))) {
-    const credential = credentialFor(route);
-    const headers = { ...('headers' in credential && credential.headers), 'idempotency-key': KEY };
+    const headers = { ...credentialFor(route), 'idempotency-key': KEY };
     const body = goodBody(route);
-    const sent = { ...credential, headers, ...(body && { body }) };
+    const sent = { headers, ...(body && { body }) };
     const { text } = await call(front.url, route.method, pathOf(route), sent);
     if (!keyed.has(route.operationId)) unkeyed.push(`${route.operationId}: ${text}`);
   }
